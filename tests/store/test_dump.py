@@ -116,6 +116,7 @@ SCORES = [b"ZRANGE", b"0", b"-1", b"WITHSCORES"]
         (b"\x00\xc1\xff\xff", [b"GET"], b"-1"),
         (b"\x00\xc2\x00\x00\x00\x80", [b"GET"], b"-2147483648"),
         (b"\x00\xc3\x05\x09\x01ab\xa0\x01", [b"GET"], b"ababababa"),
+        (b"\x00\xc3\x06\x06\x02abc\x20\x02", [b"GET"], b"abcabc"),
         (b"\x00\xc3\x05\x0f\x00a\xe0\x05\x00", [b"GET"], b"a" * 15),
         (b"\x00\x81" + pack(">Q", 2) + b"ab", [b"GET"], b"ab"),
         (b"\x12\x02\x02" + listpack(*LISTPACK_ITEMS) + b"\x01\x05plain", ALL, [*IN_LISTPACK, b"plain"]),

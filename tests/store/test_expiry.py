@@ -257,3 +257,20 @@ def test_a_local_query_counts_down_but_lets_nothing_expire(store, run, query, la
 def test_a_local_query_just_before_a_deadline_uses_log_time(store, run):
     run("SET k v PX 1")
     assert store.query_locally(codec.encode([b"PTTL", b"k"]), NOW_MS + 30) == b":1\r\n"
+
+
+def test_a_draft_leaves_out_the_deadlines_that_it_cannot_reach(store, run):
+    run("SET k v PX 100")
+    deadline_ms = store.first_database.deadline_of(b"k")
+    assert store.draft(deadline_ms - 1).next_deadline_ms() is None
+    assert store.next_deadline_ms() == deadline_ms
+
+
+def test_a_query_with_a_script_in_a_transaction_waits_for_expired_keys(store, run):
+    run("SET k v PX 100")
+    store.query_script = lambda query, now_ms: b"+RAN\r\n"
+    query = codec.encode([b"TF.EXEC", b"0", codec.encode([b"EVAL_RO", b"return 1", b"0"])])
+    deadline_ms = store.next_deadline_ms()
+    assert store.query_at(query, deadline_ms) is None
+    store.advance(deadline_ms)
+    assert store.query_at(query, deadline_ms) == b"+RAN\r\n"

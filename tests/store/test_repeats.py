@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.script_lab import Leader, encoded
 from tfraft.store.repeats import REFUSAL
+from tfraft.store.scripting.finding import is_repetitive
 from tfraft.store.transactions import transaction
 
 BUILDERS = [
@@ -71,3 +72,7 @@ def test_sort_may_have_a_hundred_patterns(leader):
     assert leader.run("SORT", "list", *["GET", "#"] * 100, "STORE", "result") == b":100\r\n"
     assert leader.run("SORT", "list", *["GET", "#"] * 101, "STORE", "result") == REFUSAL
     assert leader.store.query(encoded("SORT_RO", "list", *["GET", "#"] * 101)) == REFUSAL
+
+
+def test_an_unknown_command_is_not_repetitive():
+    assert not is_repetitive([b"UNKNOWN", *[b"GET"] * 200])

@@ -478,3 +478,13 @@ def test_delivery_at_most_once_is_claimed_when_its_command_is_sent_again(store, 
     before = store.is_claimed(A1.encode())
     block("BLPOP q 0", A1, "<=1")
     assert (before, store.is_claimed(A1.encode())) == (False, True)
+
+
+def test_a_returned_item_goes_first_if_the_item_before_it_was_taken_again(block, run, ask):
+    run("RPUSH l a b c")
+    block("BLPOP l 0", A1)
+    block("BLPOP l 0", A2)
+    run(f"TF.RETURN {A1}")
+    assert ask("LPOP l") == "a"
+    run(f"TF.RETURN {A2}")
+    assert ask("LRANGE l 0 -1") == ["b", "c"]

@@ -394,3 +394,12 @@ def test_a_stream_that_was_always_empty_has_no_lag(ask):
     ask("XSETID new 0 ENTRIESADDED 0")
     ask("XGROUP SETID new g 0")
     assert ask("XREADGROUP GROUP g ada STREAMS new >") is None
+
+
+def test_xpending_of_a_consumer_ends_at_the_given_id(ask):
+    assert ask("XPENDING x g - 1-0 10 ada") == [["1-0", "ada", 1000, 1]]
+
+
+def test_a_group_has_read_all_of_an_emptied_stream_whatever_its_position(store, run):
+    run("XTRIM x MAXLEN 0")
+    assert store.first_database.get(b"x").entries_read_up_to(1) == 4

@@ -106,3 +106,9 @@ def test_bitop_combines_three_strings(run, operation, bits):
             run(f"SETBIT {key} {place} 1")
     run(f"BITOP {operation} to a b c")
     assert "".join(str(place) for place in range(8) if run(f"GETBIT to {place}") == b":1\r\n") == bits
+
+
+def test_bitcount_counts_a_negative_start_from_the_end(run: Run) -> None:
+    run("SET k abc")
+    assert run("BITCOUNT k -1 2") == b":4\r\n"
+    assert run("BITCOUNT k -9 0") == b":3\r\n"

@@ -25,7 +25,7 @@ TIME_OPTIONS: Final = frozenset(_UNITS_MS)
 
 
 def empty_if_missing(value: Value | None, kind: Callable[[], T]) -> T:
-    """For the value of a key that does not have the type `kind`: an empty one if there is none, otherwise WrongType."""
+    """Handle a value that is not of the type `kind`: return an empty `kind` for None, otherwise raise WrongType."""
     if value is not None:
         raise WrongType
     return kind()
@@ -116,7 +116,9 @@ class MultiPop:
 def parse_multi_pop(words: list[bytes], start: bytes, end: bytes) -> MultiPop:
     """Parse `numkeys key … (start | end) [COUNT count]`."""
     keys_end = 1 + to_key_count(words[0])
-    side, *options = [word.upper() for word in words[keys_end:]] or [b""]
+    if keys_end >= len(words):
+        raise BadSyntax
+    side, *options = [word.upper() for word in words[keys_end:]]
     if side not in (start, end):
         raise BadSyntax
     count = 1
@@ -124,7 +126,7 @@ def parse_multi_pop(words: list[bytes], start: bytes, end: bytes) -> MultiPop:
         count = to_integer(text, b"ERR count should be greater than 0", minimum=1)
     if len(options) > 2:
         raise BadSyntax
-    return MultiPop(words[1:keys_end], side == start, count)
+    return MultiPop(keys=words[1:keys_end], from_start=side == start, count=count)
 
 
 def wrong_subcommand(args: list[bytes]) -> CommandFailed:

@@ -1,4 +1,4 @@
-'''The declaration of a command: everything that the rest of tf-raft knows about it.
+'''The declaration of a command: all its properties that the rest of tf-raft needs.
 
     command = Declarations("list")
 
@@ -81,7 +81,7 @@ class KeyPositions:
     If `are_counted`, the argument before the first key is their number, and options may follow them. `last` is then the
     last position that may be a key.
 
-    If `after` is a word, which is at `first` or later, the keys follow it, and as many other arguments follow them."""
+    `after` is a word such as STREAMS in XREAD, at `first` or later. The first half of the words after it are keys."""
 
     first: int
     last: int
@@ -103,12 +103,19 @@ def counted_keys(args: list[bytes], place: int, step: int = 1) -> list[bytes]:
     """The keys that follow their number, which is at `place`; empty if it is invalid or too large."""
     count = parse_integer(args[place])
     words = args[place + 1 :: step]
-    return words[:count] if count is not None and 0 < count <= len(words) else []
+    if count is None or not 0 < count <= len(words):
+        return []
+    return words[:count]
 
 
 def options_since(version: int, *options: bytes, start: int, end: int | None = None) -> Callable[[list[bytes]], int]:
     """For `later_options`: a call needs `version` if one of these options is in `args[start:end]`."""
-    return lambda args: version if any(word.upper() in options for word in args[start:end]) else 0
+
+    def version_for(args: list[bytes]) -> int:
+        has_option = any(word.upper() in options for word in args[start:end])
+        return version if has_option else 0
+
+    return version_for
 
 
 class Options(TypedDict, total=False):
@@ -193,8 +200,11 @@ class Command:
 
     def takes(self, count: int) -> bool:
         """Whether the command accepts this number of arguments."""
-        beyond = count - self.min_args
-        return beyond >= 0 and beyond % self.args_step == 0 and (self.max_args is None or count <= self.max_args)
+        if count < self.min_args:
+            return False
+        if self.max_args is not None and count > self.max_args:
+            return False
+        return (count - self.min_args) % self.args_step == 0
 
     def is_write(self, args: list[bytes]) -> bool:
         """Whether this call may change data, so that it goes through the log and needs the rank for writing."""
@@ -233,7 +243,8 @@ class Command:
         includes the options, too. If they follow a word, there are none; use `keys_in`."""
         if self.keys is None:
             return range(0)
-        end = length + 1 + self.keys.last if self.keys.last < 0 else min(self.keys.last + 1, length)
+        last = self.keys.last
+        end = length + 1 + last if last < 0 else min(last + 1, length)
         return range(self.keys.first, end, self.keys.step)
 
     def keys_with_access(self, args: list[bytes]) -> list[tuple[bytes, str]]:
@@ -244,8 +255,9 @@ class Command:
             keys = counted_keys(args, self.keys.first - 1, self.keys.step)
         else:
             keys = self.keys_in(args)
-        accesses = (self.access if isinstance(self.access, str) else self.access(args)).split(", ")
-        return [(key, accesses[-1 if place else 0]) for place, key in enumerate(keys)]
+        access = self.access if isinstance(self.access, str) else self.access(args)
+        accesses = access.split(", ")  # That of the first key, and that of the others if it differs.
+        return [(key, accesses[0] if place == 0 else accesses[-1]) for place, key in enumerate(keys)]
 
 
 class Declarations:
@@ -280,32 +292,49 @@ class Declarations:
         writes = "write" in words or "may_replicate" in words
         # Commands such as SCRIPT KILL have no keys, and neither flag.
         has_no_keys = options.get("keys", ONE_KEY) is None
-        assert writes != ("readonly" in words) or (has_no_keys and not writes), f"write or readonly, not {flags!r}"
+        only_reads = "readonly" in words
+        assert not (writes and only_reads), f"write or readonly, not {flags!r}"
+        assert writes or only_reads or has_no_keys, f"write or readonly, not {flags!r}"
+        if categories is None:
+            categories = self._categories
+        if arity > 0:
+            max_args = arity - 1
 
         def declare(handler: Run) -> Run:
-            first, second, *_ = *usage.split(), ""
-            name = f"{first} {second}" if handler.__name__.upper() == f"{first}_{second}" and second else first
+            name = _command_name(usage, handler)
+            first_paragraph = (handler.__doc__ or "").partition("\n\n")[0]
             command = Command(
                 name=name,
                 usage=usage,
-                summary=" ".join((handler.__doc__ or "").partition("\n\n")[0].split()),
+                summary=" ".join(first_paragraph.split()),
                 example=f"{name} {example}".strip(),
                 group=self._group,
                 handler=handler,
                 since=since,
                 flags=words,
-                categories=self._categories if categories is None else categories,
+                categories=categories,
                 writes=writes,
                 grows="denyoom" in words and "moves" not in words,
                 internal=name.startswith("TF."),
                 min_args=abs(arity) - 1,
-                max_args=arity - 1 if arity > 0 else max_args,
+                max_args=max_args,
                 **options,
             )
-            self.commands += _with_twin(command) if command.in_resp2 == AS_TWIN else (command,)
+            if command.in_resp2 == AS_TWIN:
+                self.commands += _with_twin(command)
+            else:
+                self.commands.append(command)
             return handler
 
         return declare
+
+
+def _command_name(usage: str, handler: Run) -> str:
+    """The first two words of `usage` if the handler is named after both; otherwise the first word."""
+    words = usage.split()
+    if handler.__name__.upper() == "_".join(words[:2]):
+        return " ".join(words[:2])
+    return words[0]
 
 
 def _with_twin(command: Command) -> tuple[Command, Command]:

@@ -46,18 +46,21 @@ class DraftDatabase(Database):
 
     @classmethod
     def over(cls, real: Database, time_ms: int) -> "DraftDatabase":
-        """A draft of `real` in which all can expire that is due by `time_ms`."""
+        """A draft of `real` whose log time may advance to `time_ms`."""
         draft = cls.__new__(cls)
         for name in Keyspace.__slots__ + Database.__slots__:
             setattr(draft, name, getattr(real, name))
         draft._buckets = cast(list[Bucket], _Buckets(real._buckets))
         draft._frozen = real._buckets
-        draft._versions, draft._sizes = real._versions[:], real._sizes[:]
-        draft._used, draft._filled = real._used[:], real._filled[:]
+        draft._versions = real._versions[:]
+        draft._sizes = real._sizes[:]
+        draft._used = real._used[:]
+        draft._filled = real._filled[:]
         deadline_ms = real.next_deadline_ms()
         if deadline_ms is not None and deadline_ms <= time_ms:
-            draft._deadlines, draft._field_deadlines = copy(real._deadlines), copy(real._field_deadlines)
-        else:  # They are needed only to find what expires.
+            draft._deadlines = copy(real._deadlines)
+            draft._field_deadlines = copy(real._field_deadlines)
+        else:  # Nothing expires, so the indexes of deadlines need not be copied.
             draft._deadlines = Deadlines()
             draft._field_deadlines = None
         draft.free = lambda steps: None  # The steps would destroy values that the real database still has.
@@ -106,9 +109,9 @@ class DraftDatabase(Database):
 
 
 def draft_of(real: Shared, time_ms: int) -> Shared:
-    """A draft of the state, in which all can expire that is due by `time_ms`."""
+    """A draft of the state whose log time may advance to `time_ms`."""
     databases: dict[int, Database] = {
-        number: DraftDatabase.over(one, time_ms) for number, one in real.databases.items()
+        number: DraftDatabase.over(real_database, time_ms) for number, real_database in real.databases.items()
     }
     draft = Shared(databases[0])
     for database in databases.values():
@@ -116,8 +119,11 @@ def draft_of(real: Shared, time_ms: int) -> Shared:
     draft.databases = databases
     draft.version = real.version
     draft.is_extended = real.is_extended
-    draft.scripts, draft.libraries, draft.old_taken = real.scripts.copy(), real.libraries.draft(), real.old_taken.copy()
-    draft.waiters, draft.deliveries = real.waiters.draft(), real.deliveries.copy()
+    draft.scripts = real.scripts.copy()
+    draft.libraries = real.libraries.draft()
+    draft.old_taken = real.old_taken.copy()
+    draft.waiters = real.waiters.draft()
+    draft.deliveries = real.deliveries.copy()
     draft.settings = real.settings
     draft.has_log = real.has_log
     draft.script_clock = real.script_clock

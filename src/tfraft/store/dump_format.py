@@ -10,6 +10,7 @@ an error.
 from collections.abc import Callable, Iterable
 from functools import partial
 from itertools import chain
+from math import isnan
 from struct import pack, unpack
 from typing import Final
 
@@ -52,8 +53,8 @@ def dump(value: Value, *, is_complete: bool) -> bytes | None:
         case HashValue():
             content = b"\4" + strings(len(value), chain.from_iterable(value.items()))
         case SortedSetValue():
-            places = [string(member) + pack("<d", score) for score, member in value.order]
-            content = b"\5" + length(len(value)) + b"".join(places)
+            members = [string(member) + pack("<d", score) for score, member in value.order]
+            content = b"\5" + length(len(value)) + b"".join(members)
         case StreamValue() if is_complete:
             content = streams.stream(value)
         case _:
@@ -67,7 +68,8 @@ def _fields_with_deadlines(fields: ExpiringHashValue, first_ms: int) -> bytes:
     parts = [time(first_ms), length(len(fields))]
     for name, content in fields.items():
         deadline_ms = fields.deadline_of(name)
-        parts.append(length(0 if deadline_ms is None else deadline_ms - first_ms + 1) + string(name) + string(content))
+        later_ms = 0 if deadline_ms is None else deadline_ms - first_ms + 1
+        parts.append(length(later_ms) + string(name) + string(content))
     return b"".join(parts)
 
 
@@ -98,11 +100,13 @@ def restore(payload: bytes, *, is_complete: bool) -> Value:
 
     Unless `is_complete`, the rules are those before `COMPLETE_DUMPS_SINCE`, with which old entries were applied."""
     reader = PayloadReader(payload[:-_FOOTER_BYTES], is_strict=is_complete)
-    read = (_ALL_TYPES if is_complete else _FIRST_TYPES).get(reader.byte())
+    readers = _ALL_TYPES if is_complete else _FIRST_TYPES
+    read = readers.get(reader.byte())
     if read is None:
         raise BadFormat("unknown type")
     value = read(reader)
-    if not reader.is_at_end() or (not value and not isinstance(value, bytes | StreamValue)):
+    may_be_empty = isinstance(value, bytes | StreamValue)
+    if not reader.is_at_end() or not (value or may_be_empty):
         raise BadFormat("empty, or with unknown data at the end")
     reader.check(not isinstance(value, bytes) or len(value) <= MAX_VALUE_BYTES, "too large")
     return value
@@ -144,13 +148,18 @@ def _sorted_set(read: _Words, reader: PayloadReader) -> SortedSetValue:
 
 
 def _binary_scores(reader: PayloadReader) -> SortedSetValue:
-    return _with_scores(reader, [(reader.string(), unpack("<d", reader.take(8))[0]) for _ in range(reader.length())])
+    pairs = []
+    for _ in range(reader.length()):
+        member = reader.string()
+        (score,) = unpack("<d", reader.take(8))
+        pairs.append((member, score))
+    return _with_scores(reader, pairs)
 
 
 def _with_scores(reader: PayloadReader, pairs: list[tuple[bytes, float]]) -> SortedSetValue:
     scores = dict(pairs)
     reader.check(len(scores) == len(pairs), "a member twice")
-    if any(score != score for score in scores.values()):
+    if any(isnan(score) for score in scores.values()):
         raise BadFormat("a score that is not a number")
     return SortedSetValue(scores)
 
@@ -159,7 +168,10 @@ def _fields_of_redis(reader: PayloadReader) -> Iterable[_Field]:
     first_ms = reader.time()
     for _ in range(reader.length()):
         later_ms = reader.length()
-        yield reader.string(), reader.string(), later_ms and first_ms + later_ms - 1
+        name = reader.string()
+        content = reader.string()
+        deadline_ms = first_ms + later_ms - 1 if later_ms else 0
+        yield name, content, deadline_ms
 
 
 def _packed_fields(reader: PayloadReader) -> Iterable[_Field]:

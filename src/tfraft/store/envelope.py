@@ -48,14 +48,16 @@ class CommandEnvelope:
         """The command as the data of a log entry."""
         if not self.client_id:
             return encode_plain(self.time_ms, self.command)
-        numbers = (self.client_id, self.sequence_num, self.lowest_unanswered)
-        return _SESSION_HEADER.pack(_IN_ORDER if self.in_order else _IN_SESSION, self.time_ms, *numbers) + self.command
+        form = _IN_ORDER if self.in_order else _IN_SESSION
+        header = _SESSION_HEADER.pack(form, self.time_ms, self.client_id, self.sequence_num, self.lowest_unanswered)
+        return header + self.command
 
     @staticmethod
     def decode(data: bytes) -> "CommandEnvelope":
         """The inverse of `encode`. Raises EnvelopeError for any other data."""
         if len(data) >= _PLAIN_HEADER.size and data[0] == _PLAIN:
-            return CommandEnvelope(_PLAIN_HEADER.unpack_from(data)[1], data[_PLAIN_HEADER.size :])
+            _, time_ms = _PLAIN_HEADER.unpack_from(data)
+            return CommandEnvelope(time_ms, data[_PLAIN_HEADER.size :])
         if len(data) < _SESSION_HEADER.size or data[0] not in _WITH_SESSION:
             raise _malformed("a command", data)
         form, time_ms, client_id, sequence_num, lowest_unanswered = _SESSION_HEADER.unpack_from(data)

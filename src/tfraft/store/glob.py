@@ -23,12 +23,12 @@ class Glob:
     middle: tuple[re.Pattern[bytes], ...]
     tail: re.Pattern[bytes] | None
     tail_length: int
-    fits_nothing: bool
+    matches_empty_key: bool
 
     def matches(self, key: bytes) -> bool:
         """Whether the pattern matches the whole key."""
         if not key:
-            return self.fits_nothing
+            return self.matches_empty_key
         if self.tail is None:
             return self.head.fullmatch(key) is not None
         found = self.head.match(key)
@@ -46,13 +46,18 @@ def compile_glob(pattern: bytes) -> Glob:
     `*` matches any bytes, `?` one byte, `[a-z]` one of these bytes, and `[^a-z]` one of the others. A backslash escapes
     the next byte. Every pattern is valid: a missing closing bracket is assumed at the end."""
     head, *others = _pieces(pattern)
-    tail = others.pop() if others else None
+    tail = None
+    tail_length = 0
+    if others:
+        last_piece = others.pop()
+        tail = _compile(last_piece)
+        tail_length = len(last_piece)
     return Glob(
         head=_compile(head),
         middle=tuple(_compile(piece) for piece in others if piece),
-        tail=None if tail is None else _compile(tail),
-        tail_length=0 if tail is None else len(tail),
-        fits_nothing=pattern in (b"", b"*"),
+        tail=tail,
+        tail_length=tail_length,
+        matches_empty_key=pattern in (b"", b"*"),
     )
 
 
@@ -81,7 +86,8 @@ def _pieces(pattern: bytes) -> list[list[bytes]]:
                 one_byte, at = _bracket(pattern, at + 1)
                 pieces[-1].append(one_byte)
             case _:
-                at += _is_escape(pattern, at)
+                if _is_escape(pattern, at):
+                    at += 1
                 pieces[-1].append(_literal(pattern[at]))
         at += 1
     return pieces
@@ -90,20 +96,22 @@ def _pieces(pattern: bytes) -> list[list[bytes]]:
 def _bracket(pattern: bytes, at: int) -> tuple[bytes, int]:
     """The regular expression for the bracket whose contents start at `at`, and the position of its end."""
     negated = pattern[at : at + 1] == b"^"
-    at += negated
+    if negated:
+        at += 1
     inside = b""
     while at < len(pattern) and pattern[at] != ord("]"):
         if _is_escape(pattern, at):
             inside += _literal(pattern[at + 1])
             at += 2
         elif pattern[at + 1 : at + 2] == b"-" and at + 2 < len(pattern):
-            inside += b"%b-%b" % tuple(map(_literal, sorted((pattern[at], pattern[at + 2]))))
+            low, high = sorted((pattern[at], pattern[at + 2]))
+            inside += _literal(low) + b"-" + _literal(high)
             at += 3
         else:
             inside += _literal(pattern[at])
             at += 1
     if not inside:
-        return (b"." if negated else b"(?!)"), at
+        return (b"." if negated else b"(?!)"), at  # `[^]` matches any byte, and `[]` none.
     return b"[%b%b]" % (b"^" if negated else b"", inside), at
 
 

@@ -15,7 +15,7 @@ from tfraft.store import codec, registry
 from tfraft.version import LAST_UNLOGGED_VERSION
 
 OUT_OF_MEMORY: Final = "command not allowed when used memory > 'maxmemory'."
-"""The reason given by a leader that refuses a write for lack of memory. Redis clients know the error as OOM."""
+"""The reason given by a leader that refuses a write for lack of memory. Redis clients get it with the code OOM."""
 
 _SCRIPTS: Final = ("EVAL", "EVALSHA")
 
@@ -37,7 +37,9 @@ def _adds_data(args: list[bytes], version: int, depth_left: int) -> bool:
         return False
     if command.wraps is not None:
         return not depth_left or any(_adds_data(inner, version, depth_left - 1) for inner in command.wraps(args))
-    return version <= LAST_UNLOGGED_VERSION if command.name in _SCRIPTS else command.adds_data(args)
+    if command.name in _SCRIPTS:
+        return version <= LAST_UNLOGGED_VERSION
+    return command.adds_data(args)
 
 
 @cache
@@ -45,6 +47,7 @@ def compact_start() -> re.Pattern[bytes]:
     """Matches the first five bytes of most encoded commands, but never of those that expand, or of TF.…"""
     names = [name for name, command in registry.COMMANDS.items() if "expands" in command.flags]
     starts = b"|".join(re.escape(bytes([len(name)]) + name[:2]) for name in names)
+    # In MessagePack: a short array, then a short binary string, whose length and first two letters are checked.
     return re.compile(rb"[\x91-\x9f]\xc4(?!.TF|%b)" % starts, re.DOTALL | re.IGNORECASE)
 
 

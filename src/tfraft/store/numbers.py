@@ -45,7 +45,8 @@ _MAX_POWER_OF_2: Final = 40_000
 
 def parse_integer(text: bytes) -> int | None:
     """The integer, or None if `text` has a plus sign, spaces, leading zeros or other characters, or exceeds 64 bits."""
-    if text.isdigit() and len(text) < 19 and (text[0] != _ZERO or len(text) == 1):
+    is_short_number = text.isdigit() and len(text) < 19
+    if is_short_number and (text[0] != _ZERO or text == b"0"):
         return int(text)  # Twice as fast for most numbers.
     if _INTEGER.fullmatch(text) is None:
         return None
@@ -58,8 +59,10 @@ def parse_float(text: bytes) -> LongDouble | None:
 
     Infinity is accepted here, but rejected by `add_floats`."""
     found = _FLOAT.fullmatch(text) if len(text) <= _MAX_FLOAT_BYTES else None
-    magnitude = None if found is None else _magnitude(found)
-    if found is None or magnitude is None:
+    if found is None:
+        return None
+    magnitude = _magnitude(found)
+    if magnitude is None:
         return None
     return LongDouble(-magnitude if found["sign"] == b"-" else magnitude)
 
@@ -95,7 +98,8 @@ def _magnitude(found: re.Match[bytes]) -> int | None:
         return _INFINITY
     numerator, denominator = _decimal(found) if found["hex"] is None else _hexadecimal(found)
     magnitude = _nearest_long_double(numerator << _UNIT_BITS, denominator)
-    return None if magnitude >= _INFINITY or (magnitude == 0 != numerator) else magnitude
+    is_rounded_to_zero = magnitude == 0 and numerator != 0
+    return None if magnitude >= _INFINITY or is_rounded_to_zero else magnitude
 
 
 def _decimal(found: re.Match[bytes]) -> tuple[int, int]:
@@ -113,9 +117,11 @@ def _hexadecimal(found: re.Match[bytes]) -> tuple[int, int]:
 
 def _limited(power: bytes | None, limit: int) -> int:
     """The exponent, 0 if it is missing, restricted to the range from -`limit` to `limit`."""
-    digits = (power or b"").lstrip(b"+-0") or b"0"
+    if not power:
+        return 0
+    digits = power.lstrip(b"+-0") or b"0"
     size = limit if len(digits) > len(str(limit)) else min(int(digits), limit)
-    return -size if power and power.startswith(b"-") else size
+    return -size if power.startswith(b"-") else size
 
 
 def _nearest_long_double(numerator: int, denominator: int = 1) -> int:
@@ -127,7 +133,9 @@ def _nearest_long_double(numerator: int, denominator: int = 1) -> int:
 def _nearest(numerator: int, denominator: int) -> int:
     """The quotient, rounded to the nearest integer, with ties to even."""
     quotient, rest = divmod(numerator, denominator)
-    return quotient + (2 * rest > denominator or (2 * rest == denominator and quotient % 2 == 1))
+    is_tie = 2 * rest == denominator
+    rounds_up = quotient % 2 == 1 if is_tie else 2 * rest > denominator
+    return quotient + 1 if rounds_up else quotient
 
 
 # --- Doubles. All operations on them are exact or correctly rounded (IEEE 754), so all servers agree. ---
@@ -170,8 +178,9 @@ def parse_double(text: bytes) -> float | None:
     number = _nearest_double(found)
     if isinf(number):
         return None if found["infinity"] is None else number
-    is_zero = not b"".join(filter(None, found.group("hex", "hex_fraction", "whole", "fraction"))).strip(b"0")
-    return number if number or is_zero else None
+    digits = b"".join(part for part in found.group("hex", "hex_fraction", "whole", "fraction") if part)
+    is_rounded_to_zero = number == 0 and digits.strip(b"0") != b""
+    return None if is_rounded_to_zero else number
 
 
 def parse_limit(text: bytes) -> float | None:

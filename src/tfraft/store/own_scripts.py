@@ -23,7 +23,7 @@ from tfraft.store.state.database import Database
 MAX_STEPS: Final = 200_000
 """A step is a command, or about 100 instructions."""
 _STEPS_PER_CHECK: Final = 10
-"""Lua looks at the clock after 1,000 instructions."""
+"""Lua reads the clock after 1,000 instructions."""
 MAX_TIME_S: Final = 10.0
 MEMORY_BYTES: Final = 256 * 1024 * 1024
 """This includes garbage, unless the script collects it."""
@@ -35,7 +35,7 @@ class _RepeatableRuntime(Runtime):
 
 
 class _CountingRunner(ScriptRunner):
-    """Runs one script. Its clock shows the number of steps; when the time is over, that jumps ahead."""
+    """Runs one script. Its clock returns the number of steps, which jumps beyond the limit after `MAX_TIME_S`."""
 
     _RUNTIME = _RepeatableRuntime
     _RESERVED_REPLIES = ()
@@ -53,7 +53,8 @@ class _CountingRunner(ScriptRunner):
         return self.steps
 
     def _count_command(self, database: Database, command: Command, words: list[bytes]) -> None:
-        self.steps += 1 - _STEPS_PER_CHECK  # The clock has just been read for it.
+        # A command is one step, but the runner has just read the clock for it, which has added `_STEPS_PER_CHECK`.
+        self.steps += 1 - _STEPS_PER_CHECK
 
     def close(self) -> None:
         if self._has_runtime:

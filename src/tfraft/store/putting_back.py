@@ -1,7 +1,7 @@
 """Puts back what was taken from lists and sorted sets for clients that have not received it (see `deliveries`)."""
 
 from bisect import bisect_right
-from itertools import islice, takewhile
+from itertools import islice
 from zlib import crc32
 
 from tfraft.store.state.database import Database
@@ -23,20 +23,34 @@ class _Gap:
         last = self._last
         self._last = items
         is_rotated = items.moved_to is not None and items.moved_to[0] == items.key
-        if last is None or last.behind is not items.behind or last.from_start != items.from_start or is_rotated:
+        is_same_gap = last is not None and last.behind is items.behind and last.from_start == items.from_start
+        if is_rotated or not is_same_gap:
             self._behind = set(items.behind)
             self._skipped = 0
-        rest = islice(value.items if items.from_start else reversed(value.items), self._skipped, len(items.behind))
-        self._skipped += sum(1 for _ in takewhile(self._behind.__contains__, map(crc32, rest)))
+        from_that_end = value.items if items.from_start else reversed(value.items)
+        for member in islice(from_that_end, self._skipped, len(items.behind)):
+            if crc32(member) not in self._behind:
+                break
+            self._skipped += 1
         for member in reversed(items.members):
-            value.items.insert(self._skipped if items.from_start else len(value) - self._skipped, member)
+            index = self._skipped if items.from_start else len(value) - self._skipped
+            value.items.insert(index, member)
 
 
 def put_back(database: Database, key: bytes, taken: list[Items]) -> None:
     """Put items back into the key from which they were taken, in their former order."""
     gap = _Gap()
     latest_first = sorted(taken, key=_age)
-    returned = [items for items in latest_first if _put_back(database, items, gap)]
+    returned = []
+    for items in latest_first:
+        is_back = _put_back(database, items, gap)
+        if is_back:
+            returned.append(items)
+    _note_returned(database, key, returned)
+
+
+def _note_returned(database: Database, key: bytes, returned: list[Items]) -> None:
+    """Add the `returned` items to `Items.behind` of those that were taken later and are still unconfirmed."""
     by_end = {end: [items for items in returned if items.from_start == end] for end in (True, False)}
     deliveries = database.shared.deliveries
     last_cause = None
@@ -47,7 +61,8 @@ def put_back(database: Database, key: bytes, taken: list[Items]) -> None:
         if first < len(back) and later.scores is None:
             cause = later.from_start, first, later.behind
             if cause != last_cause:  # Thousands of deliveries in a row may be behind the same items.
-                behind = (*later.behind, *(crc32(member) for items in back[first:] for member in items.members))
+                checksums = [crc32(member) for items in back[first:] for member in items.members]
+                behind = later.behind + tuple(checksums)
             last_cause = cause
             deliveries.set_items(ticket, later._replace(behind=behind))
 
@@ -72,7 +87,8 @@ def _put_back(database: Database, items: Items, gap: _Gap) -> bool:
         assert items.scores is not None
         for member in items.members:
             value.put(member, items.scores[member])
-    database.put_back(items.key, value, b"zadd" if items.scores else b"lpush" if items.from_start else b"rpush")
+    push_event = b"lpush" if items.from_start else b"rpush"
+    database.put_back(items.key, value, b"zadd" if items.scores else push_event)
     if present is None and items.expires_ms is not None:
         database.set_deadline(items.key, items.expires_ms)
     return True

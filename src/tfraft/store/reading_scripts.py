@@ -49,8 +49,16 @@ def _names_only_reads(text: bytes) -> bool:
     if flags.is_declared:
         return not flags.may_write
     if aliases := set(_ALIAS.findall(code)):
-        code = re.sub(rb"\w+", lambda word: b"redis.call" if word[0] in aliases else word[0], _ALIAS.sub(b"", code))
-    return all(use["harmless"] or (use["name"] and _is_read(use["name"])) for use in _WAY_TO_COMMANDS.finditer(code))
+        code = _ALIAS.sub(b"", code)
+        code = re.sub(rb"\w+", lambda word: b"redis.call" if word[0] in aliases else word[0], code)
+    return all(_is_harmless(use) for use in _WAY_TO_COMMANDS.finditer(code))
+
+
+def _is_harmless(use: re.Match[bytes]) -> bool:
+    """Whether a match of `_WAY_TO_COMMANDS` cannot write."""
+    if use["name"]:
+        return _is_read(use["name"])
+    return use["harmless"] is not None
 
 
 def _is_read(name: bytes) -> bool:
@@ -64,7 +72,8 @@ def may_write(shared: Shared, args: list[bytes]) -> bool:
         case b"EVAL":
             return not cannot_write(args[1])
         case b"EVALSHA":
-            script = shared.scripts.get(sha := args[1].lower())
+            sha = args[1].lower()
+            script = shared.scripts.get(sha)
             return script is not None and not cannot_write(script.text, sha)
         case b"FCALL":
             found = shared.libraries.by_function.get(args[1].lower())
@@ -80,6 +89,8 @@ def with_reading_calls(shared: Shared, command: bytes) -> bytes:
         if len(args) < 2 or may_write(shared, args):
             return args
         name = args[0].upper()
-        return args if name == b"EVAL" and sha_of(args[1]) not in shared.scripts else [name + b"_RO", *args[1:]]
+        if name == b"EVAL" and sha_of(args[1]) not in shared.scripts:
+            return args  # It has to store its script.
+        return [name + b"_RO", *args[1:]]
 
     return replace_scripts(command, as_read)

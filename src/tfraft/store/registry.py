@@ -42,7 +42,9 @@ def register(declarations: Declarations) -> None:
         first, _, second = name.partition(b" ")
         assert second or first not in _TWO_WORDS, f"name the handler of {command.usage} after its first two words"
         table = _TWO_WORDS.setdefault(first, {}) if second else _ONE_WORD
-        table[second or first] = table[(second or first).lower()] = command
+        last_word = second or first
+        table[last_word] = command
+        table[last_word.lower()] = command
 
 
 def find(args: list[bytes]) -> Command | None:
@@ -68,14 +70,18 @@ def resolve(args: list[bytes], version: int = _ANY_VERSION) -> Command | bytes:
         return _not_found(args, version)
     count = len(args) - 1
     # Most commands have the minimum number of arguments, which can be checked without a call.
-    return command if count == command.min_args or command.takes(count) else replies.wrong_arity(command.name)
+    if count == command.min_args or command.takes(count):
+        return command
+    return replies.wrong_arity(command.name)
 
 
 def run(database: Database, args: list[bytes]) -> bytes:
     """Execute the command `args` and return its reply, which is an error if the command is invalid."""
     command = resolve(args, database.shared.version)
+    if isinstance(command, bytes):
+        return command
     try:  # Like `command.run`, without the call.
-        return command if isinstance(command, bytes) else command.handler(database, args)
+        return command.handler(database, args)
     except CommandFailed as failure:
         return failure.reply
 
@@ -84,11 +90,14 @@ def run(database: Database, args: list[bytes]) -> bytes:
 def handler_for(name: bytes, length: int, version: int) -> Run:
     """What executes a command of `length` words that starts with `name`. Unlike `run`, it may raise CommandFailed."""
     command = _ONE_WORD.get(name)
-    return command.handler if command is not None and command.since <= version and command.takes(length - 1) else run
+    if command is not None and command.since <= version and command.takes(length - 1):
+        return command.handler
+    return run
 
 
 def _not_found(args: list[bytes], version: int) -> bytes:
-    if all(command.since > version for command in _TWO_WORDS.get(args[0].upper(), {}).values()):
+    subcommands = _TWO_WORDS.get(args[0].upper(), {})
+    if all(command.since > version for command in subcommands.values()):
         return replies.unknown_command(args)
     return replies.unknown_subcommand(args) if len(args) > 1 else replies.wrong_arity(args[0].decode())
 

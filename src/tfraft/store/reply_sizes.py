@@ -41,15 +41,17 @@ def _last_number(args: list[bytes]) -> int:
 
 def _with_get(args: list[bytes]) -> int:
     is_usual = len(args) == 3 or (len(args) == 5 and args[3] in (b"EX", b"PX"))
-    return not is_usual and b"GET" in map(bytes.upper, args[3:])
+    has_get = not is_usual and b"GET" in map(bytes.upper, args[3:])
+    return 1 if has_get else 0
 
 
 def _entries_of_one_stream(args: list[bytes]) -> int:
     """An entry may have the size of two values."""
-    words = list(map(bytes.upper, args[4:]))
+    words = [word.upper() for word in args[4:]]
     if words[0] != b"COUNT" or b"COUNT" in words[1:] or b"STREAMS" in words[:-3]:
         return ANY_NUMBER
-    return 2 * max(0, parse_integer(words[1]) or 0) or ANY_NUMBER
+    count = parse_integer(words[1])
+    return ANY_NUMBER if count is None or count <= 0 else 2 * count
 
 
 COUNTERS: Final[dict[str, Callable[[list[bytes]], int]]] = {
@@ -65,7 +67,7 @@ COUNTERS: Final[dict[str, Callable[[list[bytes]], int]]] = {
     )
     for name in names.split()
 }
-"""What counts the values that a command returns, by its name. Other writes, and other fast reads, return none."""
+"""For each command, a function that counts the values in its reply. Other writes and other fast reads return none."""
 
 
 def values_returned(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> int:
@@ -81,7 +83,8 @@ def values_returned(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> 
     if command.name == "TF.EXEC":
         count = 0
         for part in commands_in(args):
-            if (count := count + values_in_reply_to(part, depth_left - 1)) >= IN_TRANSACTION:
+            count += values_in_reply_to(part, depth_left - 1)
+            if count >= IN_TRANSACTION:
                 return IN_TRANSACTION
         return count
     return sum(values_returned(inner, depth_left - 1) for inner in command.wraps(args))
@@ -91,7 +94,11 @@ def values_in_reply_to(command: bytes, depth_left: int = registry.MAX_DEPTH) -> 
     """Like `values_returned`, for an encoded command."""
     if command.startswith(_GET):
         return 1
-    if command.startswith(_PLAIN_SET) or command[1 : 3 + int.from_bytes(command[2:3])] in _names_without_values():
+    if command.startswith(_PLAIN_SET):
+        return 0
+    name_length = int.from_bytes(command[2:3])
+    encoded_name = command[1 : 3 + name_length]
+    if encoded_name in _names_without_values():
         return 0
     try:
         return values_returned(codec.decode(command), depth_left)
@@ -106,7 +113,7 @@ def _counter_of(command: Command) -> Callable[[list[bytes]], int] | None:
 
 @cache
 def _names_without_values() -> set[bytes]:
-    """As they are encoded. This saves decoding most commands."""
+    """The encoded names of the commands that return no values. This saves decoding most commands."""
     return {codec.encode([name])[1:] for name, command in registry.COMMANDS.items() if _counter_of(command) is None}
 
 

@@ -35,11 +35,9 @@ def parse_sample(words: list[bytes], option: bytes = b"") -> int:
 
 def index_of(database: Database, names: Collection[bytes]) -> MemberIndex | None:
     """The index of a large hash or set. Before cluster version 4, choices and scans followed the order of its dict."""
-    return (
-        names.indexed()
-        if isinstance(names, NamedMembers) and database.shared.version >= INDEXED_SAMPLING_SINCE
-        else None
-    )
+    if isinstance(names, NamedMembers) and database.shared.version >= INDEXED_SAMPLING_SINCE:
+        return names.indexed()
+    return None
 
 
 def _names_at(database: Database, names: Collection[bytes], ranks: list[int]) -> list[bytes]:
@@ -48,8 +46,8 @@ def _names_at(database: Database, names: Collection[bytes], ranks: list[int]) ->
         return list(index.at(ranks))
     if len(ranks) == 1:
         return [next(islice(names, ranks[0], None))]
-    every = list(names)
-    return [every[rank] for rank in ranks]
+    all_names = list(names)
+    return [all_names[rank] for rank in ranks]
 
 
 def one_of(database: Database, names: Collection[bytes]) -> bytes:

@@ -55,17 +55,19 @@ class ScanOptions:
 
 def parse_cursor(database: Database, text: bytes) -> int:
     """The cursor, an unsigned 64-bit integer."""
-    found = _CURSOR.fullmatch(text.partition(b"\0")[0] or b"0")
-    if found is None or (number := int(found["digits"] or b"0")) >= _CURSORS:
+    text = text.partition(b"\0")[0]
+    found = _CURSOR.fullmatch(text or b"0")
+    if found is None:
         raise CommandFailed(b"ERR invalid cursor")
-    if (parse_integer(text.partition(b"\0")[0]) or 0) < 0 and not redis70.applies(database):
+    number = int(found["digits"] or b"0")
+    is_negative = (parse_integer(text) or 0) < 0
+    if number >= _CURSORS or (is_negative and not redis70.applies(database)):
         raise CommandFailed(b"ERR invalid cursor")
     return -number % _CURSORS if found["sign"] == b"-" else number
 
 
 def parse_scan_options(words: list[bytes], takes_type: bool = False, takes_novalues: bool = False) -> ScanOptions:
-    """The options MATCH, COUNT and, if allowed, TYPE and NOVALUES. The last one counts if
-    repeated."""
+    """The options MATCH, COUNT and, if allowed, TYPE and NOVALUES. If one is repeated, its last value counts."""
     count = _USUAL_COUNT
     pattern: bytes | None = None
     type_name: bytes | None = None
@@ -88,7 +90,8 @@ def parse_scan_options(words: list[bytes], takes_type: bool = False, takes_noval
                 count = to_integer(word)
             case _:
                 raise BadSyntax
-    return ScanOptions(count, None if pattern is None else read_glob(pattern), type_name, only_names)
+    glob = None if pattern is None else read_glob(pattern)
+    return ScanOptions(count=count, glob=glob, type_name=type_name, only_names=only_names)
 
 
 def scan_members(
@@ -120,8 +123,13 @@ def _next_indexed_part(names: ScoreTable | MemberIndex, cursor: int, count: int)
     """Like `_next_part`, without checking all members."""
     if len(names) <= max(SMALL, count):
         return 0, names.between(0, _CHECKSUMS)
-    end = cursor + -(-_CHECKSUMS // min(len(names) // count, PARTS))
+    calls = min(len(names) // count, PARTS)
+    end = cursor + _checksums_per_call(calls)
     return (end if end < _CHECKSUMS else 0), names.between(cursor, end)
+
+
+def _checksums_per_call(calls: int) -> int:
+    return (_CHECKSUMS + calls - 1) // calls  # Rounded up.
 
 
 def _next_part(members: Members, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:
@@ -129,6 +137,6 @@ def _next_part(members: Members, cursor: int, count: int) -> tuple[int, Iterable
     if len(members) <= max(SMALL, count):
         return 0, members
     calls = min(len(members) // count, _MAX_CALLS)
-    end = cursor + -(-_CHECKSUMS // calls)
+    end = cursor + _checksums_per_call(calls)
     names = [name for name, checksum in zip(members, map(crc32, members), strict=True) if cursor <= checksum < end]
     return (end if end < _CHECKSUMS else 0), names

@@ -51,7 +51,7 @@ from tfraft.store.types.list_value import ListValue
 from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
 
 _ASK_FOR_IDLE_TIME: Final = [
-    name for name, each in COMMANDS.items() if each.group == "stream" and "uses_time" in each.flags
+    name for name, command in COMMANDS.items() if command.group == "stream" and "uses_time" in command.flags
 ]
 # Decoding every query would take longer. The name can follow that of an internal command.
 _may_ask_for_idle_time: Final = re.compile(
@@ -125,7 +125,7 @@ class Store:
             return _refusal(error)
         shared = self._shared
         found = resolve(args, shared.version)
-        if isinstance(found, bytes):
+        if isinstance(found, bytes):  # An error reply: the command is unknown, or has the wrong number of arguments.
             return found
         database = shared.first
         database.draws = 0
@@ -135,7 +135,7 @@ class Store:
             reply = found.handler(database, args)
         except CommandFailed as failure:
             reply = failure.reply
-        if shared.waiters.ready:
+        if shared.waiters.ready:  # The command has changed a key for which clients wait.
             serve(shared)
         return reply
 
@@ -156,17 +156,19 @@ class Store:
         if isinstance(found, bytes):
             return found
         if found.writes and found.is_write(args):
-            if shared.version >= SCRIPT_EFFECTS_SINCE and is_read(
-                codec.decode(read := with_reading_calls(shared, query))
-            ):
-                return self.query_at(read, now_ms)
+            if shared.version >= SCRIPT_EFFECTS_SINCE:
+                read_only_query = with_reading_calls(shared, query)
+                if is_read(codec.decode(read_only_query)):
+                    return self.query_at(read_only_query, now_ms)
             return replies.error(b"ERR %b writes, and a query may only read" % found.name.encode())
         if len(args) > FEW_WORDS and repeats_too_often(found, args):
             return REFUSAL
         if found.keys is None and self.query_script and shared.version >= SCRIPT_EFFECTS_SINCE and has_script(args):
-            is_early = not is_script(selected(shared.first, args)[1]) and self.needs_time(query, now_ms)
-            return None if is_early else self.query_script(query, now_ms)
-        # The first two conditions save calls for most reads: without them, nothing expires.
+            _, inner_args = selected(shared.first, args)
+            if not is_script(inner_args) and self.needs_time(query, now_ms):
+                return None
+            return self.query_script(query, now_ms)
+        # `may_expire` is false for most reads, which saves them two calls.
         may_expire = shared.first.expiring or shared.is_extended
         if may_expire and self._may_need_time(query) and self._needs_time(args, now_ms):
             return None
@@ -228,10 +230,14 @@ class Store:
     def string_bytes(self, number: int, keys: list[bytes]) -> int:
         """The total length of the strings at these keys, in the database with this number."""
         database = self._shared.databases.get(number)
-        return 0 if database is None else sum(len(value) for value in map(database.get, keys) if type(value) is bytes)
+        if database is None:
+            return 0
+        return sum(len(value) for value in map(database.get, keys) if type(value) is bytes)
 
     def item_bytes(self, number: int, key: bytes) -> int:
-        """The length of the string at this key, or of the longer end of its list; otherwise 0."""
+        """The length of the string at this key; for a list, that of its first or last item, whichever is longer.
+
+        0 for any other key."""
         database = self._shared.databases.get(number)
         value = None if database is None else database.get(key)
         if type(value) is ListValue:
@@ -240,8 +246,10 @@ class Store:
 
     def script_counts(self) -> tuple[int, int, int]:
         """The numbers of stored scripts, libraries and functions."""
-        shared = self._shared
-        return len(shared.scripts), len(shared.libraries.by_name), len(shared.libraries.by_function)
+        scripts = len(self._shared.scripts)
+        libraries = len(self._shared.libraries.by_name)
+        functions = len(self._shared.libraries.by_function)
+        return scripts, libraries, functions
 
     def function_flags(self, name: bytes) -> list[bytes]:
         """The flags of the function with this name, such as `no-writes`; empty if there is none."""
@@ -379,13 +387,14 @@ class Store:
         command = resolve(args)
         if isinstance(command, bytes):
             return False
-        if command.group == "stream" and "uses_time" in command.flags:
-            return now_ms > database.time_ms
-        until_ms = MAX_INTEGER if "uses_time" in command.flags else now_ms
-        return now_ms > database.time_ms and any(
-            deadline_ms is not None and deadline_ms <= until_ms
-            for deadline_ms in self._deadlines_for(database, command, args)
-        )
+        if now_ms <= database.time_ms:
+            return False
+        uses_time = "uses_time" in command.flags
+        if uses_time and command.group == "stream":
+            return True
+        until_ms = MAX_INTEGER if uses_time else now_ms  # A reply such as that of TTL depends on any deadline.
+        deadlines = self._deadlines_for(database, command, args)
+        return any(deadline_ms is not None and deadline_ms <= until_ms for deadline_ms in deadlines)
 
     def _deadlines_for(self, database: Database, command: Command, args: list[bytes]) -> Iterator[int | None]:
         if command.keys is None or "reads_others" in command.flags:
@@ -420,9 +429,10 @@ class Store:
     def restoring(self, pieces: Iterable[bytes]) -> Iterator[None]:
         """Like `restore`, in steps of about one piece. The old state stays in place until the last piece is read."""
         reader = StreamReader(pieces)
-        first = database = Database()
+        first = Database()
         first.free = self._shared.first.free
         first.time_ms, versions = reader.header(_SNAPSHOT_KIND, VERSION, _HEAD, oldest=OLD_VERSION)
+        database = first
         for rows in reader.batches(_ROWS[reader.version]):
             database = add_rows(database, rows)
             yield
@@ -441,8 +451,8 @@ class Store:
         self.waiting.reset()
         self.feed.replaced(first.revision, first.changes)
         self.feed.on_configured()
-        for each in old.databases.values():
-            yield from each.dissolve()
+        for old_database in old.databases.values():
+            yield from old_database.dissolve()
 
     def fingerprint(self, fingerprint: Fingerprint) -> Iterator[None]:
         """Add the state as of the first step to `fingerprint`, in steps. Commands may be applied between the steps.

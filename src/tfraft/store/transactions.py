@@ -30,9 +30,10 @@ def transaction(watched: Iterable[tuple[bytes, int | bytes]], commands: list[byt
     """The arguments of TF.EXEC, given the watched keys with their expected versions, and encoded commands.
 
     The version of a key in another database than the first one is the result of `version_in`."""
-    pairs = [
-        word for key, version in watched for word in (key, version if isinstance(version, bytes) else b"%d" % version)
-    ]
+    pairs = []
+    for key, version in watched:
+        pairs.append(key)
+        pairs.append(version if isinstance(version, bytes) else b"%d" % version)
     return [EXEC, b"%d" % (len(pairs) // 2), *pairs, *commands]
 
 
@@ -51,7 +52,8 @@ def is_transaction(command: bytes) -> bool:
 
 def commands_in(args: list[bytes]) -> list[bytes]:
     """The encoded commands in the result of `transaction`."""
-    return args[2 + 2 * max(parse_integer(args[1]) or 0, 0) :]
+    watched_count = max(parse_integer(args[1]) or 0, 0)
+    return args[2 + 2 * watched_count :]
 
 
 def version_in(database: int, version: int) -> int | bytes:
@@ -79,12 +81,14 @@ def cut_short(parts: list[bytes], count: int, reply_bytes: int) -> bytes:
 
     Each other part gets an error, and adds one more reply at the end. So the number of replies shows where the cut is,
     even if some are `LEFT_OUT`."""
-    refusals = [codec.encode([b"TF.REFUSE", _CUT_OFF])] * (2 * (len(parts) - count) - 1)
-    return together([*parts[:count], *refusals, codec.encode([b"TF.REFUSE", bytes(reply_bytes)])])
+    cut_count = len(parts) - count
+    refusal = codec.encode([b"TF.REFUSE", _CUT_OFF])
+    padding = codec.encode([b"TF.REFUSE", bytes(reply_bytes)])
+    return together(parts[:count] + [refusal] * (2 * cut_count - 1) + [padding])
 
 
 def replies_after_cut(count: int, reply_bytes: int) -> list[bytes]:
-    """What `cut_short` makes a TF.EACH reply in place of its last `count` parts."""
+    """The replies that replace those of the last `count` parts of a TF.EACH, if `cut_short` has removed these."""
     return [b"-%b\r\n" % _CUT_OFF] * (2 * count - 1) + [b"-%b\r\n" % bytes(reply_bytes)]
 
 

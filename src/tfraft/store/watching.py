@@ -27,6 +27,11 @@ ANSWER_BYTES: Final = 1024 * 1024
 _LITERAL: Final = re.compile(rb"(?:[^*?[\\]|\\.)*", re.DOTALL)
 _ESCAPED: Final = re.compile(rb"\\(.)", re.DOTALL)
 _ONLY_DEADLINES: Final = (b"hexpire", b"hpersist")
+# The positions of fields in a `ChangeRecord`, which is a plain tuple because each write creates one.
+_CHANGES: Final = 0
+_GROUP: Final = 1
+_DATABASE: Final = 2
+_KEY: Final = 3
 _read_glob: Final = lru_cache(maxsize=256)(read_glob)
 
 
@@ -47,10 +52,9 @@ class KeyPattern:
         prefix = _ESCAPED.sub(rb"\1", literal[0])
         rest = text[literal.end() :]
         if not rest:
-            return cls(text, prefix, True, prefix.__eq__)
-        return cls(
-            text, prefix, False, methodcaller("startswith", prefix) if rest == b"*" else _read_glob(text).matches
-        )
+            return cls(text, prefix, is_key=True, matches=prefix.__eq__)
+        matches = methodcaller("startswith", prefix) if rest == b"*" else _read_glob(text).matches
+        return cls(text, prefix, is_key=False, matches=matches)
 
 
 class Found(NamedTuple):
@@ -77,45 +81,53 @@ def changes_after(database: Database, pattern: KeyPattern, revision: int) -> Fou
         return Found([], end)
     groups: list[bytes] = []
     size_bytes = 0
-    for _, group in groupby((each for each in records if each[3] in wanted and not each[2]), itemgetter(1)):
+    matching = (change for change in records if change[_KEY] in wanted and change[_DATABASE] == 0)
+    for _, group in groupby(matching, itemgetter(_GROUP)):
         if size_bytes >= ANSWER_BYTES:
             return Found(groups, revision)
         last = _last_changes(group, pattern)
         if last:
             try:
-                groups.append(replies.array([_encoded(feed, each) for each in last]))
+                groups.append(replies.array([_encoded(feed, change) for change in last]))
             except _ValueLost:
                 return Found(groups, revision) if groups else None
             size_bytes += len(groups[-1])
-            revision = feed.revision_of(last[-1][0])
+            revision = feed.revision_of(last[-1][_CHANGES])
     return Found(groups, end)
 
 
 def _last_changes(group: Iterator[ChangeRecord], pattern: KeyPattern) -> list[ChangeRecord]:
     """The last change of each matching key, in order, after the last flush if there is one."""
     last: dict[bytes | None, ChangeRecord] = {}
-    for each in group:
-        key, content, event = each[3:]
+    for change in group:
+        key, content, event = change[_KEY:]
         if content is NOTE or event in _ONLY_DEADLINES:
             continue
         if event == FLUSHED:
-            last = {None: each}
+            last = {None: change}
         elif key or pattern.matches(key):
             last.pop(key, None)
-            last[key] = each
+            last[key] = change
     return list(last.values())
 
 
 def _encoded(feed: ChangeFeed, change: ChangeRecord) -> bytes:
     changes, _, _, key, content, event = change
     revision = feed.revision_of(changes)
-    if isinstance(content, int) and (content := feed.large_string(content)) is None:
-        raise _ValueLost
+    if isinstance(content, int):
+        content = feed.large_string(content)
+        if content is None:
+            raise _ValueLost
     if isinstance(content, bytes):
         return _row(revision, b"changed", key, b"string", content)
     if isinstance(content, str):
         return _row(revision, b"changed", key, content.encode(), None)
-    kind = b"reset" if event == FLUSHED else b"expired" if event.endswith(b"expired") else b"deleted"
+    if event == FLUSHED:
+        kind = b"reset"
+    elif event.endswith(b"expired"):
+        kind = b"expired"
+    else:
+        kind = b"deleted"
     return _row(revision, kind, key, b"none", None)
 
 
@@ -130,7 +142,8 @@ def page_of_contents(database: Database, pattern: KeyPattern, start: int) -> tup
         exists = database.get(pattern.prefix) is not None
         return replies.array([_current(database, pattern.prefix)] if exists else []), -1
     rows: list[bytes] = []
-    searched = size_bytes = 0
+    searched = 0
+    size_bytes = 0
     for place in database.places(start):
         if searched >= SEARCHED_AT_ONCE or size_bytes >= ANSWER_BYTES:
             return replies.array(rows), place

@@ -37,13 +37,39 @@ from tfraft.store.compat import locks
 from tfraft.store.compat import waiting as old_waiting
 
 # In the order of the help.
-for _module in (
-    *(strings, bitmaps, lcs),
-    *(keys, expiry, databases, sort, objects),
-    *(hashes, hash_expiry, sets, lists),
-    *(sorted_sets, sorted_set_ranges, sorted_set_algebra),
-    *(streams, stream_reads, stream_groups, stream_info),
-    *(geo, hyperloglogs, scripts, functions, methods),
-    *(transactions, old_waiting, waiting, serving, feed, digest, locks, fenced_locks),
-):
+_MODULES = (
+    strings,
+    bitmaps,
+    lcs,
+    keys,
+    expiry,
+    databases,
+    sort,
+    objects,
+    hashes,
+    hash_expiry,
+    sets,
+    lists,
+    sorted_sets,
+    sorted_set_ranges,
+    sorted_set_algebra,
+    streams,
+    stream_reads,
+    stream_groups,
+    stream_info,
+    geo,
+    hyperloglogs,
+    scripts,
+    functions,
+    methods,
+    transactions,
+    old_waiting,
+    waiting,
+    serving,
+    feed,
+    digest,
+    locks,
+    fenced_locks,
+)
+for _module in _MODULES:
     registry.register(_module.command)

@@ -55,7 +55,10 @@ def setbit(database: Database, args: list[bytes]) -> bytes:
     mask = 0x80 >> offset % 8
     changed = bytearray(value.ljust(place + 1, b"\0"))
     before = bool(changed[place] & mask)
-    changed[place] = changed[place] | mask if args[3] == b"1" else changed[place] & ~mask
+    if args[3] == b"1":
+        changed[place] |= mask
+    else:
+        changed[place] &= ~mask
     if changed != value:
         database.put_back(args[1], bytes(changed), b"setbit")
     return replies.integer(before)
@@ -66,14 +69,16 @@ def getbit(database: Database, args: list[bytes]) -> bytes:
     """Return a bit of a string."""
     offset = _parse_offset(args[2])
     value = string_at(database, args[1]) or b""
-    byte = value[offset // 8 : offset // 8 + 1]
-    return replies.integer(byte[0] >> (7 - offset % 8) & 1 if byte else 0)
+    place, bit = divmod(offset, 8)
+    if place >= len(value):
+        return replies.integer(0)
+    return replies.integer((value[place] >> (7 - bit)) & 1)
 
 
 @command("BITCOUNT key [start end [BYTE | BIT]]", since=1, arity=-2, flags="readonly", example="seen")
 def bitcount(database: Database, args: list[bytes]) -> bytes:
     """Return the number of bits that are 1 in a string."""
-    start, last, unit = _places(args[2:])
+    start, last, unit = _parse_range(args[2:])
     is_old = redis70.applies(database)  # Invalid arguments were ignored if nothing could be counted.
     if is_old and not string_at(database, args[1]):
         return replies.integer(0)
@@ -87,7 +92,7 @@ def bitcount(database: Database, args: list[bytes]) -> bytes:
     value = string_at(database, args[1])
     if unit is None or is_empty or not value:
         return replies.integer(0)
-    bits, _ = _part(value, *_bounds(value, start, last, unit))
+    bits, _ = _bits_between(value, *_bounds(value, start, last, unit))
     return replies.integer(bits.bit_count())
 
 
@@ -99,9 +104,10 @@ def bitpos(database: Database, args: list[bytes]) -> bytes:
     bit = to_integer(args[2])
     if bit not in (0, 1):
         raise CommandFailed(b"ERR The bit argument must be 1 or 0.")
+    if_missing = replies.integer(-1 if bit else 0)  # A missing key counts as all zeros.
     if redis70.applies(database) and string_at(database, args[1]) is None:
-        return replies.integer(-bit)
-    start, last, unit = _places(args[3:])
+        return if_missing
+    start, last, unit = _parse_range(args[3:])
     if start is None:
         raise NotAnInteger
     if unit is None or len(args) > 6:
@@ -110,32 +116,37 @@ def bitpos(database: Database, args: list[bytes]) -> bytes:
         raise NotAnInteger
     value = string_at(database, args[1])
     if value is None:
-        return replies.integer(-bit)
-    bounds = _bounds(value, start, last, unit)
-    bits, width = _part(value, *bounds)
+        return if_missing
+    first_bit, last_bit = _bounds(value, start, last, unit)
+    bits, width = _bits_between(value, first_bit, last_bit)
     if not bit:
         bits ^= (1 << width) - 1
     if bits:
-        return replies.integer(bounds[0] + width - bits.bit_length())
-    goes_on = not bit and width and len(args) < 5
-    return replies.integer(8 * len(value) if goes_on else -1)
+        return replies.integer(first_bit + width - bits.bit_length())
+    finds_zero_after_end = not bit and width and len(args) < 5
+    return replies.integer(8 * len(value) if finds_zero_after_end else -1)
 
 
-def _places(words: list[bytes]) -> tuple[int | None, int | None, int | None]:
+def _parse_range(words: list[bytes]) -> tuple[int | None, int | None, int | None]:
     """Parse [start [end [BYTE | BIT]]]: two positions and the number of bits per unit. Invalid values are None."""
     start = parse_integer(words[0]) if words else 0
     last = parse_integer(words[1]) if len(words) > 1 else -1
-    return start, last, _UNITS.get(words[2].upper()) if len(words) > 2 else 8
+    unit = _UNITS.get(words[2].upper()) if len(words) > 2 else 8
+    return start, last, unit
 
 
 def _bounds(value: bytes, start: int, last: int, unit: int) -> tuple[int, int]:
     """The first and the last bit of a range. Negative positions count from the end."""
     length = 8 * len(value) // unit
-    start, last = (max(place + length, 0) if place < 0 else place for place in (start, last))
-    return start * unit, min(last, length - 1) * unit + unit - 1
+    if start < 0:
+        start = max(start + length, 0)
+    if last < 0:
+        last = max(last + length, 0)
+    last = min(last, length - 1)
+    return start * unit, (last + 1) * unit - 1
 
 
-def _part(value: bytes, start: int, last: int) -> tuple[int, int]:
+def _bits_between(value: bytes, start: int, last: int) -> tuple[int, int]:
     """The bits of a range as an integer, and their number."""
     width = max(last + 1 - start, 0)
     first_byte = start // 8
@@ -170,13 +181,8 @@ def bitop(database: Database, args: list[bytes]) -> bytes:
     if not length:
         database.remove(destination)
         return replies.integer(0)
-    # Beyond three times, only the parity of a repetition matters. Short values come first, which is cheapest.
-    counts = Counter(values[1:])
     first = int.from_bytes(values[0], "little")
-    numbers = {value: int.from_bytes(value, "little") for value in counts}
-    others = [
-        numbers[value] for value in sorted(counts, key=len) for _ in range(min(counts[value], 2 + counts[value] % 2))
-    ]
+    others = _other_operands(values[1:])
     if operation == b"NOT":
         result = first ^ ((1 << 8 * length) - 1)
     elif operation in _NEW_OPERATIONS:
@@ -185,6 +191,17 @@ def bitop(database: Database, args: list[bytes]) -> bytes:
         result = reduce(_OPERATIONS[operation], [*others, first])
     database.put(destination, result.to_bytes(length, "little"))
     return replies.integer(length)
+
+
+def _other_operands(values: list[bytes]) -> list[int]:
+    """The values as integers. Short ones come first, which is cheapest, and each occurs at most three times."""
+    counts = Counter(values)
+    operands = []
+    for value in sorted(counts, key=len):
+        count = counts[value]
+        times = min(count, 2 + count % 2)  # Beyond three times, only the parity of a repetition matters.
+        operands += [int.from_bytes(value, "little")] * times
+    return operands
 
 
 def _combine(operation: bytes, first: int, others: list[int]) -> int:
@@ -197,7 +214,8 @@ def _combine(operation: bytes, first: int, others: list[int]) -> int:
             first |= other
         return first & ~several
     union = reduce(or_, others)
-    return {b"DIFF": first & ~union, b"DIFF1": union & ~first, b"ANDOR": first & union}[operation]
+    results = {b"DIFF": first & ~union, b"DIFF1": union & ~first, b"ANDOR": first & union}
+    return results[operation]
 
 
 # --- BITFIELD: integers of any width ---
@@ -219,9 +237,11 @@ class Field:
     def read(self, data: bytes | bytearray) -> int:
         """The value of the field. Bits after the end of `data` are 0."""
         first, end = self._bytes()
-        bits = int.from_bytes(data[first:end].ljust(end - first, b"\0"), "big") >> (8 * end - self.offset - self.width)
-        number = bits & self._mask
-        return number - (1 << self.width) if self.is_signed and number >> (self.width - 1) else number
+        padded = data[first:end].ljust(end - first, b"\0")
+        shift = 8 * end - self.offset - self.width
+        number = (int.from_bytes(padded, "big") >> shift) & self._mask
+        is_negative = self.is_signed and number >> (self.width - 1) == 1
+        return number - (1 << self.width) if is_negative else number
 
     def write(self, data: bytearray, number: int) -> None:
         """Set the field to the lowest bits of `number`. `data` must be long enough."""
@@ -237,7 +257,7 @@ class Field:
         if least <= number <= most:
             return number
         if overflow == b"WRAP":
-            return (number - least & self._mask) + least
+            return ((number - least) & self._mask) + least
         if overflow == b"SAT":
             return most if number > most else least
         return None
@@ -290,7 +310,8 @@ def bitfield(database: Database, args: list[bytes]) -> bytes:
     data = bytearray(value.ljust(end, b"\0"))
     results = [_execute(operation, data) for operation in operations]
     if data != value:
-        has_written = any(one.name != b"GET" and got is not None for one, got in zip(operations, results, strict=True))
+        outcomes = zip(operations, results, strict=True)
+        has_written = any(operation.name != b"GET" and result is not None for operation, result in outcomes)
         database.put_back(args[1], bytes(data), b"setbit" if has_written else b"")
     return replies.array([replies.NIL if number is None else replies.integer(number) for number in results])
 
@@ -327,14 +348,16 @@ def _parse_operations(args: list[bytes]) -> list[_Operation]:
     overflow: Overflow = b"WRAP"
     words = iter(args[2:])
     for word in words:
-        match word.upper(), list(islice(words, _ARGUMENTS.get(word.upper(), 0))):
+        name = word.upper()
+        arguments = list(islice(words, _ARGUMENTS.get(name, 0)))
+        match name, arguments:
             case b"OVERFLOW", [kind]:
                 if kind.upper() not in _OVERFLOWS:
                     raise CommandFailed(b"ERR Invalid OVERFLOW type specified")
                 overflow = _OVERFLOWS[kind.upper()]
             case b"GET", [kind, place]:
                 operations.append(_Operation(b"GET", _field(kind, place)))
-            case name, [kind, place, number]:
+            case ((b"SET" | b"INCRBY"), [kind, place, number]):
                 operations.append(_Operation(name, _field(kind, place), to_integer(number), overflow))
             case _:
                 raise BadSyntax

@@ -70,10 +70,10 @@ def swapdb(database: Database, args: list[bytes]) -> bytes:
         number = parse_integer(text)
         if number is None or not -(1 << 31) <= number < 1 << 31:
             raise CommandFailed(b"ERR invalid %b DB index" % which)
-    one = parse_database(args[1])
-    other = parse_database(args[2])
-    if one != other:
-        database.shared.swap(one, other)
+    first = parse_database(args[1])
+    second = parse_database(args[2])
+    if first != second:
+        database.shared.swap(first, second)
     return replies.OK
 
 
@@ -93,7 +93,7 @@ def _reads_inside(args: list[bytes]) -> bool:
 def tf_in(database: Database, args: list[bytes]) -> bytes:
     """Execute a command in another database."""
     target, inner = selected(database, args)
-    if inner is args:
+    if inner is args:  # `selected` returns invalid arguments unchanged.
         raise CommandFailed(b"ERR TF.IN takes the number of a database and a single command")
     if target is not database.shared.first and not _reads_inside(args):
         database.shared.is_extended = True
@@ -111,9 +111,10 @@ def tf_keyspace(database: Database, args: list[bytes]) -> bytes:
     counts = [*_counts(database), sum(other.expired for other in databases.values())]
     for number, other in sorted(databases.items()):
         if number and len(other):
-            counts += number, *_counts(other)
+            counts.append(number)
+            counts += _counts(other)
     return replies.integers(counts)
 
 
-def _counts(database: Database) -> tuple[int, int, int]:
-    return len(database), database.expiring, database.average_left_ms()
+def _counts(database: Database) -> list[int]:
+    return [len(database), database.expiring, database.average_left_ms()]

@@ -4,7 +4,7 @@ It has the same value as in Redis, so that a copy can be compared with its origi
 keys, fields and members.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from functools import reduce
 from hashlib import sha1
 from operator import xor
@@ -29,7 +29,12 @@ MOST_MEMBERS: Final = 50_000
 """A digest of this many keys and members takes about 0.1 s, during which the server does nothing else."""
 
 _BYTES: Final = 20
-_STRING, _LIST, _SET, _SORTED_SET, _HASH = (number.to_bytes(4, "big") for number in range(5))
+# The numbers of the types in Redis.
+_STRING: Final = (0).to_bytes(4, "big")
+_LIST: Final = (1).to_bytes(4, "big")
+_SET: Final = (2).to_bytes(4, "big")
+_SORTED_SET: Final = (3).to_bytes(4, "big")
+_HASH: Final = (4).to_bytes(4, "big")
 _STREAM: Final = (6).to_bytes(4, "big")
 
 
@@ -40,18 +45,22 @@ def tf_digest(database: Database, args: list[bytes]) -> bytes:
     If keys are given, returns the digest of each value."""
     if len(args) > 1:
         named = [(key, database.get(key)) for key in args[1:]]
-        _check_size(_size(value for _, value in named))
+        _check_size(sum(_size(value) for _, value in named))
         return replies.array([_shown(_with_value(database, key, value, 0)) for key, value in named])
-    databases = database.shared.in_order()
-    _check_size(sum(len(each) for _, each in databases))
-    _check_size(sum(_size(value for _, value in each.items()) for _, each in databases))
+    return _shown(_digest_of_all(database.shared.in_order()))
+
+
+def _digest_of_all(databases: list[tuple[int, Database]]) -> int:
+    _check_size(sum(len(database) for _, database in databases))  # Counting only the keys is fast.
+    _check_size(sum(_size(value) for _, database in databases for _, value in database.items()))
     total = 0
-    for number, each in databases:
-        if len(each):
+    for number, database in databases:
+        if len(database):
             total = _mixed(total, number.to_bytes(4, "big"))
-        for key, value in each.items():
-            total ^= _hash(_bytes_of(_with_value(each, key, value, _mixed(0, key))))
-    return _shown(total)
+        for key, value in database.items():
+            of_key = _with_value(database, key, value, _mixed(0, key))
+            total ^= _hash(_bytes_of(of_key))
+    return total
 
 
 def _check_size(size: int) -> None:
@@ -59,9 +68,9 @@ def _check_size(size: int) -> None:
         raise CommandFailed(b"ERR there are more than %d keys and members" % MOST_MEMBERS)
 
 
-def _size(values: Iterable[Value | None]) -> int:
-    """The number of keys and members."""
-    return sum(1 if value is None or isinstance(value, bytes) else len(value) for value in values)
+def _size(value: Value | None) -> int:
+    """The number of members; 1 for a key that has none."""
+    return 1 if value is None or isinstance(value, bytes) else len(value)
 
 
 def _with_value(database: Database, key: bytes, value: Value | None, number: int) -> int:
@@ -79,8 +88,10 @@ def _with_value(database: Database, key: bytes, value: Value | None, number: int
             number = reduce(_mixed, value.items, _mixed(number, _LIST))
         case SortedSetValue():
             as_text = redis70.double_format(database) if redis70.applies(database) else shortest_double
-            places = (_hash(_bytes_of(_mixed(_mixed(0, member), as_text(score)))) for score, member in value.order)
-            number = reduce(xor, places, _mixed(number, _SORTED_SET))
+            number = _mixed(number, _SORTED_SET)
+            for score, member in value.order:
+                of_member = _mixed(_mixed(0, member), as_text(score))
+                number ^= _hash(_bytes_of(of_member))
         case _:
             assert isinstance(value, StreamValue), f"a type without a digest: {value.type_name!r}"
             number = reduce(_mixed, _words_of(value), _mixed(number, _STREAM))
@@ -88,16 +99,11 @@ def _with_value(database: Database, key: bytes, value: Value | None, number: int
 
 
 def _hashes_of_fields(fields: HashValue) -> Iterator[int]:
-    deadline_of = fields.deadline_of if isinstance(fields, ExpiringHashValue) else _no_deadline
     for name, content in fields.items():
         number = _mixed(_mixed(0, name), content)
-        if deadline_of(name) is not None:
+        if isinstance(fields, ExpiringHashValue) and fields.deadline_of(name) is not None:
             number ^= _hash(b"!!hexpire!!")
         yield _hash(_bytes_of(number))
-
-
-def _no_deadline(name: bytes) -> None:
-    pass
 
 
 def _words_of(value: StreamValue) -> Iterator[bytes]:

@@ -102,14 +102,14 @@ def _parse_conditions(words: list[bytes]) -> set[bytes]:
 
 
 def allows(options: Collection[bytes], present_ms: int | None, deadline_ms: int) -> bool:
-    """Whether the options allow the new deadline. Without a present one, it counts as never."""
+    """Whether NX, XX, GT and LT allow the new deadline. For GT and LT, a missing deadline counts as infinitely late."""
     if present_ms is None:
         return b"XX" not in options and b"GT" not in options
-    return not (
-        b"NX" in options
-        or (b"GT" in options and deadline_ms <= present_ms)
-        or (b"LT" in options and deadline_ms >= present_ms)
-    )
+    if b"GT" in options and deadline_ms <= present_ms:
+        return False
+    if b"LT" in options and deadline_ms >= present_ms:
+        return False
+    return b"NX" not in options
 
 
 @command("TTL key", since=1, arity=2, flags="readonly fast uses_time", example="greeting")

@@ -1,7 +1,7 @@
 """The internal commands for client tracking and keyspace notifications, which read the change feed.
 
 A write is executed on every server, and a script only on the leader. So the server of a client cannot tell which
-changes are the client's own, nor which keys its script has read. If it needs to know, it sends TF.CLIENT directly
+changes are the client's own, nor which keys its script has read. If it needs that, it sends TF.CLIENT directly
 before the client's command, in the same TF.EACH. The leader then adds a TF.READ to the effects for each read.
 A command that may wait is executed later, so it has the name of such a client in its ticket.
 """

@@ -42,12 +42,18 @@ class Ownership:
 def owner_of(database: Database, key: bytes) -> Ownership:
     """The owner of the lock at `key`. A key with other contents has none."""
     first = _first_entry(database.get(key))
-    return Ownership(int(first[:_DIGITS]), first[_DIGITS:]) if first[:_DIGITS].isdigit() else Ownership()
+    token = first[:_DIGITS]
+    if not token.isdigit():
+        return Ownership()
+    return Ownership(token=int(token), value=first[_DIGITS:])
 
 
 def _first_entry(contenders: Value | None) -> bytes:
+    """The value of the field with the lowest token; empty if the key is not a hash."""
+    if not isinstance(contenders, HashValue):
+        return b""
     if not isinstance(contenders, ExpiringHashValue):
-        return min(contenders.values()) if isinstance(contenders, HashValue) else b""
+        return min(contenders.values())
     if contenders.least is None:
         contenders.least = min(contenders.values())
     return contenders.least
@@ -71,7 +77,8 @@ def tf_acquire(database: Database, args: list[bytes]) -> bytes:
     """Append a contender to the queue of a lock. Returns its token, and that of the owner."""
     _, key, contender, duration, value = args
     token = next_token(database)
-    _put(database, key, contender, b"%0*d%b" % (_DIGITS, token, value), duration, b"hset")
+    entry = b"%0*d%b" % (_DIGITS, token, value)
+    _put(database, key, contender, entry, duration, event=b"hset")
     return replies.integers([token, owner_of(database, key).token])
 
 
@@ -92,7 +99,9 @@ def _put(database: Database, key: bytes, contender: bytes, entry: bytes, duratio
     deadline_ms = min(database.time_ms + to_integer(duration, minimum=1), MAX_DEADLINE_MS)
     first = _first_entry(database.get(key))
     contenders = expiring_for_change(database, key, [contender])
-    if contenders and contenders.get(contender, entry) == entry:  # A search would make a long queue quadratic.
+    # Unless an entry is replaced, `least` needs no search, which would make a long queue take quadratic time.
+    replaces_entry = contender in contenders and contenders[contender] != entry
+    if contenders and not replaces_entry:
         contenders.least = min(first, entry)
     contenders[contender] = entry
     contenders.deadlines.put(contender, deadline_ms)

@@ -87,16 +87,19 @@ def function_list(database: Database, args: list[bytes]) -> bytes:
             raise CommandFailed(b"ERR library name argument was not given")
     glob = compile_glob(b"*" if pattern is None else pattern.lower())
     libraries = database.shared.libraries.by_name
-    return replies.array([_library(one, with_code) for name, one in libraries.items() if glob.matches(name.lower())])
+    matching = [library for name, library in libraries.items() if glob.matches(name.lower())]
+    return replies.array([_library(library, with_code) for library in matching])
 
 
 def _library(library: Library, with_code: bool) -> bytes:
     fields = {
         b"library_name": replies.bulk(library.name),
         b"engine": replies.bulk(_ENGINE),
-        b"functions": replies.array(list(map(_function, library.functions))),
+        b"functions": replies.array([_function(function) for function in library.functions]),
     }
-    return replies.named(fields | {b"library_code": replies.bulk(library.code)} if with_code else fields)
+    if with_code:
+        fields[b"library_code"] = replies.bulk(library.code)
+    return replies.named(fields)
 
 
 def _function(function: LibraryFunction) -> bytes:
@@ -128,7 +131,8 @@ def function_flush(database: Database, args: list[bytes]) -> bytes:
 @command("FUNCTION DUMP", since=4, arity=2, flags="noscript", keys=None)
 def function_dump(database: Database, args: list[bytes]) -> bytes:
     """Return all libraries in a binary format, for FUNCTION RESTORE here or in Redis."""
-    return replies.bulk(dump_format.dump_libraries(one.code for one in database.shared.libraries.by_name.values()))
+    codes = [library.code for library in database.shared.libraries.by_name.values()]
+    return replies.bulk(dump_format.dump_libraries(codes))
 
 
 @command(
@@ -162,16 +166,19 @@ def function_kill(database: Database, args: list[bytes]) -> bytes:
 @command("FUNCTION HELP", since=4, arity=2, flags="loading stale", keys=None)
 def function_help(database: Database, args: list[bytes]) -> bytes:
     """List the FUNCTION commands."""
-    members = [one for one in command.commands if one.name.startswith("FUNCTION ")]
-    lines = [line for one in members for line in (one.usage.removeprefix("FUNCTION "), "    " + one.summary)]
-    return replies.subcommands(args[0], *map(str.encode, lines))
+    lines = []
+    for declared in command.commands:
+        if declared.name.startswith("FUNCTION "):
+            lines.append(declared.usage.removeprefix("FUNCTION ").encode())
+            lines.append(b"    " + declared.summary.encode())
+    return replies.subcommands(args[0], *lines)
 
 
 @command("TF.LIBRARIES (FLUSH | APPEND | REPLACE) [library …]", since=4, arity=-2, flags="write", keys=None)
 def tf_libraries(database: Database, args: list[bytes]) -> bytes:
     """Store libraries whose code the leader has run."""
     try:
-        added = list(map(decode_library, args[2:]))
+        added = [decode_library(encoded) for encoded in args[2:]]
     except msgspec.MsgspecError:
         raise CommandFailed(b"ERR the arguments must be encoded libraries") from None
     shared = database.shared

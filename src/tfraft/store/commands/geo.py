@@ -83,7 +83,9 @@ def geoadd(database: Database, args: list[bytes]) -> bytes:
     while start < len(args) and args[start].upper() in _ADD_OPTIONS:
         start += 1
     options = args[2:start]
-    if (len(args) - start) % 3 or {b"NX", b"XX"} <= set(map(bytes.upper, options)):
+    names = {option.upper() for option in options}
+    is_contradictory = b"NX" in names and b"XX" in names
+    if is_contradictory or (len(args) - start) % 3 != 0:
         raise BadSyntax
     words = [b"ZADD", args[1], *options]
     for longitude, latitude, member in zip(args[start::3], args[start + 1 :: 3], args[start + 2 :: 3], strict=True):
@@ -257,6 +259,8 @@ class _Search:
     def __init__(self, value: SortedSetValue, accepts: frozenset[bytes]) -> None:
         self.value = value
         self.accepts = accepts
+        self.is_new_form = bool(accepts & _FROM_AND_BY)
+        """True for GEOSEARCH and GEOSEARCHSTORE; False for the GEORADIUS commands."""
         self.centre: Position | None = None
         self.area_around: Callable[[Position], Area] | None = None
         self.seen: set[bytes] = set()
@@ -274,13 +278,16 @@ class _Search:
         self._check(name)
         unit_m, found = self._find()
         if self.destination is None:
-            return replies.array([self._shown(each, unit_m) for each in found])
-        scores = {each.member: each.distance_m / unit_m if self.stores_distances else each.score for each in found}
-        event = b"geosearchstore" if self.accepts & _FROM_AND_BY else b"georadiusstore"
+            return replies.array([self._shown(hit, unit_m) for hit in found])
+        if self.stores_distances:
+            scores = {hit.member: hit.distance_m / unit_m for hit in found}
+        else:
+            scores = {hit.member: hit.score for hit in found}
+        event = b"geosearchstore" if self.is_new_form else b"georadiusstore"
         return store_scores(database, self.destination, scores, event)
 
     def _parse_option(self, option: bytes, values: list[bytes]) -> int:
-        """The number of values that belong to the option."""
+        """Read one option, and return how many of the following `values` belong to it."""
         match option:
             case b"WITHDIST" | b"WITHHASH" | b"WITHCOORD" | b"ANY":
                 self.seen.add(option)
@@ -293,11 +300,11 @@ class _Search:
                 if self.count <= 0:
                     raise CommandFailed(b"ERR COUNT must be > 0")
                 return 1
-            case b"STORE" | b"STOREDIST" if values and option in self.accepts and not self.accepts & _FROM_AND_BY:
+            case b"STORE" | b"STOREDIST" if values and option in self.accepts and not self.is_new_form:
                 self.destination = values[0]
                 self.stores_distances = option == b"STOREDIST"
                 return 1
-            case b"STOREDIST" if option in self.accepts and self.accepts & _FROM_AND_BY:
+            case b"STOREDIST" if option in self.accepts and self.is_new_form:
                 self.stores_distances = True
                 return 0
             case _ if option in self.accepts & _FROM_AND_BY:
@@ -345,13 +352,12 @@ class _Search:
 
     def _check(self, name: bytes) -> None:
         """Fail if options are missing, or exclude each other."""
-        is_new_form = bool(self.accepts & _FROM_AND_BY)
         if self.destination is not None and self.seen & _SHOWN:
-            subject = b"GEOSEARCHSTORE" if is_new_form else b"STORE option in GEORADIUS"
+            subject = b"GEOSEARCHSTORE" if self.is_new_form else b"STORE option in GEORADIUS"
             raise CommandFailed(b"ERR %b is not compatible with WITHDIST, WITHHASH and WITHCOORD options" % subject)
-        if is_new_form and not self.seen & {b"FROMMEMBER", b"FROMLONLAT"}:
+        if self.is_new_form and not self.seen & {b"FROMMEMBER", b"FROMLONLAT"}:
             raise CommandFailed(b"ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + name)
-        if is_new_form and not self.seen & {b"BYRADIUS", b"BYBOX"}:
+        if self.is_new_form and not self.seen & {b"BYRADIUS", b"BYBOX"}:
             raise CommandFailed(b"ERR exactly one of BYRADIUS and BYBOX can be specified for " + name)
         if b"ANY" in self.seen and not self.count:
             raise CommandFailed(b"ERR the ANY argument requires COUNT argument")
@@ -367,7 +373,7 @@ class _Search:
             left = self.count - len(found) if is_any else None
             found += islice(_members_in(self.value, area, first, end), left)
         if self.order or (self.count and not is_any):
-            found.sort(key=lambda each: each.distance_m, reverse=self.order == b"DESC")
+            found.sort(key=lambda hit: hit.distance_m, reverse=self.order == b"DESC")
         return area.unit_m, found[: self.count or None]
 
     def _shown(self, found: _Found, unit_m: float) -> bytes:

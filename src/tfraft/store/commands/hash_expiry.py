@@ -195,7 +195,9 @@ def _one_in_units(fields: HashValue, name: bytes, from_ms: int, unit_ms: int) ->
     if name not in fields:
         return _NO_FIELD
     deadline_ms = fields.deadline_of(name) if isinstance(fields, ExpiringHashValue) else None
-    return _NO_DEADLINE if deadline_ms is None else -((from_ms - deadline_ms) // unit_ms)  # Rounded up, as in Redis.
+    if deadline_ms is None:
+        return _NO_DEADLINE
+    return (deadline_ms - from_ms + unit_ms - 1) // unit_ms  # Rounded up, as in Redis.
 
 
 @command(
@@ -233,7 +235,7 @@ _OF_HSETEX: Final = {
     **dict.fromkeys((*TIME_OPTIONS, b"KEEPTTL"), _ONE_EXPIRY % b"KEEPTTL"),
     **dict.fromkeys((b"FNX", b"FXX"), b"ERR Only one of FXX or FNX arguments can be specified"),
 }
-"""The options, each with the error if it is combined with another one that has the same error."""
+"""The allowed options, each with an error. Options with the same error exclude each other, and raise it if combined."""
 
 
 @record
@@ -312,7 +314,8 @@ def hgetex(database: Database, args: list[bytes]) -> bytes:
         database.put_expiring(args[1], expiring, _event_of(deadline_ms, database))
     elif b"PERSIST" in request.options and isinstance(fields, ExpiringHashValue):
         expiring = expiring_for_change(database, args[1], names)
-        if sum([expiring.deadlines.remove(name) for name in names]):
+        had_deadlines = [expiring.deadlines.remove(name) for name in names]
+        if any(had_deadlines):
             database.put_back(args[1], expiring, b"hpersist")
     return reply
 
@@ -335,7 +338,9 @@ def hsetex(database: Database, args: list[bytes]) -> bytes:
     values = request.words[1::2]
     fields = hash_for_change(database, args[1], names)
     exist = [name in fields for name in names]
-    if (b"FNX" in request.options and any(exist)) or (b"FXX" in request.options and not all(exist)):
+    if b"FNX" in request.options and any(exist):
+        return replies.integer(0)
+    if b"FXX" in request.options and not all(exist):
         return replies.integer(0)
     if deadline_ms is not None:
         expiring = expiring_for_change(database, args[1], names)

@@ -118,7 +118,8 @@ def hget(database: Database, args: list[bytes]) -> bytes:
 @command("HMGET hash field [field …]", since=1, arity=-3, flags="readonly fast", example="user name born")
 def hmget(database: Database, args: list[bytes]) -> bytes:
     """Return the values of fields of a hash, with nil for missing fields."""
-    return replies.strings(list(map(hash_at(database, args[1]).get, args[2:])))
+    fields = hash_at(database, args[1])
+    return replies.strings([fields.get(name) for name in args[2:]])
 
 
 @command("HEXISTS hash field", since=1, arity=3, flags="readonly fast", access="RO", example="user born")
@@ -171,7 +172,8 @@ def hincrby(database: Database, args: list[bytes]) -> bytes:
     """Add an integer to a field of a hash. Returns the new value."""
     increment = to_integer(args[3])
     fields = hash_for_change(database, args[1], args[2:3])
-    number = integer_sum(to_integer(fields.get(args[2], b"0"), b"ERR hash value is not an integer"), increment)
+    before = to_integer(fields.get(args[2], b"0"), b"ERR hash value is not an integer")
+    number = integer_sum(before, increment)
     fields.replace(args[2], b"%d" % number)
     database.put_back(args[1], fields, b"hincrby")
     return replies.integer(number)

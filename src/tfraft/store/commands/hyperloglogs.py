@@ -54,7 +54,8 @@ def pfcount(database: Database, args: list[bytes]) -> bytes:
 )
 def pfmerge(database: Database, args: list[bytes]) -> bytes:
     """Add the elements of HyperLogLogs to the first one."""
-    database.put_back(args[1], value_of(union(_registers_at(database, args[1:])), is_dense=False), b"pfadd")
+    registers = union(_registers_at(database, args[1:]))
+    database.put_back(args[1], value_of(registers, is_dense=False), b"pfadd")
     return replies.OK
 
 

@@ -196,7 +196,8 @@ def restore(database: Database, args: list[bytes]) -> bytes:
     elif isinstance(value, ExpiringHashValue):
         _restore_expiring(database, key, value, time_ms or None)
     elif is_complete:
-        database.shared.is_extended |= not isinstance(value, bytes | dict)
+        if not isinstance(value, bytes | dict):
+            database.shared.is_extended = True
         database.put_existing(key, value, time_ms or None, b"restore")
     elif isinstance(value, bytes | dict):
         database.put(key, value, time_ms or None, b"restore")
@@ -225,7 +226,10 @@ def _parse_restore_options(words: list[bytes]) -> set[bytes]:
         match words[place].upper(), words[place + 1 : place + 2]:
             case (b"REPLACE" | b"ABSTTL") as option, _:
                 options.add(option)
-            case (b"IDLETIME" | b"FREQ") as option, [text] if not options & {b"IDLETIME", b"FREQ"} - {option}:
+            case (b"IDLETIME" | b"FREQ") as option, [text]:
+                excluded = b"FREQ" if option == b"IDLETIME" else b"IDLETIME"
+                if excluded in options:
+                    raise BadSyntax
                 number = to_integer(text)
                 if option == b"IDLETIME" and number < 0:
                     raise CommandFailed(b"ERR Invalid IDLETIME value, must be >= 0")

@@ -54,7 +54,8 @@ class LcsOptions:
 def lcs(database: Database, args: list[bytes]) -> bytes:
     """Return the longest common subsequence of two strings."""
     try:
-        a, b = string_at(database, args[1]) or b"", string_at(database, args[2]) or b""
+        a = string_at(database, args[1]) or b""
+        b = string_at(database, args[2]) or b""
     except WrongType:
         raise CommandFailed(b"ERR The specified keys must contain string values") from None
     options = _parse_options(args[3:])
@@ -99,8 +100,8 @@ def _indexes(runs: list[CommonRun], options: LcsOptions) -> bytes:
             if options.with_run_length:
                 match.append(replies.integer(run.length))
             matches.append(replies.array(match))
-    length = replies.integer(sum(run.length for run in runs))
-    return b"%%2\r\n%b%b%b%b" % (replies.bulk(b"matches"), replies.array(matches), replies.bulk(b"len"), length)
+    length = sum(run.length for run in runs)
+    return replies.named({b"matches": replies.array(matches), b"len": replies.integer(length)})
 
 
 def _range(start: int, length: int) -> bytes:
@@ -113,7 +114,11 @@ def common_runs(a: bytes, b: bytes) -> Iterator[CommonRun]:
     end_a = len(a)
     end_b = len(b)
     length = 0
-    while end_a and (stop := (stops[end_a - 1] & ((1 << end_b) - 1)).bit_length()):
+    while end_a:
+        stops_before_end = stops[end_a - 1] & ((1 << end_b) - 1)
+        if not stops_before_end:
+            break
+        stop = stops_before_end.bit_length()  # The last of them, counted from 1.
         if length and stop < end_b:
             yield CommonRun(start_a=end_a, start_b=end_b, length=length)
             length = 0
@@ -134,15 +139,15 @@ def _stops(a: bytes, b: bytes) -> list[int]:
 
     It stops where both bytes are equal, and where this byte of `b` adds to the length: as the bytes differ there,
     skipping the byte of `a` keeps the length, and skipping the byte of `b` reduces it."""
-    every = (1 << len(b)) - 1
+    all_bits = (1 << len(b)) - 1
     alike_at = {byte: _places_of(byte, b) for byte in dict.fromkeys(a)}
-    adds_nothing = every
+    adds_nothing = all_bits
     stops = []
     for byte in a:
         alike = alike_at[byte]
         in_both = adds_nothing & alike
-        adds_nothing = ((adds_nothing + in_both) | (adds_nothing - in_both)) & every
-        stops.append((every - adds_nothing) | alike)
+        adds_nothing = ((adds_nothing + in_both) | (adds_nothing - in_both)) & all_bits
+        stops.append((all_bits - adds_nothing) | alike)
     return stops
 
 

@@ -168,9 +168,12 @@ def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[byt
     if count == 1:
         taken = [items.pop_left() if at_left else items.pop()]
     elif at_left:
-        taken = list(chain.from_iterable(items.delete(0, min(count, len(items)))))
+        pieces = items.delete(0, min(count, len(items)))
+        taken = list(chain.from_iterable(pieces))
     else:
-        taken = list(chain.from_iterable(items.delete(max(len(items) - count, 0), len(items))))[::-1]
+        pieces = items.delete(max(len(items) - count, 0), len(items))
+        taken = list(chain.from_iterable(pieces))
+        taken.reverse()
     event = b"lpop" if at_left else b"rpop"
     if len(items):
         database.put_back(key, present, event)
@@ -213,7 +216,7 @@ def _pop_first(database: Database, wanted: MultiPop) -> bytes:
 )
 def lmove(database: Database, args: list[bytes]) -> bytes:
     """Move an item from one end of a list to one end of another, and return it."""
-    return _move(database, args[1], args[2], _is_left(args[3]), _is_left(args[4]))
+    return _move(database, args[1], args[2], from_left=_is_left(args[3]), to_left=_is_left(args[4]))
 
 
 @command(
@@ -322,9 +325,8 @@ def _trim_unconfirmed(database: Database, key: bytes, start: int, stop: int, len
     place = (database.number, key)
     if place in deliveries.holders:
         taken = [items for _, items in deliveries.items_at(place)]
-        left, right = (
-            [each for items in taken if items.from_start is end for each in items.members] for end in (True, False)
-        )
+        left = [member for items in taken if items.from_start for member in items.members]
+        right = [member for items in taken if not items.from_start for member in items.members]
         kept = range(*_limits(start, stop, len(left) + length + len(right)))
         indexed = chain(enumerate(left), enumerate(reversed(right), len(left) + length))
         deliveries.forget_members(place, [item for index, item in indexed if index not in kept])
@@ -333,7 +335,8 @@ def _trim_unconfirmed(database: Database, key: bytes, start: int, stop: int, len
 def _limits(start: int, stop: int, length: int) -> tuple[int, int]:
     """The first index, and the one after the last. They are equal if nothing is in the range."""
     first = max(start + length, 0) if start < 0 else start
-    end = min(stop + length if stop < 0 else stop, length - 1) + 1
+    last = stop + length if stop < 0 else stop
+    end = min(last + 1, length)
     return (first, end) if first < end else (0, 0)
 
 
@@ -379,7 +382,7 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     count = _to_count_from_either_end(database, number)
     value = _list_for_change(database, key)
     most = abs(count) or MAX_INTEGER
-    removed = value.items.remove(item, most, count < 0)
+    removed = value.items.remove(item, most, from_end=count < 0)
     if removed:
         _put_back(database, key, value, b"lrem")
     if database.shared.deliveries.holders:
@@ -427,13 +430,13 @@ def _parse_search(database: Database, options: list[bytes]) -> _Search:
         if name == b"RANK":
             numbers[name] = _to_count_from_either_end(database, text)
         else:
-            numbers[name] = to_integer(text, b"ERR %b can't be negative" % name, 0)
+            numbers[name] = to_integer(text, b"ERR %b can't be negative" % name, minimum=0)
         if numbers.get(b"RANK") == 0:
             raise CommandFailed(
                 b"ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative "
                 b"to start from the end of the list"
             )
-    return _Search(numbers.get(b"RANK", 1), numbers.get(b"COUNT"), numbers.get(b"MAXLEN", 0))
+    return _Search(rank=numbers.get(b"RANK", 1), count=numbers.get(b"COUNT"), max_length=numbers.get(b"MAXLEN", 0))
 
 
 def _search(value: ListValue, item: bytes, search: _Search) -> list[int]:
@@ -442,13 +445,15 @@ def _search(value: ListValue, item: bytes, search: _Search) -> list[int]:
     skipped = abs(search.rank) - 1 if abs(search.rank) <= MAX_INTEGER else 0
     length = len(value)
     compared = min(search.max_length or length, length)
+    wanted_count = 1 if search.count is None else search.count
     found: list[int] = []
     for number, index in enumerate(value.items.indexes_of(item, from_end)):
-        if (length - 1 - index if from_end else index) >= compared:
+        distance = length - 1 - index if from_end else index
+        if distance >= compared:
             break
         if number >= skipped:
             found.append(index)
-            if len(found) == (1 if search.count is None else search.count):
+            if len(found) == wanted_count:
                 break
     return found
 

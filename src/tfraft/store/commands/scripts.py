@@ -89,7 +89,9 @@ def evalsha_ro(database: Database, args: list[bytes]) -> bytes:
 
 
 def _run(database: Database, args: list[bytes]) -> bytes:
-    return (run_logged_script if database.shared.has_log else run_own_script)(database, args)
+    if database.shared.has_log:
+        return run_logged_script(database, args)
+    return run_own_script(database, args)
 
 
 @command(
@@ -185,7 +187,9 @@ def tf_effects(database: Database, args: list[bytes]) -> bytes:
 @command("TF.KEEP sha1 [script USED|LOADED]", since=3, arity=-2, max_args=3, args_step=2, flags="write", keys=None)
 def tf_keep(database: Database, args: list[bytes]) -> bytes:
     """Store a script, or make a stored one the most recently used."""
-    script = Script(args[2], args[3] == b"LOADED") if len(args) > 2 else database.shared.scripts.get(args[1])
+    script = database.shared.scripts.get(args[1])
+    if len(args) > 2:
+        script = Script(text=args[2], is_loaded=args[3] == b"LOADED")
     if script is not None:
         note_use(database.shared, args[1], script)
     return replies.OK

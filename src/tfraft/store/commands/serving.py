@@ -5,7 +5,7 @@ of a client, which may be a whole transaction or script, `serve` executes the wa
 order. So no later command can overtake them. The reply stays in the state as a *delivery*, where the server of the
 client finds it when it applies the entry. TF.DELIVERED confirms the delivery, and TF.RETURN puts its items back.
 
-A server may fail in between, and no other one can know whether it has replied. TF.ABANDON then puts its deliveries
+A server may fail in between, and the others cannot find out whether it has replied. TF.ABANDON then puts its deliveries
 back (see `node/service/late_deliveries.py`). What such a failure can cost depends on the waiter:
 
 * At least once: the server replies at once. If it fails before it confirms, another client gets the items, too.
@@ -71,7 +71,8 @@ def tf_block(database: Database, args: list[bytes]) -> bytes:
         return replies.NIL
     shared.old_queues.remove([ticket])  # The client may have begun to wait before the cluster had this version.
     name_next_client(database, ticket)
-    delivery = _execute(database, inner, words, attempt, mode == AT_MOST_ONCE)
+    at_most_once = mode == AT_MOST_ONCE
+    delivery = _execute(database, inner, words, attempt, at_most_once)
     if delivery is not None:
         if needs_confirmation(inner, words, delivery.reply):
             shared.deliveries.put(ticket, delivery._replace(is_claimed=delivery.at_most_once))
@@ -82,7 +83,15 @@ def tf_block(database: Database, args: list[bytes]) -> bytes:
     later = words if inner.repeat_as is None else inner.repeat_as(database, words)
     keys = list(dict.fromkeys(wait.keys))
     shared.is_extended = True
-    shared.waiters.add(ticket, Waiter(database.number, later, attempt, mode == AT_MOST_ONCE, keys, wait.type_name))
+    waiter = Waiter(
+        database=database.number,
+        words=later,
+        attempt=attempt,
+        at_most_once=at_most_once,
+        keys=keys,
+        awaited=wait.type_name,
+    )
+    shared.waiters.add(ticket, waiter)
     shared.wait_listener.on_added()
     return replies.NIL if later == words else LATER + codec.encode(later)
 
@@ -100,7 +109,9 @@ def needs_confirmation(blocking: Command, words: list[bytes], reply: bytes) -> b
     """Whether a command that did not have to wait has taken something that could be put back."""
     if reply.startswith(b"-") or blocking.wait is None:
         return False
-    return blocking.taken is not None or (blocking.hand_back is not None and blocking.wait(words) is not None)
+    if blocking.taken is not None:
+        return True
+    return blocking.hand_back is not None and blocking.wait(words) is not None
 
 
 def _hand_out(shared: Shared, ticket: bytes) -> bytes:
@@ -109,7 +120,9 @@ def _hand_out(shared: Shared, ticket: bytes) -> bytes:
     return delivery.reply
 
 
-def _execute(database: Database, inner: Command, words: list[bytes], attempt: bytes, once: bool) -> Delivery | None:
+def _execute(
+    database: Database, inner: Command, words: list[bytes], attempt: bytes, at_most_once: bool
+) -> Delivery | None:
     """Execute a command that may wait; None if it finds nothing."""
     deadlines = {key: database.deadline_of(key) for key in inner.keys_in(words)} if database.expiring else {}
     reply = inner.run(database, words)
@@ -119,7 +132,15 @@ def _execute(database: Database, inner: Command, words: list[bytes], attempt: by
     if inner.taken is not None and not reply.startswith(b"-"):
         items = inner.taken(words, reply)
         items = items._replace(expires_ms=deadlines.get(items.key), order=database.changes)
-    return Delivery(database.number, words, attempt, once, reply, items, database.time_ms + CONFIRM_MS)
+    return Delivery(
+        database=database.number,
+        words=words,
+        attempt=attempt,
+        at_most_once=at_most_once,
+        reply=reply,
+        items=items,
+        deadline_ms=database.time_ms + CONFIRM_MS,
+    )
 
 
 # --- Serving ---
@@ -139,13 +160,16 @@ def serve(shared: Shared) -> None:
 
 
 def _serve_queue(shared: Shared, place: Place, awaited: bytes, known_replies: dict[int, bytes]) -> Iterable[bytes]:
-    """`known_replies` has an earlier reply of each length. The readers of a stream share one: they may be many."""
-    database = shared.database(place[0])
-    key = place[1]
+    """Serve the waiters in one queue, in order, and yield their tickets.
+
+    `known_replies` has an earlier reply of each length. With it, the many readers of a stream share one reply."""
+    number, key = place
+    database = shared.database(number)
     is_of_group = awaited.startswith(awaited_in(b""))  # The readers of a group get an error if it is gone.
     for ticket in shared.waiters.tickets_at(place, awaited):
         value = database.get(key)
-        if not is_of_group and not (isinstance(value, ChunkedValue) and value.type_name == awaited):
+        has_awaited_type = isinstance(value, ChunkedValue) and value.type_name == awaited
+        if not is_of_group and not has_awaited_type:
             return
         waiter = shared.waiters.by_ticket[ticket]
         inner = registry.ALL_COMMANDS[waiter.words[0].upper()]
@@ -170,12 +194,15 @@ def _for_key(blocking: Command, words: list[bytes], key: bytes) -> list[bytes]:
     if blocking.keys == ALL_BUT_LAST:
         return [words[0], key, words[-1]]
     if blocking.keys.are_counted:
-        return [*words[:2], b"1", key, *words[3 + int(words[2]) :]]
+        name, timeout, key_count, *rest = words
+        options = rest[int(key_count) :]
+        return [name, timeout, b"1", key, *options]
     if blocking.keys.after:
         wait = blocking.wait(words) if blocking.wait is not None else None
         assert wait is not None, "the command waits"
         count = len(wait.keys)
-        return [*words[: -2 * count], key, words[wait.keys.index(key) - count]]
+        ids = words[-count:]  # The command ends with the keys, and one ID for each.
+        return [*words[: -2 * count], key, ids[wait.keys.index(key)]]
     return words
 
 
@@ -191,7 +218,10 @@ def dismiss(shared: Shared, tickets: Iterable[bytes]) -> None:
 def take_back(shared: Shared, tickets: Iterable[bytes]) -> None:
     """Put back what was taken for these tickets."""
     taken: dict[Place, list[Items]] = {}
-    for delivery in filter(None, map(shared.deliveries.pop, tickets)):
+    for ticket in tickets:
+        delivery = shared.deliveries.pop(ticket)
+        if delivery is None:
+            continue
         hand_back = registry.ALL_COMMANDS[delivery.words[0].upper()].hand_back
         if delivery.items is not None and delivery.items.members:
             taken.setdefault((delivery.database, delivery.items.key), []).append(delivery.items)
@@ -211,8 +241,10 @@ def tf_abandon(database: Database, args: list[bytes]) -> bytes:
 def end_late_deliveries(shared: Shared, time_ms: int) -> None:
     """Before cluster version 5: start the second period of deliveries, or give them up."""
     deliveries = shared.deliveries
+    due = list(takewhile(lambda ticket: deliveries.by_ticket[ticket].deadline_ms <= time_ms, deliveries.by_ticket))
     late = []
-    for ticket, delivery in list(takewhile(lambda pair: pair[1].deadline_ms <= time_ms, deliveries.by_ticket.items())):
+    for ticket in due:
+        delivery = deliveries.by_ticket[ticket]
         if not delivery.is_overdue:
             deliveries.put(ticket, delivery._replace(deadline_ms=time_ms + CONFIRM_MS, is_overdue=True))
             deliveries.by_ticket.move_to_end(ticket)
@@ -222,7 +254,7 @@ def end_late_deliveries(shared: Shared, time_ms: int) -> None:
 
 
 def _abandon(shared: Shared, tickets: list[bytes]) -> None:
-    """The servers whose items are put back also lose their waiters, which would take the items again."""
+    """Give up deliveries. Also dismiss the waiters of the same servers, which would take the returned items again."""
     deliveries = shared.deliveries
     for ticket in tickets:
         if ticket in deliveries.by_ticket and deliveries.by_ticket[ticket].is_claimed:

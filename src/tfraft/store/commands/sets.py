@@ -215,8 +215,8 @@ def difference(sets: list[SetValue]) -> Iterator[bytes]:
 
 
 def _shallow(names: Iterator[bytes], depth: int) -> Iterator[bytes]:
-    """The same names. Deeply nested filters would overflow the stack of C."""
-    return names if depth % 100 else iter(list(names))
+    """The same names, collected in a list at every 100th level: deeply nested filters would overflow the C stack."""
+    return iter(list(names)) if depth % 100 == 0 else names
 
 
 @command("SUNION set [set …]", since=1, arity=-2, flags="readonly", keys=ALL_KEYS, example="colours palette")
@@ -322,8 +322,9 @@ def sdiffcard(database: Database, args: list[bytes]) -> bytes:
 
 def _sets_at(database: Database, keys: list[bytes]) -> list[SetValue]:
     """Like Redis, checks the types of all keys, even after a missing one."""
-    first, *others = (_set_at(database, key) for key in keys)
-    return [first, *dict(zip(keys[1:], others, strict=True)).values()]  # Repeating a later key changes nothing.
+    first = _set_at(database, keys[0])
+    others = {key: _set_at(database, key) for key in keys[1:]}  # Repeating a later key changes nothing.
+    return [first, *others.values()]
 
 
 def _store(database: Database, key: bytes, names: Iterable[bytes], event: bytes) -> bytes:

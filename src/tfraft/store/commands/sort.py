@@ -20,7 +20,7 @@ from tfraft.store.types.values import HashValue, SetValue, Value
 
 command = Declarations("key", categories="@dangerous @list @set @sortedset")
 
-_FLAGS: Final = {b"ASC": ("is_descending", False), b"DESC": ("is_descending", True), b"ALPHA": ("is_alpha", True)}
+_ARGUMENT_COUNTS: Final = {b"LIMIT": 2, b"GET": 1, b"BY": 1, b"STORE": 1}
 
 
 @record
@@ -45,7 +45,8 @@ class _Options:
 
 def _source_and_destination(args: list[bytes]) -> list[bytes]:
     """Only the last destination counts."""
-    return [args[1], *[key for option, key in pairwise(args[2:]) if option.upper() == b"STORE"][-1:]]
+    destinations = [key for option, key in pairwise(args[2:]) if option.upper() == b"STORE"]
+    return [args[1], *destinations[-1:]]
 
 
 @command(
@@ -109,36 +110,40 @@ def _sort(database: Database, args: list[bytes], may_store: bool) -> bytes:
 
 def _parse_options(words: list[bytes], may_store: bool) -> _Options:
     """If an option is repeated, the last one counts, but all GET patterns are used."""
-    flags = {"is_descending": False, "is_alpha": False}
-    values: dict[bytes, bytes] = {}
+    is_descending = False
+    is_alpha = False
+    by = None
     patterns: list[bytes] = []
-    limits = [0, -1]
+    start = 0
+    count = -1
+    destination = None
     rest = iter(words)
     for word in rest:
         name = word.upper()
-        if name in _FLAGS:
-            flag, value = _FLAGS[name]
-            flags[flag] = value
-            continue
-        arguments = list(islice(rest, 2 if name == b"LIMIT" else 1))
-        match name, arguments:
-            case b"LIMIT", [first, second]:
-                limits = [to_integer(first), to_integer(second)]
+        match name, list(islice(rest, _ARGUMENT_COUNTS.get(name, 0))):
+            case ((b"ASC" | b"DESC"), []):
+                is_descending = name == b"DESC"
+            case b"ALPHA", []:
+                is_alpha = True
+            case b"LIMIT", [start_text, count_text]:
+                start = to_integer(start_text)
+                count = to_integer(count_text)
             case b"GET", [pattern]:
                 patterns.append(pattern)
             case b"BY", [pattern]:
-                values[name] = pattern
+                by = pattern
             case b"STORE", [key] if may_store:
-                values[name] = key
+                destination = key
             case _:
                 raise BadSyntax
     return _Options(
-        **flags,
-        by=values.get(b"BY"),
+        is_descending=is_descending,
+        is_alpha=is_alpha,
+        by=by,
         patterns=patterns,
-        start=limits[0],
-        count=limits[1],
-        destination=values.get(b"STORE"),
+        start=start,
+        count=count,
+        destination=destination,
     )
 
 
@@ -176,14 +181,18 @@ def _sorted(database: Database, members: list[bytes], options: _Options) -> list
     if options.by is not None:
         weights = [_look_up(database, options.by, member) for member in members]
     if options.is_alpha:
-        found = sorted(
-            zip(weights, members, strict=True),
-            key=lambda pair: (pair[0] is not None, pair[0] or b""),
-            reverse=options.is_descending,
-        )
+        found = sorted(zip(weights, members, strict=True), key=_alphabetical, reverse=options.is_descending)
         return [member for _, member in found]
-    places = sorted(zip(map(_number, weights), members, strict=True))
-    return [member for _, member in (reversed(places) if options.is_descending else places)]
+    by_number = sorted(zip(map(_number, weights), members, strict=True))
+    if options.is_descending:
+        by_number.reverse()
+    return [member for _, member in by_number]
+
+
+def _alphabetical(weighted: tuple[bytes | None, bytes]) -> tuple[bool, bytes]:
+    """The sort key for ALPHA. Members without a weight come first."""
+    weight, _member = weighted
+    return weight is not None, weight or b""
 
 
 def _number(weight: bytes | None) -> float:
@@ -196,7 +205,7 @@ def _store(database: Database, key: bytes, items: list[bytes]) -> bytes:
     has_replaced = database.remove(key, b"" if items else b"del")
     feed = database.shared.feed
     if items:
-        notes_new_keys = feed.notes_new_keys
+        notes_new_keys = feed.notes_new_keys  # A key that is only replaced must not get the event `new`.
         feed.notes_new_keys = feed.notes_new_keys and not has_replaced
         database.create(key, ListValue(items), b"sortstore")
         feed.notes_new_keys = notes_new_keys

@@ -60,10 +60,12 @@ def _queued(args: list[bytes]) -> list[list[bytes]]:
 
 def _version_of_watched(args: list[bytes]) -> int:
     """Keys in other databases can be watched since version 2, and transactions can be fenced since version 4."""
-    end = 2 + 2 * (parse_integer(args[1]) or 0) if len(args) > 1 else 0
-    if any(version.startswith(FENCE) for version in args[3:end:2]):
+    count = parse_integer(args[1]) if len(args) > 1 else None
+    end = 2 + 2 * (count or 0)
+    versions = args[3:end:2]
+    if any(version.startswith(FENCE) for version in versions):
         return FENCED_LOCKS_SINCE
-    return 2 if any(b"@" in version for version in args[3:end:2]) else 1
+    return 2 if any(b"@" in version for version in versions) else 1
 
 
 @command(
@@ -116,7 +118,9 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
     left = MAX_EACH_BYTES
     version = database.shared.version
     ready = database.shared.waiters.ready
-    find, feed = COMMANDS.get, database.shared.feed  # Saves 2 % of a pipelined write.
+    # These two local variables save 2 % of a pipelined write.
+    find = COMMANDS.get
+    feed = database.shared.feed
     database.executed += len(args) - 2  # The TF.EACH itself was counted as one.
     commands = _decode_each(args[1:])
     if _execute_as_sets(database, args[1:], commands):
@@ -125,6 +129,7 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
         database.draws = 0
         feed.group += 1
         found = find(words[0]) if words else None
+        # Like `registry.resolve`, without its call, for the usual case of a valid command with a name in upper case.
         if (
             found is not None
             and found.since <= version
@@ -140,7 +145,7 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
             serve(database.shared)
         left -= len(answer)
         if left < 0:
-            left += len(answer)
+            left += len(answer)  # It is not sent, so later answers may use its room.
             answer = LEFT_OUT
         answers.append(answer)
     return codec.encode(answers)
@@ -151,7 +156,14 @@ def _decode_each(commands: list[bytes]) -> list[list[bytes]]:
     try:
         return list(map(codec.words_in, commands))
     except msgspec.MsgspecError:
-        return [[]] if len(commands) == 1 else [_decode_each([command])[0] for command in commands]
+        return [_decode_or_empty(encoded) for encoded in commands]
+
+
+def _decode_or_empty(encoded: bytes) -> list[bytes]:
+    try:
+        return codec.words_in(encoded)
+    except msgspec.MsgspecError:
+        return []
 
 
 def _execute_as_sets(database: Database, encoded: list[bytes], commands: list[list[bytes]]) -> bool:

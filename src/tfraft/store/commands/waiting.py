@@ -33,7 +33,7 @@ _UNITS_PER_SECOND: Final = 1 << 16_445  # See `LongDouble`.
 def parse_timeout(text: bytes) -> int:
     """The timeout in milliseconds, given in seconds, rounded up; 0 means forever. See `check_timeout` for its range."""
     seconds = to_long_double(text, b"ERR timeout is not a float or out of range")
-    return -(-seconds * 1000 // _UNITS_PER_SECOND)
+    return (seconds * 1000 + _UNITS_PER_SECOND - 1) // _UNITS_PER_SECOND
 
 
 def check_timeout(database: Database, text: bytes) -> None:

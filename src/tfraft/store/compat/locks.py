@@ -1,6 +1,6 @@
 """TF.LOCK: the operations of client libraries that use keys as locks.
 
-A client holds a lock if it knows the token that is the value of the key. Times are in milliseconds. All operations
+A client holds a lock if it has the token that is the value of the key. Times are in milliseconds. All operations
 return the number of keys, or 0 if they failed.
 
     ACQUIRE  set all keys to the token for this time, if none of them exists
@@ -58,8 +58,8 @@ def _renew(database: Database, keys: Sequence[bytes], token: bytes, duration_ms:
 
 
 def _restart(database: Database, keys: Sequence[bytes], token: bytes, duration_ms: int) -> int:
-    stays = any(database.deadline_of(key) is None for key in keys)
-    return 0 if stays else _renew(database, keys, token, duration_ms)
+    has_permanent_key = any(database.deadline_of(key) is None for key in keys)
+    return 0 if has_permanent_key else _renew(database, keys, token, duration_ms)
 
 
 def _prolong(database: Database, keys: Sequence[bytes], token: bytes, duration_ms: int) -> int:
@@ -68,7 +68,12 @@ def _prolong(database: Database, keys: Sequence[bytes], token: bytes, duration_m
 
 
 def _release(database: Database, keys: Sequence[bytes], token: bytes, duration_ms: int) -> int:
-    return sum(database.get(key) == token and database.remove(key) for key in keys)
+    released = 0
+    for key in keys:
+        if database.get(key) == token:
+            database.remove(key)
+            released += 1
+    return released
 
 
 _OPERATIONS: Final[dict[bytes, Operation]] = {

@@ -1,6 +1,6 @@
 """Before cluster version 4, commands behaved as in Redis 7.0 instead of 7.4, and old entries must still do so.
 
-Each handler that differs asks `applies`. Whatever only the old behaviour needs is in this file.
+Each handler that differs checks `applies`. The code that only the old behaviour needs is in this file.
 """
 
 from collections.abc import Callable

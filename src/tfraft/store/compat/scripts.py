@@ -160,7 +160,8 @@ class Interpreter:
         may_unpack = _MAY_UNPACK_RANGE.search(code) is not None
         try:
             try:
-                self.scripts[name] = script = CompiledScript(name, text, flags, runtime.compile(code), may_unpack)
+                script = CompiledScript(name, text, flags, runtime.compile(code), may_unpack)
+                self.scripts[name] = script
             except OutOfMemory:
                 self._forget_all()
                 runtime = self._new_runtime(MEMORY_BYTES)

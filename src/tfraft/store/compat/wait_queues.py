@@ -1,4 +1,4 @@
-"""Whose turn it is when a key gets members for which clients wait, before cluster version 3 (see `commands.serving`).
+"""The queues of clients that wait for members of a key, before cluster version 3 (see `commands.serving`).
 
 A command that may wait is sent as `TF.WAIT command ticket`. If it finds nothing, its ticket is appended to a queue for
 each of its keys. All servers apply the same log, so they all have the same queues. When a key gets members, each server
@@ -72,7 +72,8 @@ class WaitQueues:
             tickets = list(queue)
             self._forget(tickets)
         else:
-            tickets = list(islice(queue, max(count - len(self._called.get(key, ())), 0)))
+            already_called = len(self._called.get(key, ()))
+            tickets = list(islice(queue, max(count - already_called, 0)))
             if not tickets:
                 return
             self._called.setdefault(key, {}).update(dict.fromkeys(tickets))

@@ -61,9 +61,8 @@ def _note_taken(database: Database, ticket: bytes, words: list[bytes], reply: by
 
 def put_back_late(shared: Shared, time_ms: int) -> None:
     """Put back what was not confirmed in time. The earliest deadline comes first."""
-    put_back_taken(
-        shared, list(takewhile(lambda ticket: shared.old_taken[ticket].deadline_ms <= time_ms, shared.old_taken))
-    )
+    late = list(takewhile(lambda ticket: shared.old_taken[ticket].deadline_ms <= time_ms, shared.old_taken))
+    put_back_taken(shared, late)
 
 
 def put_back_taken(shared: Shared, tickets: list[bytes]) -> None:
@@ -72,14 +71,15 @@ def put_back_taken(shared: Shared, tickets: list[bytes]) -> None:
         taken = shared.old_taken.pop(ticket, None)
         taker = None if taken is None else registry.resolve(taken.words)
         if taken is not None and isinstance(taker, Command) and taker.taken is not None:
-            registry.run(shared.database(taken.database), _undo(taker.taken(taken.words, taken.reply)))
+            items = taker.taken(taken.words, taken.reply)
+            registry.run(shared.database(taken.database), _undo(items))
 
 
 def _undo(items: Items) -> list[bytes]:
+    """The command that puts the items back."""
     if items.scores is None:
         return [b"LPUSH" if items.from_start else b"RPUSH", items.key, *reversed(items.members)]
-    return [
-        b"ZADD",
-        items.key,
-        *(word for member, score in items.scores.items() for word in (b"%.17g" % score, member)),
-    ]
+    words = [b"ZADD", items.key]
+    for member, score in items.scores.items():
+        words += [b"%.17g" % score, member]
+    return words

@@ -100,8 +100,9 @@ class PayloadReader:
             return self.take(self.byte())
         match first:
             case b"\xc0" | b"\xc1" | b"\xc2":
-                return b"%d" % self.number(1 << self.byte() - 0xC0, is_signed=True)
-            case b"\xc3":
+                size = 1 << (self.byte() - 0xC0)  # An integer of 1, 2 or 4 bytes.
+                return b"%d" % self.number(size, is_signed=True)
+            case b"\xc3":  # A compressed string.
                 self.byte()
                 compressed_bytes = self.length()
                 expanded_bytes = self.length()
@@ -121,7 +122,9 @@ class PayloadReader:
         end = len(self._data)
         for _ in range(count):
             if place < end and (size := data[place]) < _SHORT:  # Without calls, this is four times faster.
-                texts.append(data[place + 1 : (place := place + 1 + size)])
+                start = place + 1
+                place = start + size
+                texts.append(data[start:place])
             else:
                 self._place = place
                 texts.append(self.string())
@@ -138,7 +141,8 @@ def _expanded(data: bytes, size: int) -> bytes:
     while place < end and len(text) <= size:
         code = data[place]
         if code < 32:
-            text += data[place + 1 : (place := place + code + 2)]
+            text += data[place + 1 : place + code + 2]
+            place += code + 2
             continue
         count = (code >> 5) + 2
         place += 3 if count == 9 else 2
@@ -146,11 +150,15 @@ def _expanded(data: bytes, size: int) -> bytes:
             break
         if count == 9:
             count += data[place - 2]
-        start = len(text) - ((code & 31) << 8 | data[place - 1]) - 1
+        distance = ((code & 31) << 8) | data[place - 1]
+        start = len(text) - distance - 1
         if start < 0:
             raise BadFormat("a reference to before the beginning")
         repeated = text[start : start + count]
-        text += repeated if len(repeated) == count else (repeated * (count // len(repeated) + 1))[:count]
+        if len(repeated) < count:  # The reference overlaps the bytes that it produces, so they repeat.
+            times = count // len(repeated) + 1
+            repeated = (repeated * times)[:count]
+        text += repeated
     if place > end or len(text) != size:
         raise BadFormat("another size than announced")
     return bytes(text)

@@ -12,6 +12,7 @@ _MANY: Final = 0xFFFF
 _LISTPACK_HEADER_BYTES: Final = 6
 _LISTPACK_INTEGERS: Final = {0xF1: 2, 0xF2: 3, 0xF3: 4, 0xF4: 8}
 _ZIPLIST_INTEGERS: Final = {0xC0: 2, 0xD0: 4, 0xE0: 8, 0xF0: 3, 0xFE: 1}
+_INTSET_FORMATS: Final = {2: "h", 4: "i", 8: "q"}
 _PADDED_SIZES: Final = {(1 << 7 * count) - 1: b"\0" + b"\xff" * count for count in (2, 3, 4)}
 """Redis 7 writes these sizes of items with one more byte than they need. Redis 8.8 and Valkey 9.1 do not."""
 
@@ -84,7 +85,8 @@ def _as_listpack_item(item: bytes | int) -> bytes:
         return pack("<BhB", 0xF1, item, 3) if abs(item) < 1 << 15 else pack("<BqB", 0xF4, item, 9)
     if len(item) < 64:
         return b"%c%b%c" % (0x80 | len(item), item, len(item) + 1)
-    data = (pack(">H", 0xE000 | len(item)) if len(item) < 4096 else pack("<BI", 0xF0, len(item))) + item
+    header = pack(">H", 0xE000 | len(item)) if len(item) < 4096 else pack("<BI", 0xF0, len(item))
+    data = header + item
     return data + (_PADDED_SIZES.get(len(data)) or _backward_size(len(data)))
 
 
@@ -122,6 +124,7 @@ def read_intset(reader: PayloadReader) -> list[bytes]:
     """The members of the next string, a set of integers."""
     data = reader.string()
     size, count = unpack_from("<II", data) if len(data) >= 8 else (0, 0)
-    if size not in (2, 4, 8) or len(data) != 8 + size * count:
+    if size not in _INTSET_FORMATS or len(data) != 8 + size * count:
         raise BadFormat("not a set of integers")
-    return [b"%d" % number for number in unpack(f"<{count}{ {2: 'h', 4: 'i', 8: 'q'}[size] }", data[8:])]
+    numbers = unpack(f"<{count}{_INTSET_FORMATS[size]}", data[8:])
+    return [b"%d" % number for number in numbers]

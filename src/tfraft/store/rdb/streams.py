@@ -54,7 +54,7 @@ def _id(entry_id: int) -> bytes:
 
 def _signed(number: int) -> int:
     """The number as a signed one of 64 bits."""
-    return (number + (1 << 63) & MAX_SEQUENCE) - (1 << 63)
+    return ((number + (1 << 63)) & MAX_SEQUENCE) - (1 << 63)
 
 
 def _node(entries: list[Entry]) -> list[bytes | int]:
@@ -94,7 +94,9 @@ def read_stream(kind: int, reader: PayloadReader) -> StreamValue:
     reader.check(count == len(value.entries) and last_id >= value.last_id, "the wrong length or last ID")
     value.last_id = last_id
     if kind >= WITH_COUNTERS:
-        _, value.max_deleted_id, value.entries_added = _read_id(reader), _read_id(reader), reader.length()
+        _read_id(reader)  # The first ID, which follows from the entries.
+        value.max_deleted_id = _read_id(reader)
+        value.entries_added = reader.length()
         reader.check(count <= value.entries_added <= MAX_INTEGER, "the wrong number of added entries")
     for _ in range(reader.length()):
         name = reader.string()
@@ -104,7 +106,8 @@ def read_stream(kind: int, reader: PayloadReader) -> StreamValue:
         value.add_group(name, ConsumerGroup(last_id, entries_read))
         _read_consumers(kind, reader, value.groups[name])
     if kind >= WITH_PRODUCERS:
-        _duration, _most, producers, _added, _duplicates = (reader.length() for _ in range(5))
+        numbers = [reader.length() for _ in range(5)]
+        _duration, _most, producers, _added, _duplicates = numbers
         reader.check(not producers, "idempotent producers")
     return value
 
@@ -119,7 +122,8 @@ def _read_node(reader: PayloadReader) -> Iterator[tuple[int, list[bytes]]]:
     items = iter(read_listpack(reader))
 
     def take(count: int) -> list[bytes]:
-        if len(taken := list(islice(items, min(count, MAX_INTEGER)))) != count:
+        taken = list(islice(items, min(count, MAX_INTEGER)))
+        if len(taken) != count:
             raise BadFormat("an incomplete node")
         return taken
 
@@ -138,8 +142,9 @@ def _read_node(reader: PayloadReader) -> Iterator[tuple[int, list[bytes]]]:
         reader.check(int(take(1)[0]) == item_count and bool(words), "an invalid entry")
         if not flags & _DELETED:
             left -= 1
-            time_ms = time_of(node_id) + time_difference & MAX_SEQUENCE
-            yield id_at(time_ms, node_id + sequence_difference & MAX_SEQUENCE), words
+            time_ms = (time_of(node_id) + time_difference) & MAX_SEQUENCE
+            sequence = (node_id + sequence_difference) & MAX_SEQUENCE
+            yield id_at(time_ms, sequence), words
     reader.check(not left and next(items, None) is None, "the wrong number of entries in a node")
 
 
@@ -158,6 +163,11 @@ def _read_consumers(kind: int, reader: PayloadReader, group: ConsumerGroup) -> N
     if kind >= WITH_RELEASED:
         reader.check(not reader.length(), "entries that XNACK has released")
     owner_of = dict(owners)
-    is_complete = len(owners) == len(owner_of) and sorted(owner_of) == [each[0] for each in deliveries]
-    reader.check(is_complete and all(each[2] <= MAX_INTEGER for each in deliveries), "invalid pending entries")
-    group.extend([(int.from_bytes(each), owner_of[each], ms, count) for each, ms, count in deliveries])
+    pending_ids = [packed_id for packed_id, _, _ in deliveries]
+    is_complete = len(owners) == len(owner_of) and sorted(owner_of) == pending_ids
+    reader.check(is_complete and all(count <= MAX_INTEGER for _, _, count in deliveries), "invalid pending entries")
+    pending = [
+        (int.from_bytes(packed_id), owner_of[packed_id], delivered_ms, count)
+        for packed_id, delivered_ms, count in deliveries
+    ]
+    group.extend(pending)

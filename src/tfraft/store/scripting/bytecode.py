@@ -7,7 +7,7 @@ Our libraries have no line numbers, so that Lua does not add theirs to errors.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from struct import Struct, unpack_from
+from struct import Struct
 from typing import Final
 
 _HEADER: Final = b"\x1bLuaQ\x00\x01\x04\x08\x04\x08\x00"
@@ -67,10 +67,10 @@ class _Reader:
 
     def _instructions(self, is_outermost: bool) -> None:
         count = self._int()
-        format_ = Struct(f"<{count}I")
-        instructions = unpack_from(format_.format, self._bytecode, self._at)
-        self.parts.append(format_.pack(*self._change(instructions, is_outermost)))
-        self._at += format_.size
+        layout = Struct(f"<{count}I")
+        instructions = layout.unpack_from(self._bytecode, self._at)
+        self.parts.append(layout.pack(*self._change(instructions, is_outermost)))
+        self._at += layout.size
 
     def _constant(self) -> None:
         kind = self._bytecode[self._at]
@@ -104,9 +104,10 @@ def in_outermost_function(instructions: Sequence[int], is_outermost: bool) -> It
     is_operand = False  # If the operand C of SETLIST is 0, the next word is a number, and not an instruction.
     for word in instructions:
         opcode = word & _OPCODES
-        target = word >> 6 & 0xFF
+        target = (word >> 6) & 0xFF
         source = word >> 23
-        yield _without_tail_call(word) if (is_outermost or target in with_globals) and not is_operand else word
+        may_replace = is_outermost or target in with_globals
+        yield _without_tail_call(word) if may_replace and not is_operand else word
         if opcode == _GET_GLOBAL:
             with_globals.add(target)
         elif opcode != _GET_TABLE or source != target:

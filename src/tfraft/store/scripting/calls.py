@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from functools import cache
+from math import isnan
 from typing import Any, Final
 
 from tfraft.store import replies
@@ -85,7 +86,7 @@ class ScriptCalls:
         """The error for a command that does not exist; None if it does."""
         words = _words(list(arguments), self._database)
         if isinstance(words, bytes):
-            return words[5:-2]
+            return words.removeprefix(b"-ERR ").removesuffix(b"\r\n")
         is_known = self._find(words) not in (_UNKNOWN, WRONG_COUNT)
         return None if is_known else b"Invalid command passed to redis.acl_check_cmd()"
 
@@ -212,23 +213,23 @@ def _forbidden(version: int) -> frozenset[bytes]:
     """The first words of the commands that scripts may not call in this cluster version."""
     known = {name: command for name, command in COMMANDS.items() if command.since <= version}
     names = _OF_CONNECTIONS | {name.split()[0] for name, command in known.items() if "noscript" in command.flags}
-    return names | redis70.NOT_IN_SCRIPTS if version < REDIS_74_SINCE else names
+    if version < REDIS_74_SINCE:
+        names |= redis70.NOT_IN_SCRIPTS
+    return names
 
 
 @cache
 def _usual_calls(version: int) -> dict[bytes, Command]:
     """The commands that need no further checks, by their names in upper and lower case."""
-    return {
-        name: command
-        for command in COMMANDS.values()
-        if command.since <= version
-        and not command.in_resp2
-        and command.wait is None
-        and " " not in command.name
-        and command.name not in _SORTS
-        and command.name.encode() not in _forbidden(version)
-        for name in (command.name.encode(), command.name.lower().encode())
-    }
+    calls = {}
+    for command in COMMANDS.values():
+        name = command.name.encode()
+        is_allowed = command.since <= version and name not in _forbidden(version)
+        has_other_form = bool(command.in_resp2) or command.name in _SORTS
+        if is_allowed and not has_other_form and command.wait is None and b" " not in name:
+            calls[name] = command
+            calls[name.lower()] = command
+    return calls
 
 
 def _words(arguments: list[Any], database: Database) -> list[bytes] | bytes:
@@ -241,7 +242,8 @@ def _words(arguments: list[Any], database: Database) -> list[bytes] | bytes:
         elif type(argument) in (int, float):
             # NaN has a sign in C, and is usually negative. Since Redis 7.2, zero has none.
             number = float(argument) if redis70.applies(database) else argument + 0.0
-            arguments[place] = b"-nan" if number != number else redis70.double_format(database)(number)
+            as_text = redis70.double_format(database)
+            arguments[place] = b"-nan" if isnan(number) else as_text(number)
         else:
             return _WRONG_TYPE
     return arguments or _NO_ARGUMENTS

@@ -16,7 +16,8 @@ FIRST_BYTE: Final = b"\x78"
 AT_ONCE_BYTES: Final = 16 * 1024 * 1024
 
 _PIECE_BYTES: Final = 256 * 1024
-_FIRST_SHORT_LIST: Final = 0x90
+_SHORT_LISTS: Final = range(0x90, 0xA0)
+"""The first bytes of lists with 0 to 15 items in MessagePack."""
 _LISTS: Final = {0xDC: 2, 0xDD: 4}
 _WORDS: Final = {0xC4: 1, 0xC5: 2, 0xC6: 4}
 """The size of the length that follows each first byte in MessagePack."""
@@ -58,7 +59,7 @@ class _Reader:
 
     def list_length(self) -> int:
         first = self.take(1)[0]
-        length = first - _FIRST_SHORT_LIST if first >> 4 == _FIRST_SHORT_LIST >> 4 else self._length(_LISTS, first)
+        length = first - _SHORT_LISTS.start if first in _SHORT_LISTS else self._length(_LISTS, first)
         if not length:
             raise CommandError("a list is empty")
         return length

@@ -68,7 +68,8 @@ class ScriptEffects:
     def read(self, database: Database, keys: list[bytes]) -> None:
         """Record that these keys were read, for client tracking (see `commands/feed.py`)."""
         if not self._read_keys.issuperset(keys):
-            reported, self._read_keys = self._read_keys, set()  # `write` would forget them.
+            reported = self._read_keys
+            self._read_keys = set()  # `write` clears this set, so `reported` is kept apart meanwhile.
             self.write(database.shared.first, registry.run, [b"TF.READ", *keys])
             reported.update(keys)
             self._read_keys = reported
@@ -91,7 +92,7 @@ def _writes_in(commands: list[bytes]) -> Iterable[list[bytes]] | None:
     if commands and commands[0].startswith(compressed.FIRST_BYTE):
         short = compressed.decompress_short(commands[0])
         if short is None:
-            deque(compressed.commands_in(commands[0]), maxlen=0)
+            deque(compressed.commands_in(commands[0]), maxlen=0)  # Check all of them, without keeping any.
             return compressed.commands_in(commands[0])
         commands = short
     writes = list(map(codec.words_in, commands))
@@ -114,7 +115,8 @@ def apply_effects(database: Database, args: list[bytes]) -> bytes:
     for words in writes:
         first.draws = 0
         try:
-            answer = registry.handler_for(words[0], len(words), version)(first, words)
+            handler = registry.handler_for(words[0], len(words), version)
+            answer = handler(first, words)
         except CommandFailed as failure:
             answer = failure.reply
         checksum = zlib.crc32(answer, checksum)

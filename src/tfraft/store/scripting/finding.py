@@ -3,17 +3,15 @@
 import re
 from collections.abc import Callable
 from functools import cache
-from itertools import filterfalse
 from operator import itemgetter
 from typing import Final
 
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry
 from tfraft.store.growth import compact_start, contains_expanding
-from tfraft.store.numbers import parse_integer
 from tfraft.store.repeats import repeats_too_often
 from tfraft.store.selection import IN
-from tfraft.store.transactions import EACH, EXEC
+from tfraft.store.transactions import EACH, EXEC, commands_in
 
 Replace = Callable[[list[bytes]], list[bytes]]
 
@@ -48,7 +46,7 @@ def _plain_test(is_also_compact: bool) -> Callable[[bytes], object]:
 
 def contains_script(command: bytes) -> bool:
     """Like `has_script`, for an encoded command."""
-    return needs_draft(command, False)
+    return needs_draft(command, has_memory_limit=False)
 
 
 def needs_draft(command: bytes, has_memory_limit: bool) -> bool:
@@ -63,12 +61,14 @@ def needs_draft(command: bytes, has_memory_limit: bool) -> bool:
     except CommandError:
         return False
     # For a batch of SETs, this takes half as long as searching their values.
-    if args[0] == EACH and all(map(is_plain, dict.fromkeys(map(_start_of, args[1:])))):
-        return False
+    if args[0] == EACH:
+        distinct_starts = dict.fromkeys(map(_start_of, args[1:]))
+        if all(map(is_plain, distinct_starts)):
+            return False
     if _may_have_script(command) and has_script(args):
         return True
     parts = args[1:] if args[0] == EACH else [command]
-    return has_memory_limit and any(map(contains_expanding, filterfalse(is_plain, parts)))
+    return has_memory_limit and any(contains_expanding(part) for part in parts if not is_plain(part))
 
 
 def is_script(args: list[bytes]) -> bool:
@@ -92,8 +92,10 @@ def has_script(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
 def is_repetitive(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
     """Whether the command, or one that it wraps, repeats too often (see `repeats`)."""
     command = registry.resolve(args)
-    if isinstance(command, bytes) or command.wraps is None:
-        return not isinstance(command, bytes) and repeats_too_often(command, args)
+    if isinstance(command, bytes):
+        return False
+    if command.wraps is None:
+        return repeats_too_often(command, args)
     return depth_left > 0 and any(is_repetitive(inner, depth_left - 1) for inner in command.wraps(args))
 
 
@@ -117,7 +119,7 @@ def replace_parts(
         return command
     name = args[0].upper()
     if name in (EACH, EXEC) and len(args) > 1 and depth_left:
-        start = 1 if name == EACH else 2 + 2 * max(parse_integer(args[1]) or 0, 0)
+        start = 1 if name == EACH else len(args) - len(commands_in(args))
         parts = [replace_parts(part, replace, selects, depth_left - 1) for part in args[start:]]
         return codec.encode(args[:start] + parts)
     start = 2 if name == IN and len(args) > 2 else 0

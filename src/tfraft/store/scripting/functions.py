@@ -87,7 +87,8 @@ def parse_function_call(libraries: Libraries, args: list[bytes]) -> tuple[Script
         raise CommandFailed(b"ERR Function not found")
     library, function = found
     key_count = checked_key_count(to_integer(args[2], b"ERR Bad number of keys provided"), args)
-    call = ScriptInvocation(
-        function.name, Script(library.code, is_loaded=True), key_count, args[0].upper() == b"FCALL_RO"
-    )
-    return call, library, Flags.of(function.flags)
+    script = Script(library.code, is_loaded=True)
+    only_reads = args[0].upper() == b"FCALL_RO"
+    call = ScriptInvocation(sha=function.name, script=script, key_count=key_count, only_reads=only_reads)
+    flags = Flags.of(function.flags)
+    return call, library, flags

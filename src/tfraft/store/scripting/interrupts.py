@@ -52,7 +52,11 @@ class Interrupts:
     def now_running(self, text: bytes | None, holder: object) -> None:
         """Note the coroutine that runs from now on, as `tostring` shows it, or None for the script itself."""
         self.resume()
-        self._coroutine = [(_address_in(text), (holder, self._main))] if text and self._main else []
+        if text and self._main:
+            keep_alive = (holder, self._main)
+            self._coroutine = [(_address_in(text), keep_alive)]
+        else:
+            self._coroutine = []
 
     def interrupt(self) -> None:
         """Call the hook after every instruction, until `resume`. Any thread may call this."""
@@ -67,8 +71,10 @@ class Interrupts:
 
     def close(self) -> None:
         """Release the interpreter, which refers to this object."""
-        self._main = self._coroutine = []
+        self._main = []
+        self._coroutine = []
 
     def _set_interval(self, instructions: int) -> None:
         for address, _holder in self._main + self._coroutine:
-            self._api.lua_sethook(address, _ADDRESS(self._api.lua_gethook(address)), _COUNT_MASK, instructions)
+            hook = _ADDRESS(self._api.lua_gethook(address))
+            self._api.lua_sethook(address, hook, _COUNT_MASK, instructions)

@@ -43,8 +43,16 @@ class ScriptResult:
     effects: ScriptEffects
 
 
+@record
+class _LoadedLibrary:
+    """A library that the interpreter has loaded: its code, and its functions by name."""
+
+    code: bytes
+    functions: dict[bytes, LuaFunction]
+
+
 class ScriptStopped(Exception):
-    """A script has not ended by itself, and its draft must be dropped. The message says why."""
+    """A script was stopped before its end, and its draft must be dropped. The message says why."""
 
 
 class ScriptRunner(ScriptCalls):
@@ -72,8 +80,7 @@ class ScriptRunner(ScriptCalls):
         self._interrupts = Interrupts()
         self._is_running = False
         self._compiled: dict[bytes, tuple[Flags, LuaFunction]] = {}
-        self._libraries: dict[bytes, tuple[bytes, dict[bytes, LuaFunction]]] = {}
-        """The code and the functions of each library that the interpreter has loaded."""
+        self._libraries: dict[bytes, _LoadedLibrary] = {}
         self.may_add: Callable[[], bool] = lambda: True
         """If this is false, a script that adds data is stopped, even if it has written or has the flag `allow-oom`."""
 
@@ -82,7 +89,10 @@ class ScriptRunner(ScriptCalls):
 
         `shortage` is the error for commands that add data, if there is no room for them."""
         self.sha = self.text = b""
-        self._database, self._effects, self._shortage, self._added_bytes = database, ScriptEffects(), shortage, 0
+        self._database = database
+        self._effects = ScriptEffects()
+        self._shortage = shortage
+        self._added_bytes = 0
         self._deadline = self.clock() + self.limits.time_s
         self._timeout = ""
         draws = database.shared.first.draws
@@ -131,7 +141,8 @@ class ScriptRunner(ScriptCalls):
 
     def _evaluate(self, args: list[bytes]) -> bytes:
         call = parse_call(self._database.shared, args)
-        return self._start(call, *self._compile(call.sha, call.script.text), args[3:])
+        flags, function = self._compile(call.sha, call.script.text)
+        return self._start(call, flags, function, args[3:])
 
     def _start(self, call: ScriptInvocation, flags: Flags, function: LuaFunction, arguments: list[bytes]) -> bytes:
         database = self._database
@@ -142,13 +153,17 @@ class ScriptRunner(ScriptCalls):
             raise CommandFailed(self._shortage)
         is_latest = next(reversed(database.shared.scripts), None) == call.sha
         if not (call.only_reads or call.script.is_loaded or is_latest):
-            self._keep(*(() if call.sha in database.shared.scripts else (call.script.text, b"USED")))
+            if call.sha in database.shared.scripts:
+                self._keep()
+            else:
+                self._keep(call.script.text, b"USED")
         reply = reply_of(call.sha, self.runtime.run(function, call.key_count, arguments))
         if reply.startswith(b",") or b"\n," in reply:  # replies.lua gives doubles the 17 digits of Redis 7.0.
-            return replies.with_lines(reply, lambda line: replies.double(float(line[1:])) if line[:1] == b"," else line)
+            return replies.with_lines(reply, _with_shortest_double)
         return reply
 
     def _keep(self, *words: bytes) -> None:
+        """Store the current script, or without `words`, mark it as the most recently used one (see TF.KEEP)."""
         self._effects.write(self._database.shared.first, registry.run, [b"TF.KEEP", self.sha, *words])
 
     # --- Functions ---
@@ -164,17 +179,18 @@ class ScriptRunner(ScriptCalls):
 
     def _call_function(self, args: list[bytes]) -> bytes:
         call, library, flags = parse_function_call(self._database.shared.libraries, args)
-        if library.name not in self._libraries or self._libraries[library.name][0] != library.code:
+        if library.name not in self._libraries or self._libraries[library.name].code != library.code:
             self._load_library(library.name, library.code)
         self.sha = call.sha
         self.text = library.code
-        return self._start(call, flags, self._libraries[library.name][1][call.sha], args[3:])
+        function = self._libraries[library.name].functions[call.sha]
+        return self._start(call, flags, function, args[3:])
 
     def _load_library(self, name: bytes, code: bytes) -> Library:
         self.sha = name
         self.text = code
         functions = self._started_runtime().load_library(code)
-        self._libraries[name] = code, {function.name: script for function, script in functions}
+        self._libraries[name] = _LoadedLibrary(code, {function.name: script for function, script in functions})
         return Library(name, code, [function for function, _ in functions])
 
     # --- The interpreter ---
@@ -268,7 +284,9 @@ class ScriptRunner(ScriptCalls):
             return lambda _, words: self.ask_server(words)
         if words[0].upper() not in (b"PUBLISH", b"SPUBLISH"):
             return super()._find(words)
-        return (lambda _, words: self._publish(words)) if len(words) == 3 else WRONG_COUNT
+        if len(words) != 3:
+            return WRONG_COUNT
+        return lambda _, words: self._publish(words)
 
     def _publish(self, words: list[bytes]) -> bytes:
         if not self._may_write:
@@ -277,3 +295,8 @@ class ScriptRunner(ScriptCalls):
         self._added_bytes += MEMBER_BYTES * len(words)
         self._check_effects()
         return replies.integer(self.count_receivers(words))
+
+
+def _with_shortest_double(line: bytes) -> bytes:
+    """A line of a reply. If it is a double, it gets the shortest text for the same number."""
+    return replies.double(float(line[1:])) if line.startswith(b",") else line

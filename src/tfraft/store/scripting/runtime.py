@@ -10,6 +10,7 @@ from collections.abc import Callable
 from functools import cache
 from hashlib import sha1
 from importlib.util import find_spec
+from math import inf
 from pkgutil import get_data
 from typing import Any, ClassVar, Final
 
@@ -40,7 +41,6 @@ _SOURCES: Final = {name: get_data(__package__, f"lua/{name}.lua") for name in (*
 """The files in the directory `lua`. They are read when the process starts: an upgrade may replace them while it runs,
 and scripts would then have other results than on the other servers."""
 _FLOATS: Final = {4: struct.Struct(">f"), 8: struct.Struct(">d")}
-_SINGLE_INFINITY: Final = {True: b"\xff\x80\0\0", False: b"\x7f\x80\0\0"}
 
 LuaFunction = Callable[..., Any]
 
@@ -125,6 +125,7 @@ class Runtime:
         script, registered = self._protected(self._shared[b"registering"], code)
         if (failure := self.run(script, 0, [])) is not None:
             raise CommandFailed(b"ERR Error registering functions: " + failure[1])
+        # Lua counts from 1. Each row has a name, a description, flags and a script.
         rows = [registered[place + 1] for place in range(len(registered))]
         if not rows:
             raise CommandFailed(b"ERR No functions registered")
@@ -244,7 +245,7 @@ def _float_to_bytes(number: float, size: int) -> bytes:
     try:
         return _FLOATS[size].pack(number)
     except OverflowError:
-        return _SINGLE_INFINITY[number < 0]
+        return _FLOATS[4].pack(-inf if number < 0 else inf)  # Only the format with 4 bytes can overflow.
 
 
 _HELPERS: Final[dict[str, LuaFunction]] = {

@@ -46,11 +46,13 @@ def parse_call(shared: Shared, args: list[bytes]) -> ScriptInvocation:
     sha = args[1].lower() if by_sha else sha_of(args[1])
     if len(sha) != _SHA_BYTES:
         raise CommandFailed(_NO_SCRIPT)
-    script = shared.scripts.get(sha) or (None if by_sha else Script(args[1], is_loaded=False))
+    script = shared.scripts.get(sha)
+    if script is None and not by_sha:
+        script = Script(args[1], is_loaded=False)
     count = checked_key_count(to_integer(args[2]), args)
     if script is None:
         raise CommandFailed(_NO_SCRIPT)
-    return ScriptInvocation(sha, script, count, name.endswith(b"_RO"))
+    return ScriptInvocation(sha, script, key_count=count, only_reads=name.endswith(b"_RO"))
 
 
 def checked_key_count(count: int, args: list[bytes]) -> int:
@@ -64,21 +66,25 @@ def checked_key_count(count: int, args: list[bytes]) -> int:
 
 def sha_of(text: bytes) -> bytes:
     """The SHA-1 in hexadecimal."""
-    return _recent_sha(text) if len(text) <= _MAX_CACHED_BYTES else _recent_sha.__wrapped__(text)
+    return _cached_sha(text) if len(text) <= _MAX_CACHED_BYTES else _sha(text)
 
 
-@lru_cache(64)
-def _recent_sha(text: bytes) -> bytes:
+def _sha(text: bytes) -> bytes:
     return sha1(text, usedforsecurity=False).hexdigest().encode()
+
+
+_cached_sha: Final = lru_cache(64)(_sha)
 
 
 def note_use(shared: Shared, sha: bytes, script: Script) -> None:
     """Store a script. Unless it is loaded, it becomes the most recently used one, and may replace the oldest."""
     scripts = shared.scripts
-    is_new = not script.is_loaded and scripts.pop(sha, None) is None
+    is_new = not script.is_loaded and sha not in scripts
+    if not script.is_loaded:
+        scripts.pop(sha, None)  # Adding it again moves it to the end.
     scripts[sha] = script
     shared.is_extended = True
     if is_new:
-        unloaded = [name for name, each in scripts.items() if not each.is_loaded]
+        unloaded = [name for name, stored in scripts.items() if not stored.is_loaded]
         for name in unloaded[:-MAX_UNLOADED]:
             del scripts[name]

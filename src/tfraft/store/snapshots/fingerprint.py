@@ -86,7 +86,8 @@ def members_of(rows: Iterable[tuple[int, Row]]) -> Iterator[object]:
             case Ext():
                 data = bytes(content.data)
                 kind = _KINDS.get(content.code)
-                for member in (data,) if kind is None else kind.members_in(data):
+                members = [data] if kind is None else kind.members_in(data)
+                for member in members:
                     yield content.code, key, deadline_ms, member, *database
             case _:
                 assert_never(content)

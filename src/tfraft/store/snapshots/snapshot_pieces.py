@@ -39,7 +39,8 @@ def write_stream(kind: bytes, version: int, head: object, rows: Iterable[tuple[i
     Rows are requested only when the next piece is, and encoded before it is returned."""
     yield _frame((kind, version, head))
     batch: list[object] = []
-    batch_bytes = count = 0
+    batch_bytes = 0
+    count = 0
     for row_bytes, row in rows:
         batch.append(row)
         batch_bytes += row_bytes
@@ -70,7 +71,9 @@ class StreamReader:
 
         If `oldest` is given, the versions from that one to `version` are accepted."""
         seen_kind, self.version, head = self._decode(_HEADER)
-        if seen_kind != kind or not (version if oldest is None else oldest) <= self.version <= version:
+        if oldest is None:
+            oldest = version
+        if seen_kind != kind or not oldest <= self.version <= version:
             raise ForeignData(
                 f"expected a snapshot of {kind!r} in version {version}, "
                 f"found {seen_kind[:40]!r} in version {self.version}"

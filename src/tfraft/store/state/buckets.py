@@ -78,7 +78,7 @@ def places_in(used: bytes | bytearray, first: int = 0) -> Iterator[int]:
 def free_buckets(buckets: list[Bucket]) -> Iterator[None]:
     """Free the memory of unused buckets, several thousand keys per step."""
     freed = 0
-    buckets[:] = filter(attrgetter("values"), buckets)  # A small store has hardly any others than empty ones.
+    buckets[:] = filter(attrgetter("values"), buckets)  # Drop the empty ones in C: in a small store, nearly all are.
     while buckets:
         freed += len(buckets.pop().values)
         if freed >= FREED_AT_ONCE:
@@ -92,7 +92,8 @@ def free_flushed(buckets: list[Bucket]) -> Iterator[None]:
     A snapshot may still read them, so they must not change. Copies, which share their chunks, are dissolved instead."""
     copies: list[ChunkedValue] = []
     seen = 0
-    for values in (bucket.values.values() for bucket in buckets):
+    for bucket in buckets:
+        values = bucket.values.values()
         copies += [value.copy() for value in values if isinstance(value, ChunkedValue) and len(value) > FREED_AT_ONCE]
         seen += len(values)
         if seen >= FREED_AT_ONCE:
@@ -115,14 +116,15 @@ def free_members(members: HashValue | SetValue) -> Iterator[None]:
 
 def key_at(number: int, buckets: list[Bucket], sizes: list[int]) -> bytes:
     """The key with this position in the order of the buckets, given the number of keys in each group of them."""
-    group, number = row_of(number, sizes)
-    in_group = [buckets[place] for place in range(group << GROUP_BITS, (group + 1) << GROUP_BITS)]
-    row, number = row_of(number, [len(bucket.values) for bucket in in_group])
-    return next(islice(in_group[row].values, number, None))
+    group, number_in_group = row_of(number, sizes)
+    group_buckets = [buckets[place] for place in range(group << GROUP_BITS, (group + 1) << GROUP_BITS)]
+    row, number_in_bucket = row_of(number_in_group, [len(bucket.values) for bucket in group_buckets])
+    return next(islice(group_buckets[row].values, number_in_bucket, None))
 
 
 def row_of(number: int, sizes: list[int]) -> tuple[int, int]:
     """The row that contains item `number`, given the sizes of the rows, and the item's position in that row."""
     ends = list(accumulate(sizes))
     row = bisect_right(ends, number)
-    return row, number - ends[row] + sizes[row]
+    row_start = ends[row] - sizes[row]
+    return row, number - row_start

@@ -50,6 +50,7 @@ _PACKED_AT_ONCE: Final = 256
 _PART_BYTES: Final = 300
 """The approximate memory for a part of the history, in addition to its packed records."""
 _WIDTH: Final = 6
+"""The number of fields in a record. The next three constants are the positions of fields."""
 _GROUP: Final = 1
 _KEY: Final = 3
 _CONTENT: Final = 4
@@ -72,6 +73,7 @@ class ChangeRecords:
 
     def __iter__(self) -> Iterator[ChangeRecord]:
         fields = iter(self._fields)
+        # All six arguments are the same iterator, so each tuple gets the next six fields.
         return zip(fields, fields, fields, fields, fields, fields, strict=True)
 
     def __len__(self) -> int:
@@ -83,6 +85,7 @@ class ChangeRecords:
 
 
 _discard: Final[Callable[[ChangeRecord], None]] = deque[object](maxlen=0).extend
+"""Does nothing, faster than a function in Python."""
 
 
 class ChangeFeed:
@@ -109,14 +112,20 @@ class ChangeFeed:
         self._limit_bytes = 0
         self._offset = 0
         """The difference between `revision` and `changes`."""
-        self._start = self._published = 0
-        """Positions in `_fields`: where the history starts, and where the published records end."""
+        self._start = 0
+        """The position in `_fields` where the history starts."""
+        self._published = 0
+        """The position in `_fields` where the published records end."""
         self._parts: deque[tuple[int, bytes, _Unpack]] = deque()
         """The packed records before `_fields`, each part with the `changes` of its last one. No group is split."""
         self._packed_early: list[Any] = []
         """The fields of records that are in a part already, but not yet published."""
         self._large: dict[int, bytes] = {}
-        self._oldest_large = self._size_bytes = self._large_bytes = 0
+        """The large strings, by consecutive numbers from `_oldest_large` on."""
+        self._oldest_large = 0
+        self._large_bytes = 0
+        self._size_bytes = 0
+        """The approximate memory for `_parts`."""
 
     def keep(self, limit_bytes: int, revision: int, changes: int) -> None:
         """Keep the records from now on, in about this much memory, and as much again for large strings."""
@@ -126,16 +135,18 @@ class ChangeFeed:
 
     def observe(self, on_change: OnChange | None) -> None:
         """Call `on_change` with the key of each record at once, or with None if any key may have changed."""
-        self.record = append = self._fields.extend if self._limit_bytes else _discard
-        if on_change is not None:
+        append = self._fields.extend if self._limit_bytes else _discard
+        if on_change is None:
+            self.record = append
+            return
 
-            def record(fields: ChangeRecord) -> None:
-                append(fields)
-                *_, key, _, event = fields
-                if event not in (NEXT_CLIENT, READ):
-                    on_change(None if event in (FLUSHED, REPLACED) else key)
+        def append_and_notify(fields: ChangeRecord) -> None:
+            append(fields)
+            *_, key, _content, event = fields
+            if event not in (NEXT_CLIENT, READ):
+                on_change(None if event in (FLUSHED, REPLACED) else key)
 
-            self.record = record
+        self.record = append_and_notify
 
     def hold(self, value: bytes) -> int:
         """Keep a large string, and return its number. The oldest ones are released to make room for it."""
@@ -190,8 +201,9 @@ class ChangeFeed:
         self._published = 0
 
     def _add_part(self, last_changes: int, packed: bytes, unpack: _Unpack) -> None:
-        """Remove the oldest parts if the history is too large, before it grows: a large transaction must reach its
-        watchers."""
+        """Append a part to the history, after removing the oldest parts if the history is too large.
+
+        In this order, the new part always stays, so that even a large transaction reaches its watchers."""
         while self._size_bytes > self._limit_bytes:
             changes, oldest, _ = self._parts.popleft()
             self.oldest_revision = changes + self._offset
@@ -226,19 +238,22 @@ class ChangeFeed:
         changes = revision - self._offset
         found: list[Any] = []
         for fields, start in self._runs_after(changes):
-            places = range(start, len(fields), _WIDTH)
-            rest = places[bisect_right(places, changes, key=fields.__getitem__) :]
+            # The position of each record in `fields`. Its first field is `changes`, by which they are sorted.
+            positions = range(start, len(fields), _WIDTH)
+            later = positions[bisect_right(positions, changes, key=fields.__getitem__) :]
             missing = count - len(found) // _WIDTH
-            if len(rest) >= missing:
-                groups = range(rest.start + _GROUP, len(fields), _WIDTH)
-                missing = bisect_right(groups, fields[groups[missing - 1]], key=fields.__getitem__)
-                return ChangeRecords(found + fields[rest.start : rest.start + missing * _WIDTH])
-            found += fields[rest.start :]
+            if len(later) >= missing:
+                group_positions = range(later.start + _GROUP, len(fields), _WIDTH)
+                last_group = fields[group_positions[missing - 1]]
+                taken = bisect_right(group_positions, last_group, key=fields.__getitem__)
+                return ChangeRecords(found + fields[later.start : later.start + taken * _WIDTH])
+            found += fields[later.start :]
         return ChangeRecords(found)
 
     def _runs_after(self, changes: int) -> Iterator[tuple[list[Any], int]]:
         """The lists of fields that may have later records, each with the position at which the history starts."""
-        for _, packed, unpack in islice(self._parts, bisect_right(self._parts, changes, key=itemgetter(0)), None):
+        first_part = bisect_right(self._parts, changes, key=itemgetter(0))
+        for _, packed, unpack in islice(self._parts, first_part, None):
             yield unpack(packed), 0
         yield self._fields, self._start
 
@@ -262,5 +277,6 @@ def _fields_of_sets(changes: int, group: int, keys: Sequence[bytes], values: Seq
 
 
 def _unpack_sets(changes: int, group: int, packed: bytes) -> list[Any]:
-    _, keys, values = zip(*map(codec.words_in, _unpack(packed)), strict=True)
+    commands = map(codec.words_in, _unpack(packed))
+    _names, keys, values = zip(*commands, strict=True)
     return _fields_of_sets(changes, group, keys, values)

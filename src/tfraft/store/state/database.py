@@ -59,7 +59,7 @@ class Database(Keyspace):
 
     def __init__(self, shared: "Shared | None" = None) -> None:
         super().__init__()
-        self.shared = shared or Shared(self)
+        self.shared = Shared(self) if shared is None else shared
         """The state that is common to all databases."""
         self.number = 0
         """The number of this database in SELECT."""
@@ -83,7 +83,8 @@ class Database(Keyspace):
         If the deadline is not later than log time, the key is removed."""
         place = crc32(key) & BUCKET_MASK
         bucket = self._buckets[place]
-        if bucket is self._frozen[place]:  # `_own` checks this, too, but calling it costs a pipelined SET 3 %.
+        # Copy the bucket if a snapshot needs it. `_own` checks this, too, but calling it costs a pipelined SET 3 %.
+        if bucket is self._frozen[place]:
             bucket = self._own(place)
         before = bucket.values.get(key)
         if before is None:
@@ -93,12 +94,13 @@ class Database(Keyspace):
             if isinstance(before, StreamValue):
                 self._end_waits(key, before)
         self._versions[place] = self.changes = self.changes + 1
-        if type(value) is bytes and len(value) < LARGE_BYTES:  # Like the other case, without the calls.
+        if type(value) is bytes and len(value) < LARGE_BYTES:  # The same as the `else` branch, but saves its calls.
             bucket.values[key] = value
             shared = self.shared
             shared.feed.record((shared.first.changes, shared.feed.group, self.number, key, value, event))
         else:
-            self._record(key, bucket.put(key, value), event)
+            bucket.put(key, value)
+            self._record(key, value, event)
         if deadline_ms is not None or key in bucket.deadlines:
             if deadline_ms is not None and event == b"set":
                 self.note(key, b"expire")
@@ -112,14 +114,19 @@ class Database(Keyspace):
         for key, value in zip(keys, values, strict=True):
             place = crc32(key) & BUCKET_MASK
             bucket = buckets[place]
-            is_free = bucket is not (self._frozen[place] if is_frozen else EMPTY) and key not in bucket.deadlines
-            if is_free and ((before := bucket.values.get(key)) is None or type(before) is bytes):
-                if before is None:
-                    self._count_new_key(place, key)
-                bucket.values[key] = value
-                versions[place] = self.changes = self.changes + 1
-            else:
+            # Without a snapshot, `_frozen` has only EMPTY, and need not be read.
+            must_copy = bucket is (self._frozen[place] if is_frozen else EMPTY)
+            if must_copy or key in bucket.deadlines:
                 self.put(key, value)
+                continue
+            before = bucket.values.get(key)
+            if before is None:
+                self._count_new_key(place, key)
+            elif type(before) is not bytes:
+                self.put(key, value)
+                continue
+            bucket.values[key] = value
+            versions[place] = self.changes = self.changes + 1
 
     def create(self, key: bytes, value: ChunkedValue, event: bytes = b"") -> None:
         """Set `key` to a new list, sorted set or stream, which replaces any earlier value and its deadline.
@@ -249,7 +256,8 @@ class Database(Keyspace):
         self._sizes = [0] * len(self._sizes)
         self._deadlines = Deadlines()
         self._field_deadlines = None
-        self.expiring = self._sum_of_deadlines_ms = 0
+        self.expiring = 0
+        self._sum_of_deadlines_ms = 0
         self.free(free_flushed(old))
         self.shared.waiters.signal_all()
         if self.shared.old_queues.queues:
@@ -277,23 +285,25 @@ class Database(Keyspace):
         feed.record((shared.first.changes, feed.group, self.number, key, content, event))
 
     def call_waiting(self, key: bytes, *, is_new: bool = True) -> None:
-        """Call the clients that wait for members of `key`, if it has any.
+        """Wake the clients that wait for members of `key`, if it has any.
 
-        `create`, `put_back` and `put_existing` do this. If not `is_new`, clients that do not take members away were
-        called earlier."""
+        `create`, `put_back` and `put_existing` do this. Pass `is_new=False` if the key has not changed: clients that
+        only read, as with XREAD, were then already woken."""
         value = self.get(key)
         if isinstance(value, ChunkedValue):
-            if is_new:  # The hints of `waiting`, which differ between servers, must not affect the state.
+            if (
+                is_new
+            ):  # Other calls come from `old_queues`, which differ between servers and must not affect the state.
                 self.shared.waiters.signal((self.number, key))
             queues = self.shared.old_queues.queues
-            for what in value.awaited():
-                if (self, key, what) in queues:
-                    count = value.count_awaited(what)  # Takes longer than all else, if a stream has many groups.
+            for awaited in value.awaited():
+                if (self, key, awaited) in queues:
+                    count = value.count_awaited(awaited)  # This is slow if a stream has many groups.
                     if count or (count is None and is_new):
-                        self.shared.old_queues.call((self, key, what), count)
+                        self.shared.old_queues.call((self, key, awaited), count)
 
     def _end_waits(self, key: bytes, former: StreamValue) -> None:
-        """Call the clients that wait for entries of a consumer group: as the stream is gone, they get an error."""
+        """Wake the clients that wait for entries of a consumer group: as the stream is gone, they get an error."""
         self.shared.waiters.signal((self.number, key))
         for name in former.groups:
             self.shared.old_queues.end((self, key, awaited_in(name)))
@@ -312,10 +322,10 @@ class Database(Keyspace):
             self.note(key, b"persist" if deadline_ms is None else b"expire")
         self._set_deadline(place, key, deadline_ms, b"del")
 
-    def _set_deadline(self, place: int, key: bytes, deadline_ms: int | None, removal: bytes) -> None:
+    def _set_deadline(self, place: int, key: bytes, deadline_ms: int | None, removal_event: bytes) -> None:
         bucket = self._own(place)
         if deadline_ms is not None and deadline_ms <= self.time_ms:
-            self.remove(key, removal)
+            self.remove(key, removal_event)
             return
         if key in bucket.deadlines:
             self._forget_deadline(bucket, key)
@@ -336,15 +346,21 @@ class Database(Keyspace):
 
         Returns whether there may be more: call it again before anything else uses the database."""
         self.time_ms = time_ms
-        enough = self.expired + EXPIRED_AT_ONCE
-        while self.expiring and (first := self._deadlines.first()) is not None and first[0] <= time_ms:
-            if self.expired >= enough:
+        max_expired = self.expired + EXPIRED_AT_ONCE
+        while self.expiring:
+            first = self._deadlines.first()
+            if first is None:  # A draft has no items for the deadlines of the real database.
+                break
+            deadline_ms, place = first
+            if deadline_ms > time_ms:
+                break
+            if self.expired >= max_expired:
                 return True
             # Expire only for current items: outdated ones differ between servers, and the order of removal determines
             # the versions.
             if is_current(first, self._buckets):
-                self._expire(first[1])
-            self._deadlines.update(first[1], self._buckets)
+                self._expire(place)
+            self._deadlines.update(place, self._buckets)
         return self._field_deadlines is not None and self._expire_fields(self._field_deadlines)
 
     def _expire(self, place: int) -> None:
@@ -354,18 +370,20 @@ class Database(Keyspace):
         self.expired += len(expired)
 
     def _expire_fields(self, deadlines: FieldDeadlines) -> bool:
+        """Remove a few thousand expired fields. Returns whether there may be more."""
         removed = 0
-        while (first := deadlines.first(self.get)) is not None and first[0] <= self.time_ms:
+        while (first := deadlines.first(self.get)) is not None:
+            if first.deadline_ms > self.time_ms:
+                return False
             if removed >= EXPIRED_AT_ONCE:
                 return True
-            names = first[2].expired(self.time_ms)
+            names = first.fields.expired(self.time_ms)
             removed += len(names)
-            fields = self.for_change(first[1], names)
+            fields = self.for_change(first.key, names)
             assert isinstance(fields, ExpiringHashValue)
             fields.remove_first(names)
-            self.put_expiring(first[1], fields, b"hexpired")
-        if first is None:
-            self._field_deadlines = None
+            self.put_expiring(first.key, fields, b"hexpired")
+        self._field_deadlines = None
         return False
 
     # --- Random choices ---
@@ -381,7 +399,10 @@ class Database(Keyspace):
 
     def any_key(self) -> bytes | None:
         """A random key, all with the same probability; None if there are no keys."""
-        return key_at(self.chance(len(self)), self._buckets, self._sizes) if len(self) else None
+        count = len(self)
+        if not count:
+            return None
+        return key_at(self.chance(count), self._buckets, self._sizes)
 
 
 class Shared:
@@ -410,7 +431,7 @@ class Shared:
 
     def __init__(self, first: Database) -> None:
         self.first = first
-        """The database 0, which commands use unless they say otherwise."""
+        """The database 0, which commands use unless they are wrapped in TF.IN."""
         self.databases: dict[int, Database] = {0: first}
         """The databases that have been used, by the number in SELECT."""
         self.scripts: dict[bytes, Script] = {}
@@ -442,7 +463,7 @@ class Shared:
         version."""
         self.wait_listener = WaitListener()
         self.old_queues = WaitQueues(self.wait_listener)
-        """Before cluster version 3, in place of `waiters`: whose turn it is. Not part of the state."""
+        """Before cluster version 3, in place of `waiters`: the queues of blocked clients. Not part of the state."""
         self.feed = ChangeFeed()
         """What has changed on this server. Not part of the state."""
 
@@ -450,24 +471,26 @@ class Shared:
         """The database with this number, which is created if necessary."""
         database = self.databases.get(number)
         if database is None:
-            database = self.databases[number] = type(self.first)(self)
+            database_class = type(self.first)  # A draft has its own subclass.
+            database = database_class(self)
+            self.databases[number] = database
             database.number = number
             database.time_ms = self.first.time_ms
             database.free = self.first.free
         return database
 
-    def swap(self, one: int, other: int) -> None:
+    def swap(self, number: int, other_number: int) -> None:
         """Exchange the contents of two databases. All watched keys in them count as changed."""
         self.is_extended = True
-        pair = self.database(one), self.database(other)
-        pair[0].exchange(pair[1])
-        swaps = 1 + max(database.swaps for database in pair)
-        for database in pair:
-            database.swaps = swaps
+        database = self.database(number)
+        other = self.database(other_number)
+        database.exchange(other)
+        database.swaps = other.swaps = 1 + max(database.swaps, other.swaps)
+        new_numbers = {number: other_number, other_number: number}
         for ticket, taken in self.old_taken.items():
-            if taken.database in (one, other):
-                self.old_taken[ticket] = replace(taken, database=one + other - taken.database)
-        self.deliveries.swap(one, other)
+            if taken.database in new_numbers:
+                self.old_taken[ticket] = replace(taken, database=new_numbers[taken.database])
+        self.deliveries.swap(number, other_number)
         self.old_queues.reset()  # Clients wait for keys by the number of their database.
         self.waiters.signal_all()
         self.feed.replaced(self.first.revision, self.first.changes)

@@ -20,40 +20,42 @@ _OUTDATED: Final = 4
 class Deadlines:
     """One valid item for each bucket with deadlines, at or before its earliest deadline."""
 
-    __slots__ = ("_counts", "_heap")
+    __slots__ = ("_earliest_ms", "_heap")
 
     def __init__(self) -> None:
         self._heap: list[Item] = []
-        self._counts: dict[int, int] = {}
+        self._earliest_ms: dict[int, int] = {}
+        """The deadline in the valid item of each bucket, by position. Other items in the heap are skipped."""
 
     def __copy__(self) -> "Deadlines":
         copy = Deadlines()
-        copy._heap, copy._counts = self._heap.copy(), self._counts.copy()
+        copy._heap = self._heap.copy()
+        copy._earliest_ms = self._earliest_ms.copy()
         return copy
 
     def add(self, deadline_ms: int, place: int) -> None:
         """Make sure that the valid item of the bucket at `place` is not later than `deadline_ms`."""
-        earliest_ms = self._counts.get(place)
+        earliest_ms = self._earliest_ms.get(place)
         if earliest_ms is not None and earliest_ms <= deadline_ms:
             return
-        self._counts[place] = deadline_ms
+        self._earliest_ms[place] = deadline_ms
         heappush(self._heap, (deadline_ms, place))
-        if len(self._heap) > _OUTDATED * len(self._counts):
-            self._heap = [(earliest_ms, place) for place, earliest_ms in self._counts.items()]
+        if len(self._heap) > _OUTDATED * len(self._earliest_ms):
+            self._heap = [(earliest_ms, place) for place, earliest_ms in self._earliest_ms.items()]
             heapify(self._heap)
 
     def first(self) -> Item | None:
         """The earliest valid item: no bucket has an earlier deadline. None if there are no deadlines."""
         while self._heap:
             deadline_ms, place = self._heap[0]
-            if self._counts.get(place) == deadline_ms:
+            if self._earliest_ms.get(place) == deadline_ms:
                 return deadline_ms, place
             heappop(self._heap)
         return None
 
     def drop(self, place: int) -> None:
         """Invalidate the item of the bucket at `place`."""
-        del self._counts[place]
+        del self._earliest_ms[place]
 
     def update(self, place: int, buckets: list[Bucket]) -> None:
         """Set the item of the bucket at `place` to its earliest deadline, if any."""

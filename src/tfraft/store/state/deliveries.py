@@ -43,7 +43,7 @@ class Delivery(NamedTuple):
     items: Items | None
     deadline_ms: int
     is_overdue: bool = False
-    """Whether the deadline is the second one. From cluster version 5 on, neither has an effect."""
+    """Whether the deadline has already been extended once. From cluster version 5 on, deadlines have no effect."""
     is_claimed: bool = False
     """Whether the items must not be put back unless the server asks for it, as the client may have them."""
 
@@ -109,11 +109,15 @@ class Deliveries:
             del self.holders[place]
 
     def items_at(self, place: Place, members: Iterable[bytes] | None = None) -> list[tuple[bytes, Items]]:
-        """The items of a key with their tickets, in the order of taking; with `members`, only those that have one."""
+        """The tickets and items of a key, in the order in which they were taken.
+
+        If `members` is given, returns only the items that contain one of them."""
         holders = self.holders.get(place, {})
-        tickets = {ticket for member in (holders if members is None else members) for ticket in holders.get(member, ())}
+        if members is None:
+            members = holders
+        tickets = {ticket for member in members for ticket in holders.get(member, ())}
         found = [(ticket, items) for ticket in tickets if (items := self.by_ticket[ticket].items) is not None]
-        return sorted(found, key=lambda pair: (pair[1].order, pair[0]))
+        return sorted(found, key=_order_of_taking)
 
     def set_items(self, ticket: bytes, items: Items | None) -> None:
         """Replace the items of a delivery."""
@@ -149,12 +153,20 @@ class Deliveries:
             self.by_ticket[ticket] = self.by_ticket[ticket]._replace(items=items._replace(expires_ms=expires_ms))
 
     def move(self, old: Place, new: Place) -> None:
-        """Let the items of a key follow it to its new name."""
+        """Update the items of a key that was renamed, or moved to another database."""
+        new_database, new_key = new
         for ticket, items in self.items_at(old):
-            self.put(ticket, self.by_ticket[ticket]._replace(database=new[0], items=items._replace(key=new[1])))
+            moved = items._replace(key=new_key)
+            self.put(ticket, self.by_ticket[ticket]._replace(database=new_database, items=moved))
 
-    def swap(self, one: int, other: int) -> None:
-        """Let the items of two databases follow their keys."""
+    def swap(self, number: int, other_number: int) -> None:
+        """Update the deliveries of two databases whose contents were exchanged."""
+        new_numbers = {number: other_number, other_number: number}
         for ticket, delivery in list(self.by_ticket.items()):
-            if delivery.database in (one, other):
-                self.put(ticket, delivery._replace(database=one + other - delivery.database))
+            if delivery.database in new_numbers:
+                self.put(ticket, delivery._replace(database=new_numbers[delivery.database]))
+
+
+def _order_of_taking(entry: tuple[bytes, Items]) -> tuple[int, bytes]:
+    ticket, items = entry
+    return items.order, ticket

@@ -105,18 +105,18 @@ class Keyspace:
         value = self._buckets[place].values.get(key)
         if names is not None and isinstance(value, dict):
             value.will_change(names)
-        if self._frozen[place].values.get(key) is not value or value is None or isinstance(value, bytes):
+        is_in_snapshot = self._frozen[place].values.get(key) is value
+        if not is_in_snapshot or value is None or isinstance(value, bytes):
             return value
         if isinstance(value, ChunkedValue):
-            value = self._own(place).put(key, value.successor())
-        else:
-            moment = None if names is None else self._moments.of(key, value)
-            if moment is not None and names is not None:
+            return self._own(place).put(key, value.successor())
+        if names is not None:
+            moment = self._moments.of(key, value)
+            if moment is not None:  # The value is large, so the snapshot gets only the old members, not a copy.
                 moment.note(names)
-            else:
-                # The version stays the same, because only some servers may be taking a snapshot.
-                value = self._own(place).put(key, value.copy())
-        return value
+                return value
+        # The version stays the same, because only some servers may be taking a snapshot.
+        return self._own(place).put(key, value.copy())
 
     def keys(self) -> Iterator[bytes]:
         """All keys, in an order that is the same on all servers that have applied the same commands."""
@@ -135,7 +135,8 @@ class Keyspace:
         return list(self._buckets[place].values)
 
     def _with_keys(self) -> Iterator[Bucket]:
-        return map(self._buckets.__getitem__, self.places())
+        buckets = self._buckets
+        return (buckets[place] for place in self.places())
 
     def _own(self, place: int) -> Bucket:
         """The bucket at `place`, copied first if it must not be modified."""
@@ -189,11 +190,15 @@ class Keyspace:
     def next_deadline_ms(self) -> int | None:
         """The earliest deadline of any key or field; None if there is none."""
         of_field = None if self._field_deadlines is None else self._field_deadlines.first(self.get)
-        while self.expiring and (first := self._deadlines.first()) is not None:
+        while self.expiring:
+            first = self._deadlines.first()
+            if first is None:  # A draft has no items for the deadlines of the real database.
+                break
+            deadline_ms, place = first
             if is_current(first, self._buckets):
-                return first[0] if of_field is None else min(first[0], of_field[0])
-            self._deadlines.update(first[1], self._buckets)
-        return None if of_field is None else of_field[0]
+                return deadline_ms if of_field is None else min(deadline_ms, of_field.deadline_ms)
+            self._deadlines.update(place, self._buckets)
+        return None if of_field is None else of_field.deadline_ms
 
     def may_have_deadlines(self) -> bool:
         """Whether any key or field may have a deadline. Fast, as it is called before every query."""
@@ -232,7 +237,8 @@ class Keyspace:
     def thaw(self, frozen: Frozen) -> None:
         """Stop copying buckets for `frozen`, which `freeze` returned."""
         if self.is_frozen(frozen):
-            self._frozen, self._moments = [EMPTY] * BUCKETS, Moments()
+            self._frozen = [EMPTY] * BUCKETS
+            self._moments = Moments()
             self._is_frozen = False
 
     # --- All keys at once ---

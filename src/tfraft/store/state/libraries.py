@@ -59,7 +59,8 @@ class Libraries:
         """A copy that is valid until these libraries change. It takes the same time however many there are."""
         draft = Libraries()
         if self.by_name:
-            draft.by_name, draft.by_function = Overlay(self.by_name), Overlay(self.by_function)
+            draft.by_name = Overlay(self.by_name)
+            draft.by_function = Overlay(self.by_function)
         return draft
 
     def add(self, added: list[Library], may_replace: bool = False) -> None:
@@ -71,8 +72,9 @@ class Libraries:
         for library in added:
             for function in library.functions:
                 name = function.name.lower()
-                other = self.by_function.get(name)
-                if name in functions or (other is not None and other[0].name not in replaced):
+                owner, _ = self.by_function.get(name, (None, None))
+                is_taken = owner is not None and owner.name not in replaced
+                if is_taken or name in functions:
                     raise CommandFailed(b"ERR Function %b already exists" % function.name)
                 functions[name] = library, function
         for name in replaced:

@@ -1,6 +1,6 @@
 """The clients that wait for members of keys, as replicated state (see `commands.serving`).
 
-A client is known by its ticket. It is in one queue for each of its keys, in the order of the log.
+A client is identified by its ticket. It is in one queue for each of its keys, in the order of the log.
 """
 
 from collections import OrderedDict
@@ -8,10 +8,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 SERVER_BYTES: Final = 8
-"""Each ticket starts with so many bytes that identify the server of the client."""
+"""Each ticket starts with this number of bytes, which identify the server of the client."""
 
 LATER: Final = b">"
-"""Precedes the command that waits, if the original one refers to the current moment. Starts no other reply."""
+"""The first byte of a reply that contains the command to repeat, such as XREAD with an ID in place of `$`."""
 
 Place = tuple[int, bytes]
 """The number of a database, and a key in it."""
@@ -20,7 +20,7 @@ Queues = dict[bytes, OrderedDict[bytes, None]]
 
 
 class WaitListener:
-    """Tells a server about its waiting clients. The callbacks run within a command, and must not use the store."""
+    """Notifies a server about its waiting clients. The callbacks run within a command, and must not use the store."""
 
     __slots__ = ("is_open", "on_added", "on_called")
 
@@ -29,7 +29,7 @@ class WaitListener:
         """Gets the tickets that were served or dismissed, or None if any may have been."""
         self.on_added: Callable[[], None] = lambda: None
         """Called for each new waiter."""
-        self.is_open: Callable[[bytes], bool] = frozenset[bytes]().__contains__
+        self.is_open: Callable[[bytes], bool] = lambda ticket: False
         """Whether this server has yet to confirm or return a ticket. Only the node asks that, never a command."""
 
 
@@ -59,11 +59,14 @@ class Waiters:
         self.ready: OrderedDict[Place, None] = OrderedDict()
         """The awaited keys that the current command has changed. Empty between commands."""
         self._original: dict[Place, Queues] = {}
+        """In a draft, the queues of the real state. They must be copied before they change."""
 
     def draft(self) -> "Waiters":
         """A copy that is valid until this object changes. It copies only the queues that it changes."""
         draft = Waiters()
-        draft.by_ticket, draft.queues, draft._original = self.by_ticket.copy(), self.queues.copy(), self.queues
+        draft.by_ticket = self.by_ticket.copy()
+        draft.queues = self.queues.copy()
+        draft._original = self.queues
         return draft
 
     def _own(self, place: Place) -> Queues:
@@ -76,7 +79,9 @@ class Waiters:
         """Append a ticket that does not wait yet to the queues of its keys, which must differ."""
         self.by_ticket[ticket] = waiter
         for key in waiter.keys:
-            self._own((waiter.database, key)).setdefault(waiter.awaited, OrderedDict())[ticket] = None
+            queues = self._own((waiter.database, key))
+            queue = queues.setdefault(waiter.awaited, OrderedDict())
+            queue[ticket] = None
 
     def remove(self, ticket: bytes) -> bool:
         """Remove a ticket from all queues, and return whether it has waited."""

@@ -117,10 +117,11 @@ class Chunks(Generic[T]):
     def extend(self, items: Iterable[T]) -> None:
         """Add `items` at the end."""
         rest = iter(items)
-        if self._chunks and (room := MAX_ITEMS - len(self._chunks[-1])) > 0:
+        if self._chunks and len(self._chunks[-1]) < MAX_ITEMS:
             last = self._own(len(self._chunks) - 1)
-            last.extend(islice(rest, room))
-            self.size += len(last) + room - MAX_ITEMS
+            size_before = len(last)
+            last.extend(islice(rest, MAX_ITEMS - size_before))
+            self.size += len(last) - size_before
         while chunk := self._new_chunk(islice(rest, MAX_ITEMS)):
             self._chunks.append(chunk)
             self.size += len(chunk)
@@ -173,13 +174,18 @@ class Chunks(Generic[T]):
         """The indexes of all items that are equal to `item`; if `from_end`, the last one comes first.
 
         The sequence must not change meanwhile."""
-        start = self.size if from_end else 0
-        for chunk in reversed(self._chunks) if from_end else self._chunks:
-            start -= len(chunk) if from_end else 0
-            if item in chunk:  # Most chunks do not contain it, and this is the fastest way to find out.
-                places = [start + place for place in _places_of(item, chunk)]
-                yield from reversed(places) if from_end else places
-            start += 0 if from_end else len(chunk)
+        if from_end:
+            start = self.size
+            for chunk in reversed(self._chunks):
+                start -= len(chunk)
+                if item in chunk:  # Most chunks do not contain it, and this is the fastest way to find out.
+                    yield from [start + place for place in reversed(_places_of(item, chunk))]
+        else:
+            start = 0
+            for chunk in self._chunks:
+                if item in chunk:
+                    yield from [start + place for place in _places_of(item, chunk)]
+                start += len(chunk)
 
     def remove(self, item: T, most: int, from_end: bool = False) -> int:
         """Remove the first items that are equal to `item`, or the last ones if `from_end`, but at most `most`.
@@ -187,7 +193,8 @@ class Chunks(Generic[T]):
         `most` must be positive. Returns how many were removed."""
         left = most
         chunks = self._chunks
-        for number in range(len(chunks) - 1, -1, -1) if from_end else range(len(chunks)):
+        numbers = reversed(range(len(chunks))) if from_end else range(len(chunks))
+        for number in numbers:
             found = chunks[number].count(item)
             if found == 1:  # As for the ID of a job. Several times as fast.
                 self._own(number).remove(item)
@@ -195,7 +202,8 @@ class Chunks(Generic[T]):
             elif found:
                 chunk = self._own(number)
                 places = _places_of(item, chunk)
-                for place in reversed(places[-left:] if from_end else places[:left]):
+                to_remove = places[-left:] if from_end else places[:left]
+                for place in reversed(to_remove):
                     del chunk[place]
                 left = max(left - found, 0)
             if not left:
@@ -260,7 +268,8 @@ class Chunks(Generic[T]):
         if chunk == len(self._chunks):
             return self.size
         items: Any = self._chunks[chunk]
-        return (self._all_ends()[chunk - 1] if chunk else 0) + bisect_left(items, item)
+        in_earlier_chunks = self._all_ends()[chunk - 1] if chunk else 0
+        return in_earlier_chunks + bisect_left(items, item)
 
     def _chunk_of(self, item: T) -> int:
         """The first chunk whose last item is not less than `item`; the number of chunks if there is none."""
@@ -290,13 +299,15 @@ class Chunks(Generic[T]):
         """The items from this place in a chunk on."""
         chunks = self._chunks
         first = map(chunks[number].__getitem__, range(place, len(chunks[number])))
-        return chain(first, chain.from_iterable(map(chunks.__getitem__, range(number + 1, len(chunks)))))
+        later_chunks = map(chunks.__getitem__, range(number + 1, len(chunks)))  # Unlike slices, these copy nothing.
+        return chain(first, chain.from_iterable(later_chunks))
 
     def _backwards(self, number: int, place: int) -> Iterator[T]:
         """The items before this place in a chunk, backwards."""
         chunks = self._chunks
         first = map(chunks[number].__getitem__, range(place - 1, -1, -1))
-        return chain(first, chain.from_iterable(reversed(chunks[earlier]) for earlier in range(number - 1, -1, -1)))
+        earlier_chunks = (reversed(chunks[earlier]) for earlier in range(number - 1, -1, -1))
+        return chain(first, chain.from_iterable(earlier_chunks))
 
     def _new_chunk(self, items: Iterable[T]) -> _Chunk[T]:
         chunk = _Chunk(items)  # With an `__init__` in Python, this would take three times as long.
@@ -351,7 +362,7 @@ class Chunks(Generic[T]):
 
 
 def _places_of(item: T, chunk: list[T]) -> list[int]:
-    return [place for place, each in enumerate(chunk) if each == item]
+    return [place for place, other in enumerate(chunk) if other == item]
 
 
 def release(pieces: list[list[T]]) -> Iterator[None]:

@@ -1,7 +1,7 @@
 """A consumer group of a stream: how far it has read, and which entries its consumers have not acknowledged."""
 
 from collections.abc import Iterator
-from itertools import chain, islice, takewhile
+from itertools import chain, islice
 from typing import Final
 
 from tfraft.store.types.chunks import Chunks, release
@@ -38,12 +38,15 @@ class ConsumerGroup:
         self.pending: Chunks[Pending] = Chunks()
         """All pending entries by ID. Do not change them directly."""
         self._by_consumer: Chunks[tuple[bytes, int]] = Chunks()
+        """The consumer and the ID of each pending entry, sorted."""
 
     def copy(self) -> "ConsumerGroup":
         """A copy that can be changed independently."""
         copy = ConsumerGroup(self.last_id, self.entries_read)
-        copy.consumers, copy.last_active = untracked(self.consumers.copy()), untracked(self.last_active.copy())
-        copy.pending, copy._by_consumer = self.pending.copy(), self._by_consumer.copy()
+        copy.consumers = untracked(self.consumers.copy())
+        copy.last_active = untracked(self.last_active.copy())
+        copy.pending = self.pending.copy()
+        copy._by_consumer = self._by_consumer.copy()
         return copy
 
     def active_ms(self, consumer: bytes) -> int:
@@ -71,8 +74,9 @@ class ConsumerGroup:
 
     def pending_between(self, start: int, end: int) -> Iterator[Pending]:
         """All pending entries from one ID to another, inclusive. They must not change meanwhile."""
-        first, last = (self.pending.index_of((limit, b"", 0, 0)) for limit in (start, end + 1))
-        return islice(self.pending.items_from(first), max(last - first, 0))
+        first = self.pending.index_of((start, b"", 0, 0))
+        after_last = self.pending.index_of((end + 1, b"", 0, 0))
+        return islice(self.pending.items_from(first), max(after_last - first, 0))
 
     def put(self, pending: Pending) -> None:
         """Add a pending entry, or replace the one with this ID. The consumer must exist."""
@@ -82,24 +86,27 @@ class ConsumerGroup:
             self.pending.add(pending)
         else:
             self.pending.replace(before, pending)
-            if before[1] == consumer:
+            _, old_consumer, _, _ = before
+            if old_consumer == consumer:
                 return
-            self._by_consumer.discard((before[1], entry_id))
+            self._by_consumer.discard((old_consumer, entry_id))
         self._by_consumer.add((consumer, entry_id))
 
     def deliver_again(self, entry_id: int, now_ms: int) -> None:
         """Note that a pending entry was delivered to its consumer once more."""
         pending = self.find(entry_id)
         assert pending is not None, "the entry is pending"
-        self.pending.replace(pending, (entry_id, pending[1], now_ms, pending[3] + 1))
+        _, consumer, _, deliveries = pending
+        self.pending.replace(pending, (entry_id, consumer, now_ms, deliveries + 1))
 
     def put_new(self, pending: list[Pending]) -> None:
         """Like `put` for several entries in order, and faster if their IDs are higher than all others."""
-        if next(self.pending_from(pending[0][0]), None) is None:
+        first_id = pending[0][0]
+        if next(self.pending_from(first_id), None) is None:
             self.extend(pending)
         else:
-            for each in pending:
-                self.put(each)
+            for entry in pending:
+                self.put(entry)
 
     def extend(self, pending: list[Pending]) -> None:
         """Add pending entries in order. Their IDs must be higher than all others."""
@@ -117,7 +124,8 @@ class ConsumerGroup:
         if pending is None:
             return False
         self.pending.discard(pending)
-        self._by_consumer.discard((pending[1], entry_id))
+        _, consumer, _, _ = pending
+        self._by_consumer.discard((consumer, entry_id))
         return True
 
     def pending_of(self, consumer: bytes, start: int = 0) -> Iterator[int]:
@@ -129,7 +137,9 @@ class ConsumerGroup:
 
     def all_pending_of(self, consumer: bytes, start: int = 0, end: int = MAX_ID) -> Iterator[Pending]:
         """The pending entries of a consumer from one ID to another, inclusive. They must not change meanwhile."""
-        for entry_id in takewhile(end.__ge__, self.pending_of(consumer, start)):
+        for entry_id in self.pending_of(consumer, start):
+            if entry_id > end:
+                return
             pending = self.find(entry_id)
             assert pending is not None
             yield pending

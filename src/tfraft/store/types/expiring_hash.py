@@ -1,6 +1,6 @@
 """A HASH with deadlines for some of its fields.
 
-It is a type of its own, so that all other hashes need neither more memory nor more time. Commands that only know
+It is a type of its own, so that all other hashes need neither more memory nor more time. Commands written for
 `HashValue` work on it, too: setting a field removes its deadline, as in Redis, and `replace` keeps it.
 
 Without deadlines, it must have the same effect as a `HashValue`: a snapshot does not distinguish them.
@@ -57,7 +57,10 @@ class ExpiringHashValue(HashValue):
 
     def next_deadline_ms(self) -> int | None:
         """When the next field expires; None if none has a deadline."""
-        return int(self.deadlines.order[0][0]) if len(self.deadlines) else None
+        if not self.deadlines:
+            return None
+        deadline_ms, _name = self.deadlines.order[0]
+        return int(deadline_ms)
 
     def expired(self, time_ms: int) -> list[bytes]:
         """The fields whose deadline is not later than `time_ms`, in the order of their deadlines."""

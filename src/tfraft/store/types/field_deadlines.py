@@ -1,10 +1,19 @@
 """Finds the hash whose next field expires first (see `expiring_hash`)."""
 
 from collections.abc import Callable
+from typing import NamedTuple
 
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import Value
+
+
+class NextFieldExpiry(NamedTuple):
+    """The earliest deadline of any field, and the key and the value of its hash."""
+
+    deadline_ms: int
+    key: bytes
+    fields: ExpiringHashValue
 
 
 class FieldDeadlines:
@@ -35,8 +44,8 @@ class FieldDeadlines:
         """Must be called when `key` is removed."""
         self._keys.remove(key)
 
-    def first(self, get: Callable[[bytes], Value | None]) -> tuple[int, bytes, ExpiringHashValue] | None:
-        """The earliest deadline of any field, and the key and the value of its hash; None if there is none.
+    def first(self, get: Callable[[bytes], Value | None]) -> NextFieldExpiry | None:
+        """The hash in which the next field expires; None if no field has a deadline.
 
         `get` returns the value of a key. The result depends only on the values, so it is the same on all servers."""
         while len(self._keys):
@@ -45,7 +54,7 @@ class FieldDeadlines:
             if not isinstance(fields, ExpiringHashValue):
                 self.forget(key)
             elif (deadline_ms := fields.next_deadline_ms()) == noted_ms:
-                return deadline_ms, key, fields
+                return NextFieldExpiry(deadline_ms, key, fields)
             else:
                 self.note(key, fields)
         return None

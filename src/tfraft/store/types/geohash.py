@@ -8,7 +8,7 @@ the square around its centre and at up to eight others next to it.
 import math
 from collections.abc import Callable
 from math import isfinite, pi, sqrt
-from typing import Final
+from typing import Final, NamedTuple
 
 from tfraft.record import record
 from tfraft.store.types.trigonometry import asin, cos, sin
@@ -29,8 +29,15 @@ Position = tuple[float, float]
 """Longitude and latitude in degrees."""
 Cell = tuple[int, int]
 """A column from west to east, and a row from south to north."""
-Edges = tuple[float, float, float, float]
-"""The western and southern, and the eastern and northern edge, in degrees."""
+
+
+class Edges(NamedTuple):
+    """The edges of a rectangle, in degrees."""
+
+    west: float
+    south: float
+    east: float
+    north: float
 
 
 @record
@@ -64,8 +71,11 @@ def score_of(position: Position) -> int:
 
 def position_of(score: float) -> Position:
     """The centre of the cell with this score."""
-    digits = f"{int(score) & _ALL_BITS if isfinite(score) else 1 << 63:064b}"
-    west, south, east, north = _edges((int(digits[::2], 2), int(digits[1::2], 2)), STEPS)
+    bits = int(score) & _ALL_BITS if isfinite(score) else 1 << 63
+    digits = f"{bits:064b}"
+    column = int(digits[::2], 2)
+    row = int(digits[1::2], 2)
+    west, south, east, north = _edges((column, row), STEPS)
     longitude = (west + east) / 2
     latitude = (south + north) / 2
     return (
@@ -137,22 +147,20 @@ def _covers(area: Area, steps: int) -> bool:
     west, south, east, north = _bounds(area)
     cell = _cell_of(area.centre, steps)
     return not (
-        _edges(_moved(cell, -1, 0, steps), steps)[0] > west
-        or _edges(_moved(cell, 0, -1, steps), steps)[1] > south
-        or _edges(_moved(cell, 1, 0, steps), steps)[2] < east
-        or _edges(_moved(cell, 0, 1, steps), steps)[3] < north
+        _edges(_moved(cell, -1, 0, steps), steps).west > west
+        or _edges(_moved(cell, 0, -1, steps), steps).south > south
+        or _edges(_moved(cell, 1, 0, steps), steps).east < east
+        or _edges(_moved(cell, 0, 1, steps), steps).north < north
     )
 
 
 def _unneeded_sides(edges: Edges, bounds: Edges) -> set[tuple[str, int]]:
     """The sides on which a square extends beyond the bounds of an area, so that no neighbours are needed there."""
-    west, south, east, north = edges
-    min_longitude, min_latitude, max_longitude, max_latitude = bounds
     sides = {
-        ("column", -1): west < min_longitude,
-        ("row", -1): south < min_latitude,
-        ("column", 1): east > max_longitude,
-        ("row", 1): north > max_latitude,
+        ("column", -1): edges.west < bounds.west,
+        ("row", -1): edges.south < bounds.south,
+        ("column", 1): edges.east > bounds.east,
+        ("row", 1): edges.north > bounds.north,
     }
     return {side for side, is_unneeded in sides.items() if is_unneeded}
 
@@ -160,12 +168,13 @@ def _unneeded_sides(edges: Edges, bounds: Edges) -> set[tuple[str, int]]:
 def _bounds(area: Area) -> Edges:
     """A rectangle around the area."""
     longitude, latitude = area.centre
-    half_height, half_width = (area.radius, area.radius) if area.is_circle else (area.height / 2, area.width / 2)
+    half_height = area.radius if area.is_circle else area.height / 2
+    half_width = area.radius if area.is_circle else area.width / 2
     rows = area.unit_m * half_height / _EARTH_RADIUS_M / _RADIANS
     # Circles of latitude are shorter towards the poles.
     widest_latitude = latitude - rows if latitude < 0 else latitude + rows
     columns = area.unit_m * half_width / _EARTH_RADIUS_M / cos(widest_latitude * _RADIANS) / _RADIANS
-    return longitude - columns, latitude - rows, longitude + columns, latitude + rows
+    return Edges(west=longitude - columns, south=latitude - rows, east=longitude + columns, north=latitude + rows)
 
 
 def _steps_for(area: Area) -> int:
@@ -178,7 +187,11 @@ def _steps_for(area: Area) -> int:
         reach_m *= 2
         steps += 1
     latitude = abs(area.centre[1])
-    return min(max(steps - (latitude > 66) - (latitude > 80), 1), STEPS)
+    if latitude > 66:  # Squares are narrower towards the poles.
+        steps -= 1
+    if latitude > 80:
+        steps -= 1
+    return min(max(steps, 1), STEPS)
 
 
 def _latitude_distance_m(start: Position, end: Position) -> float:
@@ -195,20 +208,21 @@ def _cell_of(position: Position, steps: int, max_latitude: float = MAX_LATITUDE)
 def _edges(cell: Cell, steps: int) -> Edges:
     column, row = cell
     size = 1 << steps
-    return (
-        column / size * 2 * MAX_LONGITUDE - MAX_LONGITUDE,
-        row / size * 2 * MAX_LATITUDE - MAX_LATITUDE,
-        (column + 1) / size * 2 * MAX_LONGITUDE - MAX_LONGITUDE,
-        (row + 1) / size * 2 * MAX_LATITUDE - MAX_LATITUDE,
-    )
+    west = column / size * 2 * MAX_LONGITUDE - MAX_LONGITUDE
+    south = row / size * 2 * MAX_LATITUDE - MAX_LATITUDE
+    east = (column + 1) / size * 2 * MAX_LONGITUDE - MAX_LONGITUDE
+    north = (row + 1) / size * 2 * MAX_LATITUDE - MAX_LATITUDE
+    return Edges(west, south, east, north)
 
 
 def _moved(cell: Cell, columns: int, rows: int, steps: int) -> Cell:
     """A neighbour of the cell, on the other side of the map if necessary."""
-    last = (1 << steps) - 1
-    return cell[0] + columns & last, cell[1] + rows & last
+    column, row = cell
+    size = 1 << steps
+    return (column + columns) % size, (row + rows) % size
 
 
 def _interleaved(cell: Cell) -> int:
     # Binary digits that are read in base 4 are two bits apart.
-    return int(f"{cell[0]:b}", 4) << 1 | int(f"{cell[1]:b}", 4)
+    column, row = cell
+    return (int(f"{column:b}", 4) << 1) | int(f"{row:b}", 4)

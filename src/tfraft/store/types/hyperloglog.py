@@ -13,7 +13,6 @@ Registers are processed as 16,384 bytes, or as one large integer made of them: a
 
 import re
 from collections.abc import Iterable
-from functools import reduce
 from math import inf, sqrt
 from struct import iter_unpack
 from typing import Final
@@ -79,7 +78,10 @@ def with_elements(value: bytes, elements: Iterable[bytes]) -> bytes | None:
 
 def union(several: Iterable[bytes]) -> bytes:
     """The highest number of each register."""
-    return reduce(_highest, (int.from_bytes(each, "little") for each in several), 0).to_bytes(REGISTERS, "little")
+    highest = 0
+    for registers in several:
+        highest = _highest(highest, int.from_bytes(registers, "little"))
+    return highest.to_bytes(REGISTERS, "little")
 
 
 def estimate(registers: bytes) -> int:
@@ -129,8 +131,9 @@ def _tau(share: float) -> float:
 def _place_of(element: bytes) -> tuple[int, int]:
     """The register for an element, and the position of the first 1 in the rest of its hash."""
     number = _hash(element)
-    rest = number >> 14 | 1 << 50
-    return number % REGISTERS, (rest & -rest).bit_length()
+    rest = (number >> 14) | (1 << 50)
+    lowest_one = rest & -rest
+    return number % REGISTERS, lowest_one.bit_length()
 
 
 def _hash(data: bytes) -> int:
@@ -156,7 +159,9 @@ def _expanded(sparse: bytes) -> bytes | None:
     while place < len(sparse) and len(registers) < REGISTERS:
         code = sparse[place]
         if code & 0x80:
-            registers += bytes(((code >> 2 & 31) + 1,)) * ((code & 3) + 1)
+            number = ((code >> 2) & 31) + 1
+            count = (code & 3) + 1
+            registers += bytes([number]) * count
         elif code & 0x40:
             place += 1
             registers += bytes((code & 63) * 256 + int.from_bytes(sparse[place : place + 1]) + 1)
@@ -170,7 +175,7 @@ def _shortened(run: re.Match[bytes]) -> bytes:
     rest = run.end() - run.start() - 1
     number = run[0][0]
     if number:
-        return bytes((0x80 | number - 1 << 2 | rest,))
+        return bytes((0x80 | ((number - 1) << 2) | rest,))
     return bytes((rest,)) if rest < 64 else bytes((0x40 | rest >> 8, rest & 255))
 
 
@@ -189,36 +194,39 @@ _HIGH_BITS: Final = int.from_bytes(b"\x80" * REGISTERS, "little")
 def _highest(left: int, right: int) -> int:
     """The higher one of each two bytes, which must be less than 128."""
     # The high bit of a byte survives the subtraction if `left` is not less than `right` there.
-    kept = (left | _HIGH_BITS) - right & _HIGH_BITS
-    kept -= kept >> 7
-    return left & kept | right & ~kept
+    kept = ((left | _HIGH_BITS) - right) & _HIGH_BITS
+    kept -= kept >> 7  # Turns each 0x80 into the mask 0x7F.
+    return (left & kept) | (right & ~kept)
 
 
 def _unpacked(dense: bytes) -> bytes:
-    first, second, third = (int.from_bytes(dense[place::3], "little") for place in range(3))
+    first = int.from_bytes(dense[0::3], "little")
+    second = int.from_bytes(dense[1::3], "little")
+    third = int.from_bytes(dense[2::3], "little")
+    quarters = (
+        first & _LANES[0x3F],
+        ((first >> 6) & _LANES[0x03]) | ((second << 2) & _LANES[0x3C]),
+        ((second >> 4) & _LANES[0x0F]) | ((third << 4) & _LANES[0x30]),
+        (third >> 2) & _LANES[0x3F],
+    )
     registers = bytearray(REGISTERS)
-    for place, lanes in enumerate(
-        (
-            first & _LANES[0x3F],
-            first >> 6 & _LANES[0x03] | second << 2 & _LANES[0x3C],
-            second >> 4 & _LANES[0x0F] | third << 4 & _LANES[0x30],
-            third >> 2 & _LANES[0x3F],
-        )
-    ):
-        registers[place::4] = lanes.to_bytes(REGISTERS // 4, "little")
+    for place, quarter in enumerate(quarters):
+        registers[place::4] = quarter.to_bytes(REGISTERS // 4, "little")
     return bytes(registers)
 
 
 def _packed(registers: bytes) -> bytes:
-    first, second, third, fourth = (int.from_bytes(registers[place::4], "little") for place in range(4))
+    first = int.from_bytes(registers[0::4], "little")
+    second = int.from_bytes(registers[1::4], "little")
+    third = int.from_bytes(registers[2::4], "little")
+    fourth = int.from_bytes(registers[3::4], "little")
+    thirds = (
+        first | ((second << 6) & _LANES[0xC0]),
+        ((second >> 2) & _LANES[0x0F]) | ((third << 4) & _LANES[0xF0]),
+        ((third >> 4) & _LANES[0x03]) | ((fourth << 2) & _LANES[0xFC]),
+    )
     dense = bytearray(_DENSE_BYTES - _HEADER_BYTES)
-    for place, lanes in enumerate(
-        (
-            first | second << 6 & _LANES[0xC0],
-            second >> 2 & _LANES[0x0F] | third << 4 & _LANES[0xF0],
-            third >> 4 & _LANES[0x03] | fourth << 2 & _LANES[0xFC],
-        )
-    ):
+    for place, lanes in enumerate(thirds):
         dense[place::3] = lanes.to_bytes(REGISTERS // 4, "little")
     return bytes(dense)
 
@@ -228,11 +236,12 @@ def _dense_with(value: bytes, elements: Iterable[bytes]) -> bytes:
     for register, run in map(_place_of, elements):
         place, shift = divmod(6 * register, 8)
         place += _HEADER_BYTES
-        pair = int.from_bytes((changed or value)[place : place + 2], "little")
-        before = pair >> shift & 63
+        current = value if changed is None else changed
+        pair = int.from_bytes(current[place : place + 2], "little")
+        before = (pair >> shift) & 63
         if run > before:
             changed = changed or bytearray(value)
-            pair += run - before << shift
+            pair += (run - before) << shift
             # The last register ends in the last byte.
             changed[place : place + 2] = pair.to_bytes(2, "little")[: len(value) - place]
     return value if changed is None else _HEADER % _DENSE + bytes(changed[_HEADER_BYTES:])

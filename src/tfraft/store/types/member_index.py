@@ -57,8 +57,12 @@ class MemberIndex:
             if not self._is_owned[number]:
                 self._is_owned[number] = 1
                 part = self._parts[number] = untracked(part.copy())
-            part[place : place + was_member] = [] if was_member else [name]
-            self._size += -1 if was_member else 1
+            if was_member:
+                del part[place]
+                self._size -= 1
+            else:
+                part.insert(place, name)
+                self._size += 1
         self.doubtful = ()
 
     def copy(self, *, is_draft: bool = False) -> "MemberIndex":
@@ -67,7 +71,8 @@ class MemberIndex:
         copy._parts = untracked(self._parts.copy())
         copy._size = self._size
         copy.doubtful = self.doubtful
-        copy._is_owned, copy._is_sorted = bytearray(PARTS), self._is_sorted.copy()
+        copy._is_owned = bytearray(PARTS)
+        copy._is_sorted = self._is_sorted.copy()
         if not is_draft:
             self._is_owned = bytearray(PARTS)
         return copy
@@ -77,7 +82,7 @@ class MemberIndex:
         ends = list(accumulate(map(len, self._parts)))
         for rank in ranks:
             number = bisect_right(ends, rank)
-            yield self._sorted(number)[rank - ends[number]]
+            yield self._sorted(number)[rank - ends[number]]  # A negative index, from the end of the part.
 
     def between(self, first: int, end: int) -> Iterable[bytes]:
         """The names with checksums from `first` to before `end`."""

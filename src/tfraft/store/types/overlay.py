@@ -38,7 +38,10 @@ class Overlay(MutableMapping[bytes, Any]):
         return self._changed[name] if name in self._changed else self._original[name]
 
     def __setitem__(self, name: bytes, value: Any) -> None:
-        (self._changed if self._is_in_place(name) else self._added)[name] = value
+        if self._is_in_place(name):
+            self._changed[name] = value
+        else:
+            self._added[name] = value
 
     def __delitem__(self, name: bytes) -> None:
         if self._is_in_place(name):

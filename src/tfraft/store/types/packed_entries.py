@@ -32,8 +32,9 @@ class PackedEntries(Sequence[tuple[int, bytes]]):
         """The entry at `place`, which is no slice."""
         place %= len(self)
         start = self._starts[place]
-        data = self._data
-        return int.from_bytes(data[start : start + ID_BYTES]), data[start + ID_BYTES : self._starts[place + 1]]
+        end = self._starts[place + 1]
+        entry_id = int.from_bytes(self._data[start : start + ID_BYTES])
+        return entry_id, self._data[start + ID_BYTES : end]
 
     def __iter__(self) -> Iterator[tuple[int, bytes]]:
         return map(self.__getitem__, range(len(self)))

@@ -48,14 +48,16 @@ class ScoreTable(Mapping[bytes, float]):
         return _Items(self)
 
     def __getitem__(self, member: bytes) -> float:
-        return self._parts[crc32(member) >> SHIFT if len(self._parts) > 1 else 0][member]
+        number = crc32(member) >> SHIFT if len(self._parts) > 1 else 0
+        return self._parts[number][member]
 
     def __contains__(self, member: object) -> bool:
         return isinstance(member, bytes) and self.score(member) is not None
 
     def score(self, member: bytes) -> float | None:
         """The score of a member, or None. Faster than `get`."""
-        return self._parts[crc32(member) >> SHIFT if len(self._parts) > 1 else 0].get(member)
+        number = crc32(member) >> SHIFT if len(self._parts) > 1 else 0
+        return self._parts[number].get(member)
 
     def put(self, member: bytes, score: float) -> float | None:
         """Set the score of a member, and return the previous one, if any."""
@@ -71,7 +73,8 @@ class ScoreTable(Mapping[bytes, float]):
     def remove(self, member: bytes) -> float | None:
         """Remove a member, and return its score; None if it was not there."""
         score = self._part_for_change(member).pop(member, None)
-        self._size -= score is not None
+        if score is not None:
+            self._size -= 1
         return score
 
     def copy(self) -> "ScoreTable":
@@ -97,7 +100,8 @@ class ScoreTable(Mapping[bytes, float]):
     def untrack(self) -> None:
         """Hide a table that is kept from the garbage collector."""
         untracked(self)
-        untracked(untracked(self._parts)[0])
+        untracked(self._parts)
+        untracked(self._parts[0])
 
     def _part_for_change(self, member: bytes) -> dict[bytes, float]:
         number = crc32(member) >> SHIFT if len(self._parts) > 1 else 0

@@ -8,6 +8,7 @@ from bisect import insort
 from collections.abc import Iterator
 from functools import lru_cache
 from itertools import chain
+from math import isnan
 from operator import itemgetter
 from typing import Final, Self
 
@@ -99,12 +100,14 @@ class SortedSetValue(ChunkedValue):
     @property
     def scores(self) -> ScoreTable:
         """The score of each member."""
-        return (_tables_of(self._members) if isinstance(self._members, bytes) else self._members).scores
+        tables = _tables_of(self._members) if isinstance(self._members, bytes) else self._members
+        return tables.scores
 
     @property
     def order(self) -> Chunks[Place]:
         """The scores and the members, sorted."""
-        return (_tables_of(self._members) if isinstance(self._members, bytes) else self._members).order
+        tables = _tables_of(self._members) if isinstance(self._members, bytes) else self._members
+        return tables.order
 
     def put(self, member: bytes, score: float) -> float | None:
         """Set the score of a member, which is added if it is not there. Returns the previous score, if any."""
@@ -123,7 +126,10 @@ class SortedSetValue(ChunkedValue):
         if not isinstance(members, bytes):
             score = members.scores.remove(member)
             return score is not None and members.order.discard((score, member))
-        if member not in members or _take(places := _decode(members), member) is None:
+        if member not in members:  # Searching the packed bytes saves decoding them.
+            return False
+        places = _decode(members)
+        if _take(places, member) is None:
             return False
         self._keep(places)
         return True
@@ -179,7 +185,7 @@ class SortedSetValue(ChunkedValue):
 
     def add_part(self, part: bytes) -> None:
         places = _decode(part)
-        if not places or any(score != score for score, _ in places):
+        if not places or any(isnan(score) for score, _ in places):
             raise ValueError("no members, or no score")
         if not self:
             scores = {member: score for score, member in places}
@@ -200,7 +206,10 @@ class SortedSetValue(ChunkedValue):
 def _take(places: list[Place], member: bytes) -> float | None:
     """Remove a member from `places`, and return its score; None if it is not there."""
     members = list(map(_member_of, places))
-    return places.pop(members.index(member))[0] if member in members else None
+    if member not in members:
+        return None
+    score, _ = places.pop(members.index(member))
+    return score
 
 
 def _size(place: Place) -> int:

@@ -21,7 +21,14 @@ Entry = tuple[int, bytes]
 
 _MOST_CALLED: Final = 100
 """Maximum number of clients of a group that are called at once."""
-_STREAM, _ENTRIES, _GROUP, _CONSUMERS, _PENDING, _ACTIVE = range(6)
+# The kinds of parts in a snapshot.
+_STREAM: Final = 0
+_ENTRIES: Final = 1
+_GROUP: Final = 2
+_CONSUMERS: Final = 3
+_PENDING: Final = 4
+_ACTIVE: Final = 5
+
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode: Final = msgspec.msgpack.Decoder(tuple[int, bytes, msgspec.Raw]).decode
 _decode_members: Final = msgspec.msgpack.Decoder(list[tuple[object, ...]]).decode
@@ -96,12 +103,15 @@ class StreamValue(ChunkedValue):
 
     def entries_read_up_to(self, entry_id: int) -> int:
         """The number of entries up to this ID that the stream has ever had, or UNKNOWN."""
-        if entry_id == self.last_id or not self.entries_added or (entry_id < self.last_id and not self.entries):
+        if entry_id == self.last_id or not self.entries_added:
+            return self.entries_added
+        if entry_id < self.last_id and not self.entries:
             return self.entries_added
         is_complete = not self.max_deleted_id or self.max_deleted_id < self.first_id
         if entry_id > self.first_id or not is_complete:
             return UNKNOWN
-        return self.entries_added - len(self.entries) + (entry_id == self.first_id)
+        before_first = self.entries_added - len(self.entries)
+        return before_first + 1 if entry_id == self.first_id else before_first
 
     def _entries_read_at(self, entry_id: int) -> int:
         """Like `entries_read_up_to`, but UNKNOWN if a later entry was deleted."""
@@ -171,13 +181,14 @@ class StreamValue(ChunkedValue):
             for consumers in divide(group.last_active.items(), _consumer_bytes):  # None before cluster version 4.
                 yield _encode((_ACTIVE, name, consumers))
             for pending in divide(group.pending, _pending_bytes):
-                yield _encode((_PENDING, name, [(_packed(each[0]), *each[1:]) for each in pending]))
+                yield _encode((_PENDING, name, [(_packed(row[0]), *row[1:]) for row in pending]))
 
     def add_part(self, part: bytes) -> None:
         kind, name, rows = _decode(part)
         if kind == _STREAM:
             [(last_id, max_deleted_id, self.entries_added)] = _decode_stream(rows)
-            self.last_id, self.max_deleted_id = _unpacked(last_id), _unpacked(max_deleted_id)
+            self.last_id = _unpacked(last_id)
+            self.max_deleted_id = _unpacked(max_deleted_id)
         elif kind == _ENTRIES:
             for entry_id, fields in _decode_entries(rows):
                 self.entries.append_packing((_unpacked(entry_id), fields), pack)

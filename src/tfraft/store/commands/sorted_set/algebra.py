@@ -27,11 +27,11 @@ def _sum(left: float, right: float) -> float:
     return 0.0 if isnan(total) else total
 
 
-# `right` can be infinity multiplied by 0, which is not a number. It never replaces `left`.
+# `right` can be infinity multiplied by 0, which is not a number. `min` and `max` then return `left`.
 _AGGREGATES: Final[dict[bytes, Aggregate]] = {
     b"SUM": _sum,
-    b"MIN": lambda left, right: right if right < left else left,
-    b"MAX": lambda left, right: right if right > left else left,
+    b"MIN": min,
+    b"MAX": max,
 }
 
 
@@ -66,7 +66,8 @@ def _destination_and_sources(args: list[bytes]) -> list[bytes]:
 )
 def zunion(database: Database, args: list[bytes]) -> bytes:
     """Return the union of sorted sets. The scores of a member are added, unless AGGREGATE is given."""
-    return _answer(database, args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), union)
+    operands = _parse(database, args, count_at=1, allowed=(b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"))
+    return _answer(database, args, operands, union)
 
 
 @command(
@@ -80,7 +81,8 @@ def zunion(database: Database, args: list[bytes]) -> bytes:
 )
 def zunionstore(database: Database, args: list[bytes]) -> bytes:
     """Store the union of sorted sets. Returns its number of members."""
-    return store_scores(database, args[1], union(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")), b"zunionstore")
+    operands = _parse(database, args, count_at=2, allowed=(b"WEIGHTS", b"AGGREGATE"))
+    return store_scores(database, args[1], union(operands), b"zunionstore")
 
 
 @command(
@@ -95,7 +97,8 @@ def zunionstore(database: Database, args: list[bytes]) -> bytes:
 )
 def zinter(database: Database, args: list[bytes]) -> bytes:
     """Return the intersection of sorted sets. The scores of a member are added, unless AGGREGATE is given."""
-    return _answer(database, args, _parse(database, args, 1, b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"), intersection)
+    operands = _parse(database, args, count_at=1, allowed=(b"WEIGHTS", b"AGGREGATE", b"WITHSCORES"))
+    return _answer(database, args, operands, intersection)
 
 
 @command(
@@ -109,9 +112,8 @@ def zinter(database: Database, args: list[bytes]) -> bytes:
 )
 def zinterstore(database: Database, args: list[bytes]) -> bytes:
     """Store the intersection of sorted sets. Returns its number of members."""
-    return store_scores(
-        database, args[1], intersection(_parse(database, args, 2, b"WEIGHTS", b"AGGREGATE")), b"zinterstore"
-    )
+    operands = _parse(database, args, count_at=2, allowed=(b"WEIGHTS", b"AGGREGATE"))
+    return store_scores(database, args[1], intersection(operands), b"zinterstore")
 
 
 @command(
@@ -124,7 +126,7 @@ def zinterstore(database: Database, args: list[bytes]) -> bytes:
 )
 def zintercard(database: Database, args: list[bytes]) -> bytes:
     """Return the number of members in the intersection of sorted sets, counting up to the limit."""
-    operands = _parse(database, args, 1, b"LIMIT")
+    operands = _parse(database, args, count_at=1, allowed=(b"LIMIT",))
     (smallest, _), *others = operands.by_size()
     shared = (member for member in smallest if all(member in scores for scores, _ in others))
     return replies.integer(sum(1 for _ in islice(shared, operands.limit or None)))
@@ -142,7 +144,8 @@ def zintercard(database: Database, args: list[bytes]) -> bytes:
 )
 def zdiff(database: Database, args: list[bytes]) -> bytes:
     """Return the members of the first sorted set that are in none of the others."""
-    return _answer(database, args, _parse(database, args, 1, b"WITHSCORES"), difference)
+    operands = _parse(database, args, count_at=1, allowed=(b"WITHSCORES",))
+    return _answer(database, args, operands, difference)
 
 
 @command(
@@ -156,7 +159,8 @@ def zdiff(database: Database, args: list[bytes]) -> bytes:
 )
 def zdiffstore(database: Database, args: list[bytes]) -> bytes:
     """Store the members of the first sorted set that are in none of the others. Returns their number."""
-    return store_scores(database, args[1], difference(_parse(database, args, 2)), b"zdiffstore")
+    operands = _parse(database, args, count_at=2, allowed=())
+    return store_scores(database, args[1], difference(operands), b"zdiffstore")
 
 
 def _answer(
@@ -206,18 +210,18 @@ def _weighted(score: float | None, weight: float) -> float:
     return 0.0 if isnan(product) else product
 
 
-def _parse(database: Database, args: list[bytes], start: int, *allowed: bytes) -> Operands:
-    """The operands, with the number of keys at `start`, and the `allowed` options."""
-    key_count = to_integer(args[start])
+def _parse(database: Database, args: list[bytes], count_at: int, allowed: tuple[bytes, ...]) -> Operands:
+    """The operands, with the number of keys at the position `count_at`, and the `allowed` options."""
+    key_count = to_integer(args[count_at])
     if key_count < 1:
         raise CommandFailed(
             b"ERR at least 1 input key is needed for '%b' command" % args[0].lower().removeprefix(b"tf.")
         )
-    options_start = start + 1 + key_count
+    options_start = count_at + 1 + key_count
     if options_start > len(args):
         raise BadSyntax
     sets: list[tuple[Scores, float]] = []
-    for key in args[start + 1 : options_start]:
+    for key in args[count_at + 1 : options_start]:
         match database.get(key):
             case None:
                 sets.append(({}, 1.0))
@@ -237,10 +241,13 @@ def _parse_options(words: list[bytes], sets: list[tuple[Scores, float]], allowed
     place = 0
     while place < len(words):
         option = words[place].upper()
-        values = words[place + 1 : place + 1 + (len(sets) if option == b"WEIGHTS" else 1)]
-        match option if option in allowed else b"":
+        if option not in allowed:
+            raise BadSyntax
+        value_count = len(sets) if option == b"WEIGHTS" else 1
+        values = words[place + 1 : place + 1 + value_count]
+        match option:
             case b"WEIGHTS" if len(values) >= len(sets):
-                weights = [to_double(text, b"ERR weight value is not a float") for text in values[: len(sets)]]
+                weights = [to_double(text, b"ERR weight value is not a float") for text in values]
                 sets = [(scores, weight) for (scores, _), weight in zip(sets, weights, strict=True)]
                 place += len(sets)
             case b"AGGREGATE" if values and values[0].upper() in _AGGREGATES:

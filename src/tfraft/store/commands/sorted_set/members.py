@@ -109,7 +109,9 @@ def _score_reply(database: Database, score: float | None) -> bytes:
 def zadd(database: Database, args: list[bytes]) -> bytes:
     """Set the scores of members of a sorted set. Returns the number of new members."""
     score = parse_double(args[2]) if len(args) == 4 else None
-    return _add(database, args, set()) if score is None else _put(database, args[1], args[3], score)
+    if score is not None:
+        return _put(database, args[1], member=args[3], score=score)
+    return _add(database, args, options=set())
 
 
 def _put(database: Database, key: bytes, member: bytes, score: float) -> bytes:
@@ -154,12 +156,15 @@ def _add(database: Database, args: list[bytes], options: set[bytes]) -> bytes:
         _forget_unconfirmed(database, args[1], members)
     if b"INCR" in options:
         return _increase(database, args[1], value, members[0], scores[0], options)
-    added = changed = 0
+    added = 0
+    changed = 0
     for score, member in zip(scores, members, strict=True):
         if not options or _is_allowed(options, value.scores.score(member), score):
             before = value.put(member, score)
-            added += before is None
-            changed += before != score
+            if before is None:
+                added += 1
+            if before != score:
+                changed += 1
     if changed:
         keep(database, args[1], value, b"zadd")
     return replies.integer(changed if b"CH" in options else added)
@@ -195,7 +200,11 @@ def _is_allowed(options: set[bytes], before: float | None, score: float) -> bool
     """Whether the options allow to set a score, given the previous one."""
     if before is None:
         return b"XX" not in options
-    return not (b"NX" in options or (b"GT" in options and score <= before) or (b"LT" in options and score >= before))
+    if b"GT" in options and score <= before:
+        return False
+    if b"LT" in options and score >= before:
+        return False
+    return b"NX" not in options
 
 
 @command("ZREM zset member [member …]", since=2, arity=-3, flags="write fast", access="RW delete", example="scores joe")
@@ -287,7 +296,10 @@ def zrandmember(database: Database, args: list[bytes]) -> bytes:
     count = parse_sample(args[2:], b"WITHSCORES") if len(args) > 2 else None
     value = sorted_set_at(database, args[1])
     if count is None:
-        return replies.bulk(_any_of(database, value)[1]) if value else replies.NIL
+        if not value:
+            return replies.NIL
+        _, member = _any_of(database, value)
+        return replies.bulk(member)
     return places_reply(database, args, _several_of(database, value, count), with_scores=len(args) > 3)
 
 
@@ -327,7 +339,8 @@ def zscan(database: Database, args: list[bytes]) -> bytes:
         for score, member in sorted((value.scores[name], name) for name in names):
             yield member
             # Redis stores integers as such in a compact encoding, so it does not use an exponent.
-            yield b"%d" % score if is_listed and score.is_integer() and abs(score) < _MAX_LISTED else as_text(score)
+            is_stored_as_integer = is_listed and score.is_integer() and abs(score) < _MAX_LISTED
+            yield b"%d" % score if is_stored_as_integer else as_text(score)
 
     return scan_members(database, args, cursor, value.scores, words_of)
 
@@ -377,7 +390,10 @@ def _take(database: Database, key: bytes, count: int, lowest: bool) -> list[Plac
     """Remove and return up to `count` members with the lowest or the highest scores."""
     value = sorted_set_for_change(database, key)
     count = min(count, len(value))
-    places = value.delete(0, count) if lowest else value.delete(len(value) - count, len(value))[::-1]
+    start = 0 if lowest else len(value) - count
+    places = value.delete(start, start + count)
+    if not lowest:
+        places.reverse()
     if places:
         keep(database, key, value, b"zpopmin" if lowest else b"zpopmax")
     return places
@@ -408,8 +424,10 @@ def _pop_first(database: Database, wanted: MultiPop) -> bytes:
 
 
 def _popped(args: list[bytes], reply: bytes) -> Items:
-    key, *places = words_in(reply)
-    return Items(key, places[::2], scores=dict(zip(places[::2], map(float, places[1::2]), strict=True)))
+    key, *words = words_in(reply)
+    members = words[::2]
+    scores = [float(word) for word in words[1::2]]
+    return Items(key, members, scores=dict(zip(members, scores, strict=True)))
 
 
 @command(

@@ -113,7 +113,8 @@ def zrevrangebylex(database: Database, args: list[bytes]) -> bytes:
 )
 def zrangestore(database: Database, args: list[bytes]) -> bytes:
     """Store a range of a sorted set. Returns its number of members."""
-    places = _find(database, args[2], args[3], args[4], _parse_options(args[5:], is_fixed=False, stores=True))
+    options = _parse_options(args[5:], is_fixed=False, stores=True)
+    places = _find(database, key=args[2], first=args[3], last=args[4], options=options)
     return store_scores(database, args[1], {member: score for score, member in places}, b"zrangestore")
 
 
@@ -190,7 +191,8 @@ def _remove_unconfirmed(database: Database, key: bytes, value: SortedSetValue, r
         for score, member in places:
             whole.put(member, score)
         ranks = ranks_in(whole)
-        deliveries.forget_members(place, [each[1] for each in places if whole.order.index_of(each) in ranks])
+        in_range = [member for score, member in places if whole.order.index_of((score, member)) in ranks]
+        deliveries.forget_members(place, in_range)
 
 
 @record
@@ -216,7 +218,8 @@ class _Options:
         if self.offset < 0:
             return range(0)
         end = None if self.count < 0 else self.offset + self.count
-        return (ranks[::-1] if self.is_reversed else ranks)[self.offset : end]
+        in_order = ranks[::-1] if self.is_reversed else ranks
+        return in_order[self.offset : end]
 
 
 def _parse_options(
@@ -259,7 +262,8 @@ def _parse_options(
 
 
 def _range(database: Database, args: list[bytes], options: _Options) -> bytes:
-    return places_reply(database, args, _find(database, args[1], args[2], args[3], options), options.with_scores)
+    places = _find(database, key=args[1], first=args[2], last=args[3], options=options)
+    return places_reply(database, args, places, options.with_scores)
 
 
 def _find(database: Database, key: bytes, first: bytes, last: bytes, options: _Options) -> list[Place]:
@@ -276,16 +280,20 @@ def _find(database: Database, key: bytes, first: bytes, last: bytes, options: _O
 
 def _by_rank(first: bytes, last: bytes) -> Ranks:
     """From rank `first` to `last`, inclusive. Negative ranks count from the end."""
-    start = to_integer(first)
-    end = to_integer(last)
-    return lambda value: range(len(value))[start : end + 1 or None]
+    wanted = _rank_slice(first, last)
+    return lambda value: range(len(value))[wanted]
 
 
 def _by_reversed_rank(first: bytes, last: bytes) -> Ranks:
     """Like `_by_rank`, with the highest score first."""
+    wanted = _rank_slice(first, last)
+    return lambda value: range(len(value) - 1, -1, -1)[wanted]
+
+
+def _rank_slice(first: bytes, last: bytes) -> slice:
     start = to_integer(first)
     end = to_integer(last)
-    return lambda value: range(len(value))[::-1][start : end + 1 or None]
+    return slice(start, None if end == -1 else end + 1)
 
 
 def _by_score(low: bytes, high: bytes) -> Ranks:
@@ -326,7 +334,9 @@ def _parse_member(text: bytes, is_start: bool) -> Callable[[SortedSetValue], int
         case b"+" if text == b"+":
             return len
         case b"[" | b"(":
-            bisect = bisect_left if (text[:1] == b"[") == is_start else bisect_right
+            is_inclusive = text.startswith(b"[")
+            # An inclusive start and an exclusive end are both before the member that they name.
+            bisect = bisect_left if is_inclusive == is_start else bisect_right
             return lambda value: bisect(range(len(value)), text[1:], key=lambda rank: value.order[rank][1])
         case _:
             raise CommandFailed(b"ERR min or max not valid string range item")

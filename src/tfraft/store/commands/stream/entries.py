@@ -72,8 +72,9 @@ def _fields_reply(words: list[bytes]) -> bytes:
 
 def entry_reply(entry: Entry) -> bytes:
     """An entry: its ID, and an array of its fields and values."""
-    text = format_id(entry[0])
-    return b"*2\r\n$%d\r\n%b\r\n%b" % (len(text), text, entry[1])
+    entry_id, fields = entry
+    text = format_id(entry_id)
+    return b"*2\r\n$%d\r\n%b\r\n%b" % (len(text), text, fields)
 
 
 def entries_reply(entries: Iterable[Entry]) -> bytes:
@@ -135,7 +136,7 @@ class _TrimmingOptions:
         return place + 1
 
     def result(self, *, is_required: bool) -> _Trimming | None:
-        """What the options say; None if there were none."""
+        """The trimming that the options ask for; None if there were no options."""
         trimming = self._trimming
         limit = self._limit
         if trimming is None and limit:
@@ -160,9 +161,14 @@ def _count_trimmed(database: Database, value: StreamValue, trimming: _Trimming) 
         return count
     setting = database.shared.settings.get(STEP_SETTING)
     step = STEP if setting is None else max(parse_integer(setting) or STEP, 1)
-    count = min(count, min(100 * step, _MAX_USUAL_LIMIT) if trimming.limit is None else trimming.limit or count)
-    gone = 0 if redis70.applies(database) else value.entries_added - length  # The first node may be partly empty.
-    return count if count == length else max(count - (gone + count) % step, 0)
+    limit = min(100 * step, _MAX_USUAL_LIMIT) if trimming.limit is None else trimming.limit
+    if limit:
+        count = min(count, limit)
+    if count == length:
+        return count
+    # Round down to the end of a node of Redis. The first node may be partly empty.
+    gone = 0 if redis70.applies(database) else value.entries_added - length
+    return max(count - (gone + count) % step, 0)
 
 
 def _delete_first(database: Database, value: StreamValue, count: int) -> None:
@@ -187,7 +193,7 @@ class _Addition:
     trimming: _Trimming | None = None
 
 
-_USUAL: Final = _Addition(3)
+_USUAL: Final = _Addition(fields_at=3)
 _MAX_CACHED_BYTES: Final = 100
 
 
@@ -237,7 +243,7 @@ def xadd(database: Database, args: list[bytes]) -> bytes:
 
 
 def _parse_options(args: list[bytes]) -> _Addition:
-    """The options and the ID. The same options as before are not parsed again."""
+    """The options and the ID. Short options that end with the ID `*` are cached, without the name and the key."""
     if b"*" in args[3:8]:
         words = tuple(args[: args.index(b"*", 3) + 1])
         if sum(map(len, words)) - len(words[1]) < _MAX_CACHED_BYTES:
@@ -263,7 +269,10 @@ def _parse_addition(args: Sequence[bytes]) -> _Addition:
         time, _, sequence = args[place].partition(b"-")
         has_sequence = sequence != b"*"
         entry_id = to_id(args[place] if has_sequence else time)
-    return _Addition(place + 1, entry_id, has_sequence, may_create, options.result(is_required=False))
+    trimming = options.result(is_required=False)
+    return _Addition(
+        fields_at=place + 1, entry_id=entry_id, has_sequence=has_sequence, may_create=may_create, trimming=trimming
+    )
 
 
 _parse_again = lru_cache(maxsize=256)(_parse_addition)
@@ -394,7 +403,8 @@ def xtrim(database: Database, args: list[bytes]) -> bytes:
 def xsetid(database: Database, args: list[bytes]) -> bytes:
     """Set the ID that new entries of a stream must exceed."""
     last_id = to_id(args[2])
-    added = max_deleted_id = None
+    added = None
+    max_deleted_id = None
     for name, text in option_pairs(args[3:], b"ENTRIESADDED", b"MAXDELETEDID"):
         if name == b"ENTRIESADDED":
             added = to_integer(text)
@@ -408,14 +418,17 @@ def xsetid(database: Database, args: list[bytes]) -> bytes:
     if last_id < present.max_deleted_id and not redis70.applies(database):
         raise CommandFailed(b"ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
     entries = present.entries
-    length = len(present.entries)
-    if length and last_id < entries[length - 1][0]:
+    length = len(entries)
+    top_id = entries[length - 1][0] if length else 0
+    if last_id < top_id:
         raise CommandFailed(b"ERR The ID specified in XSETID is smaller than the target stream top item")
     if added is not None and added < length:
         raise CommandFailed(b"ERR The entries_added specified in XSETID is smaller than the target stream length")
     value = stream_for_change(database, args[1])
     value.last_id = last_id
-    value.entries_added = value.entries_added if added is None else added
-    value.max_deleted_id = max_deleted_id or value.max_deleted_id
+    if added is not None:
+        value.entries_added = added
+    if max_deleted_id:
+        value.max_deleted_id = max_deleted_id
     database.note(args[1], b"xsetid")
     return replies.OK

@@ -1,6 +1,6 @@
 """The commands for consumer groups, and for their pending entries: those that were delivered, but not acknowledged.
 
-XREADGROUP is in `stream_reads`.
+XREADGROUP is in `reads`.
 """
 
 from itertools import islice
@@ -54,8 +54,10 @@ def note_consumer(database: Database, key: bytes, group: ConsumerGroup, consumer
     """Add a consumer without giving it new entries, or note that it is still there."""
     if consumer not in group.consumers:
         database.note(key, b"xgroup-createconsumer")
-    note = group.note_delivery if redis70.applies(database) else group.note_attempt  # 7.0 has only one time.
-    note(consumer, database.time_ms)
+    if redis70.applies(database):  # Redis 7.0 keeps only one time per consumer.
+        group.note_delivery(consumer, database.time_ms)
+    else:
+        group.note_attempt(consumer, database.time_ms)
 
 
 # --- XGROUP ---
@@ -117,7 +119,7 @@ def _managed_stream(database: Database, key: bytes) -> StreamValue:
 
 
 def _group_for_change(database: Database, args: list[bytes]) -> ConsumerGroup:
-    named_group(_managed_stream(database, args[2]), args)
+    named_group(_managed_stream(database, args[2]), args)  # Checks that it exists.
     return stream_for_change(database, args[2]).groups[args[3]]
 
 
@@ -156,7 +158,8 @@ def xgroup_destroy(database: Database, args: list[bytes]) -> bytes:
     _, _, key, name = args
     if name not in _managed_stream(database, key).groups:
         return replies.integer(0)
-    database.free(stream_for_change(database, key).groups.pop(name).dissolve())
+    group = stream_for_change(database, key).groups.pop(name)
+    database.free(group.dissolve())
     database.shared.old_queues.end((database, key, awaited_in(name)))
     database.shared.waiters.signal((database.number, key))
     database.note(key, b"xgroup-destroy")
@@ -242,8 +245,10 @@ def xack(database: Database, args: list[bytes]) -> bytes:
     present = stream_at(database, key)
     if present is None or name not in present.groups:
         return replies.integer(0)
-    ids = list(map(to_id, words))
-    return replies.integer(sum(map(stream_for_change(database, key).groups[name].acknowledge, ids)))
+    ids = [to_id(word) for word in words]
+    group = stream_for_change(database, key).groups[name]
+    were_pending = [group.acknowledge(entry_id) for entry_id in ids]
+    return replies.integer(were_pending.count(True))
 
 
 @command(
@@ -273,8 +278,7 @@ def xpending(database: Database, args: list[bytes]) -> bytes:
     group = group_at(database, args[1], args[2])
     delivered = group.pending_between(start, end) if len(rest) < 4 else group.all_pending_of(rest[3], start, end)
     if min_idle_ms:
-        latest_ms = database.time_ms - min_idle_ms
-        delivered = (pending for pending in delivered if pending[2] <= latest_ms)
+        delivered = (pending for pending in delivered if _is_idle(pending, min_idle_ms, database.time_ms))
     return replies.array([_pending_reply(pending, database.time_ms) for pending in islice(delivered, max(count, 0))])
 
 
@@ -307,7 +311,6 @@ class _Claim:
     """How to claim entries. `deliveries` is the new number of deliveries, or negative to count one more."""
 
     consumer: bytes
-    min_idle_ms: int
     delivered_ms: int
     deliveries: int = -1
     is_forced: bool = False
@@ -331,9 +334,12 @@ def xclaim(database: Database, args: list[bytes]) -> bytes:
     group_at(database, key, name)  # Checks that it exists.
     min_idle_ms = to_integer(idle, b"ERR Invalid min-idle-time argument for XCLAIM")
     ids: list[int] = []
-    while len(ids) < len(words) and (entry_id := parse_id(words[len(ids)])) is not None:
+    for word in words:
+        entry_id = parse_id(word)
+        if entry_id is None:  # The options start here.
+            break
         ids.append(entry_id)
-    claim = _parse_claim(consumer, min_idle_ms, words[len(ids) :], database.time_ms)
+    claim = _parse_claim(consumer, words[len(ids) :], database.time_ms)
     value = stream_for_change(database, key)
     group = value.groups[name]
     group.last_id = max(group.last_id, claim.last_id)
@@ -343,19 +349,20 @@ def xclaim(database: Database, args: list[bytes]) -> bytes:
     for entry_id in ids:
         pending = group.find(entry_id)
         if pending is None and claim.is_forced:
-            pending = (entry_id, consumer, -min_idle_ms, 1)
+            pending = (entry_id, consumer, -min_idle_ms, 1)  # With this time of delivery, it counts as idle.
         if pending is not None and value.find(entry_id) is None:
             group.acknowledge(entry_id)
-        elif pending is not None and _is_idle(pending, claim, database.time_ms):
+        elif pending is not None and _is_idle(pending, min_idle_ms, database.time_ms):
             claimed.append(_claim(value, group, pending, claim, database.time_ms))
     return replies.array(claimed)
 
 
-def _parse_claim(consumer: bytes, min_idle_ms: int, options: list[bytes], now_ms: int) -> _Claim:
+def _parse_claim(consumer: bytes, options: list[bytes], now_ms: int) -> _Claim:
     delivered_ms = now_ms
     deliveries = -1
     last_id = 0
-    is_forced = only_ids = False
+    is_forced = False
+    only_ids = False
     place = 0
     while place < len(options):
         name = options[place].upper()
@@ -379,7 +386,9 @@ def _parse_claim(consumer: bytes, min_idle_ms: int, options: list[bytes], now_ms
         place += 1
     if not 0 <= delivered_ms <= now_ms:
         delivered_ms = now_ms  # Clients may compute it with a clock that is ahead.
-    return _Claim(consumer, min_idle_ms, delivered_ms, deliveries, is_forced, only_ids, last_id)
+    return _Claim(
+        consumer, delivered_ms, deliveries=deliveries, is_forced=is_forced, only_ids=only_ids, last_id=last_id
+    )
 
 
 @command(
@@ -398,7 +407,7 @@ def xautoclaim(database: Database, args: list[bytes]) -> bytes:
     start = parse_start(word)
     count, only_ids = _parse_count(options)
     group_at(database, key, name)  # Checks that it exists.
-    claim = _Claim(consumer, min_idle_ms, database.time_ms, only_ids=only_ids)
+    claim = _Claim(consumer, delivered_ms=database.time_ms, only_ids=only_ids)
     value = stream_for_change(database, key)
     group = value.groups[name]
     if not redis70.applies(database):
@@ -407,14 +416,16 @@ def xautoclaim(database: Database, args: list[bytes]) -> bytes:
     deleted: list[bytes] = []
     cursor = 0
     attempts = _ATTEMPTS_PER_ENTRY * count
-    for attempt, pending in enumerate(list(islice(group.pending_from(start), attempts + 1))):
+    candidates = list(islice(group.pending_from(start), attempts + 1))  # One more, for the cursor.
+    for attempt, pending in enumerate(candidates):
+        entry_id = pending[0]
         if attempt == attempts or len(claimed) + len(deleted) == count:
-            cursor = pending[0]
+            cursor = entry_id
             break
-        if value.find(pending[0]) is None:
-            group.acknowledge(pending[0])
-            deleted.append(id_reply(pending[0]))
-        elif _is_idle(pending, claim, database.time_ms):
+        if value.find(entry_id) is None:
+            group.acknowledge(entry_id)
+            deleted.append(id_reply(entry_id))
+        elif _is_idle(pending, min_idle_ms, database.time_ms):
             claimed.append(_claim(value, group, pending, claim, database.time_ms))
     return replies.array([id_reply(cursor), replies.array(claimed), replies.array(deleted)])
 
@@ -440,8 +451,9 @@ def _parse_count(options: list[bytes]) -> tuple[int, bool]:
     return count, only_ids
 
 
-def _is_idle(pending: Pending, claim: _Claim, now_ms: int) -> bool:
-    return now_ms - pending[2] >= claim.min_idle_ms
+def _is_idle(pending: Pending, min_idle_ms: int, now_ms: int) -> bool:
+    _, _, delivered_ms, _ = pending
+    return now_ms - delivered_ms >= min_idle_ms
 
 
 def _claim(value: StreamValue, group: ConsumerGroup, pending: Pending, claim: _Claim, now_ms: int) -> bytes:

@@ -34,18 +34,21 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
     if not options:
         first = value.entries_between(0, MAX_ID, 1)
         last = value.entries_backwards(0, MAX_ID, 1)
-        return replies.named(
-            {
-                **_about(value),
-                b"groups": replies.integer(len(value.groups)),
-                b"first-entry": entry_reply(first[0]) if first else replies.NIL,
-                b"last-entry": entry_reply(last[0]) if last else replies.NIL,
-            }
-        )
-    if len(options) not in (1, 3) or [word.upper() for word in options[:2]] not in ([b"FULL"], [b"FULL", b"COUNT"]):
-        raise wrong_subcommand(args)
-    count = _USUAL_COUNT if len(options) == 1 else to_integer(options[2])
-    limit = None if not count else count if count > 0 else _USUAL_COUNT
+        fields = _about(value)
+        fields[b"groups"] = replies.integer(len(value.groups))
+        fields[b"first-entry"] = entry_reply(first[0]) if first else replies.NIL
+        fields[b"last-entry"] = entry_reply(last[0]) if last else replies.NIL
+        return replies.named(fields)
+    match [word.upper() for word in options]:
+        case [b"FULL"]:
+            count = _USUAL_COUNT
+        case [b"FULL", b"COUNT", _]:
+            count = to_integer(options[2])
+        case _:
+            raise wrong_subcommand(args)
+    if count < 0:
+        count = _USUAL_COUNT
+    limit = None if count == 0 else count
     groups = [_full_group(database, value, name, limit) for name in sorted(value.groups)]
     entries = entries_reply(value.entries_between(0, MAX_ID, limit))
     return replies.named({**_about(value), b"entries": entries, b"groups": replies.array(groups)})
@@ -53,7 +56,7 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
 
 def _about(value: StreamValue) -> dict[bytes, bytes]:
     """The radix tree of Redis has one key for up to 100 entries. These numbers are only exact for a single one."""
-    keys = -(-len(value.entries) // STEP)
+    keys = (len(value.entries) + STEP - 1) // STEP  # Rounded up.
     return {
         b"length": replies.integer(len(value.entries)),
         b"radix-tree-keys": replies.integer(keys),
@@ -67,9 +70,10 @@ def _about(value: StreamValue) -> dict[bytes, bytes]:
 
 def _progress(database: Database, value: StreamValue, group: ConsumerGroup) -> dict[bytes, bytes]:
     lag = redis70.lag_of(value, group) if redis70.applies(database) else value.lag_of(group)
+    entries_read = replies.NIL if group.entries_read == UNKNOWN else replies.integer(group.entries_read)
     return {
         b"last-delivered-id": id_reply(group.last_id),
-        b"entries-read": replies.NIL if group.entries_read == UNKNOWN else replies.integer(group.entries_read),
+        b"entries-read": entries_read,
         b"lag": replies.NIL if lag is None else replies.integer(lag),
     }
 
@@ -80,7 +84,7 @@ def _full_group(database: Database, value: StreamValue, name: bytes, limit: int 
         b"*4\r\n%b%b:%d\r\n:%d\r\n" % (id_reply(entry_id), replies.bulk(consumer), delivered_ms, deliveries)
         for entry_id, consumer, delivered_ms, deliveries in islice(group.pending, limit)
     ]
-    consumers = [_full_consumer(database, group, each, limit) for each in sorted(group.consumers)]
+    consumers = [_full_consumer(database, group, consumer_name, limit) for consumer_name in sorted(group.consumers)]
     return replies.named(
         {
             b"name": replies.bulk(name),
@@ -94,37 +98,32 @@ def _full_group(database: Database, value: StreamValue, name: bytes, limit: int 
 
 def _full_consumer(database: Database, group: ConsumerGroup, name: bytes, limit: int | None) -> bytes:
     pending = [
-        b"*3\r\n%b:%d\r\n:%d\r\n" % (id_reply(each[0]), each[2], each[3])
-        for each in islice(group.all_pending_of(name), limit)
+        b"*3\r\n%b:%d\r\n:%d\r\n" % (id_reply(entry_id), delivered_ms, deliveries)
+        for entry_id, _, delivered_ms, deliveries in islice(group.all_pending_of(name), limit)
     ]
-    return replies.named(
-        {
-            b"name": replies.bulk(name),
-            b"seen-time": replies.integer(group.consumers[name]),
-            **({} if redis70.applies(database) else {b"active-time": replies.integer(group.active_ms(name))}),
-            b"pel-count": replies.integer(group.count_pending(name)),
-            b"pending": replies.array(pending),
-        }
-    )
+    fields = {b"name": replies.bulk(name), b"seen-time": replies.integer(group.consumers[name])}
+    if not redis70.applies(database):
+        fields[b"active-time"] = replies.integer(group.active_ms(name))
+    fields[b"pel-count"] = replies.integer(group.count_pending(name))
+    fields[b"pending"] = replies.array(pending)
+    return replies.named(fields)
 
 
 @command("XINFO GROUPS stream", since=2, arity=3, flags="readonly", keys=AFTER_SUBCOMMAND, example="events")
 def xinfo_groups(database: Database, args: list[bytes]) -> bytes:
     """Return the consumer groups of a stream, with the number of entries that each has to read."""
     value = existing_stream(database, args[2])
-    return replies.array(
-        [
-            replies.named(
-                {
-                    b"name": replies.bulk(name),
-                    b"consumers": replies.integer(len(group.consumers)),
-                    b"pending": replies.integer(len(group.pending)),
-                    **_progress(database, value, group),
-                }
-            )
-            for name, group in sorted(value.groups.items())
-        ]
-    )
+    return replies.array([_group(database, value, name) for name in sorted(value.groups)])
+
+
+def _group(database: Database, value: StreamValue, name: bytes) -> bytes:
+    group = value.groups[name]
+    fields = {
+        b"name": replies.bulk(name),
+        b"consumers": replies.integer(len(group.consumers)),
+        b"pending": replies.integer(len(group.pending)),
+    }
+    return replies.named(fields | _progress(database, value, group))
 
 
 @command(

@@ -59,36 +59,51 @@ class StreamRead:
 
 
 def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) -> StreamRead:
-    count = timeout_ms = group = None
+    count = None
+    timeout_ms = None
+    group = None
     consumer = b""
     needs_acknowledgement = True
     words = iter(args[1:])
     for word in words:
-        match word.upper(), length_hint(words):
-            case b"COUNT", left if left:
-                count = max(to_integer(next(words)), 0) or None
-            case b"BLOCK", left if left:
+        name = word.upper()
+        left = length_hint(words)  # The number of words after this one.
+        match name:
+            case b"COUNT" if left:
+                number = to_integer(next(words))
+                count = number if number > 0 else None
+            case b"BLOCK" if left:
                 timeout_ms = _parse_timeout(next(words))
-            case b"STREAMS", left if left:
+            case b"STREAMS" if left:
                 if left % 2:
                     raise CommandFailed(redis70.UNBALANCED if as_redis70 else _UNBALANCED[is_in_group])
                 if is_in_group and group is None:
                     raise CommandFailed(b"ERR Missing GROUP option for XREADGROUP")
                 keys = list(islice(words, left // 2))
-                return StreamRead(keys, list(words), count, timeout_ms, group, consumer, needs_acknowledgement)
-            case name, left if (name == b"GROUP" and left >= 2) or name == b"NOACK":
-                if not is_in_group:
-                    raise CommandFailed(
-                        b"ERR The %b option is only supported by XREADGROUP. You called XREAD instead." % name
-                    )
-                if name == b"GROUP":
-                    group = next(words)
-                    consumer = next(words)
-                else:
-                    needs_acknowledgement = False
+                return StreamRead(
+                    keys=keys,
+                    ids=list(words),
+                    count=count,
+                    timeout_ms=timeout_ms,
+                    group=group,
+                    consumer=consumer,
+                    needs_acknowledgement=needs_acknowledgement,
+                )
+            case b"GROUP" if left >= 2:
+                _check_group_option(name, is_in_group)
+                group = next(words)
+                consumer = next(words)
+            case b"NOACK":
+                _check_group_option(name, is_in_group)
+                needs_acknowledgement = False
             case _:
                 raise BadSyntax
     raise BadSyntax
+
+
+def _check_group_option(name: bytes, is_in_group: bool) -> None:
+    if not is_in_group:
+        raise CommandFailed(b"ERR The %b option is only supported by XREADGROUP. You called XREAD instead." % name)
 
 
 def _parse_timeout(text: bytes) -> int:
@@ -122,14 +137,17 @@ def _hand_back(database: Database, args: list[bytes], reply: bytes) -> None:
     if set(wanted.ids) != {b">"}:  # The consumer reads its pending entries, so it will find these, too.
         return
     found = cast(Any, replies.parse(reply))
-    for key, entries in found if is_twin(args) else zip(found[::2], found[1::2], strict=True):
+    streams = found if is_twin(args) else zip(found[::2], found[1::2], strict=True)
+    for key, entries in streams:
         value = database.for_change(key)
-        if not isinstance(value, StreamValue) or (group := value.groups.get(wanted.group or b"")) is None:
+        if not isinstance(value, StreamValue) or wanted.group not in value.groups:
             continue
-        for pending in [group.find(to_id(entry_id)) for entry_id, _ in entries]:
-            if pending is not None and pending[1] == wanted.consumer and pending[3] == 1:
+        group = value.groups[wanted.group]
+        still_pending = [group.find(to_id(id_text)) for id_text, _ in entries]
+        for entry_id, consumer, delivered_ms, deliveries in filter(None, still_pending):
+            if consumer == wanted.consumer and deliveries == 1:
                 group.note_delivery(RETURNED, database.time_ms)
-                group.put((pending[0], RETURNED, pending[2], 0))
+                group.put((entry_id, RETURNED, delivered_ms, 0))
                 database.put_back(key, value)
 
 
@@ -234,8 +252,10 @@ def _new_entries(database: Database, key: bytes, group_name: bytes, wanted: Stre
     note_consumer(database, key, group, wanted.consumer)
     if not entries:
         return None
-    note_read = redis70.note_read if redis70.applies(database) else StreamValue.note_read
-    note_read(value, group, entries)
+    if redis70.applies(database):
+        redis70.note_read(value, group, entries)
+    else:
+        value.note_read(group, entries)
     if wanted.needs_acknowledgement:
         group.note_delivery(wanted.consumer, database.time_ms)
         group.put_new([(entry_id, wanted.consumer, database.time_ms, 1) for entry_id, _ in entries])
