@@ -73,8 +73,8 @@ def entries_of(
     `ignored` are paths in the folder. Raises OSError or BadZipFile if `source` cannot be read."""
     files = {path: file for path, file in files_at(source).items() if path not in ignored}
     files = _unwrapped(files, is_packed=not source.is_dir())
-    if not source.is_dir() and (f"{step}.py" in map(str.lower, files) or (step == NODE.name and _is_one_node(files))):
-        return [StudentUpload(_name_in(source.name, step), files, "feedback.txt")], []  # The archive of one student.
+    if not source.is_dir() and _is_of_one_student(files, step):
+        return [StudentUpload(_name_in(source.name, step), files, "feedback.txt")], []
     moodle, files = _moodle_entries(files)
     canvas, files = _canvas_entries(files)
     if in_any_language or step == NODE.name:
@@ -82,8 +82,8 @@ def entries_of(
         files = {_in_own_folder(path, step) if is_program(path) else path: file for path, file in files.items()}
     plain, others = _plain_entries(files, step)
     # macOS stores accents as separate characters.
-    entries = [replace(one, name=unicodedata.normalize("NFC", one.name)) for one in (*moodle, *canvas, *plain)]
-    return sorted(entries, key=lambda one: (one.name.lower(), one.id)), others
+    entries = [replace(entry, name=unicodedata.normalize("NFC", entry.name)) for entry in (*moodle, *canvas, *plain)]
+    return sorted(entries, key=lambda entry: (entry.name.lower(), entry.id)), others
 
 
 def steps_in(name: str) -> set[str]:
@@ -103,6 +103,12 @@ def _unwrapped(files: Files, *, is_packed: bool) -> Files:
         if is_archive(top) and _is_export(inner := files_in(files[top])):
             return inner
     return files
+
+
+def _is_of_one_student(files: Files, step: str) -> bool:
+    if any(path.lower() == f"{step}.py" for path in files):
+        return True
+    return step == NODE.name and _is_one_node(files)
 
 
 def _is_one_node(files: Files) -> bool:
@@ -132,7 +138,10 @@ def _moodle_entries(files: Files) -> tuple[list[StudentUpload], Files]:
 
 
 def _in_canvas(path: str) -> re.Match[str] | None:
-    return next(filter(None, (layout.fullmatch(path) for layout in _CANVAS)), None)
+    for layout in _CANVAS:
+        if found := layout.fullmatch(path):
+            return found
+    return None
 
 
 def _canvas_entries(files: Files) -> tuple[list[StudentUpload], Files]:
@@ -149,7 +158,10 @@ def _canvas_entries(files: Files) -> tuple[list[StudentUpload], Files]:
         new = StudentUpload(name, {}, f"{found['prefix']}_feedback.txt", found["id"], bool(found["late"]))
         entry = entries.setdefault(found["id"], new)
         # Two versions of a file keep their full names, so that neither is taken for the only one.
-        entry.files[wanted[found[0]][1] if uses[wanted[found[0]]] == 1 else found[0]] = files[found[0]]
+        full_name = found[0]
+        _student_id, short_name = wanted[full_name]
+        is_unique = uses[wanted[full_name]] == 1
+        entry.files[short_name if is_unique else full_name] = files[full_name]
     return list(entries.values()), {path: file for path, file in files.items() if path not in wanted}
 
 
@@ -183,7 +195,9 @@ def _by_top_name(files: Files) -> dict[str, Files]:
     tops: dict[str, Files] = {}
     for path in sorted(files):
         top, slash, below = path.partition("/")
-        tops.setdefault(top + slash, {}).update({below: files[path]} if below else {})
+        content = tops.setdefault(top + slash, {})
+        if below:
+            content[below] = files[path]
     return tops
 
 

@@ -33,7 +33,7 @@ _WORKER: Final = "tfraft.course.classroom.worker"
 
 def _exit_codes(*names: str) -> set[int]:
     """The exit codes after these signals, without bubblewrap and with it."""
-    numbers = [one.value for one in signal.Signals if one.name in names]
+    numbers = [member.value for member in signal.Signals if member.name in names]
     return {code for number in numbers for code in (-number, 128 + number)}
 
 
@@ -108,7 +108,9 @@ def grade_one(
     if submission.problem:
         return Graded(entry, submission.file, _failed(settings, Mistake(HAS_FILE, submission.problem)))
     own = replace(settings, command=submission.command, build=submission.build)
-    files = submission.modules | ({} if own.command else {f"{own.step}.py": submission.code})
+    files = dict(submission.modules)
+    if not own.command:
+        files[f"{own.step}.py"] = submission.code
     report = _report(Assignment(own, files, is_trusted=is_trusted), how, processes)
     graded = Graded(entry, submission.file, report)
     if settings.requires_shown and report.not_shown and graded.result in ("passed", "incomplete"):
@@ -144,7 +146,14 @@ def _report(assignment: Assignment, how: Confinement, processes: ConfinedProcess
 
 def _failed(settings: GradingSettings, mistake: Mistake) -> Report:
     titles = [scene.title for scene in step_named(settings.step, settings.snapshots).scenes]
-    return Report([], titles, 0, settings.seeds, FailedRun("", [], mistake), (mistake.rule,))
+    return Report(
+        passed=[],
+        failed=titles,
+        seeds=0,
+        wanted_seeds=settings.seeds,
+        failure=FailedRun("", [], mistake),
+        broken_rules=(mistake.rule,),
+    )
 
 
 def _with_hidden_state(report: Report) -> Report:

@@ -31,14 +31,22 @@ th, td { text-align: left; vertical-align: top; overflow-wrap: break-word; max-w
 
 
 def row_of(graded: Graded) -> dict[str, str | int]:
-    """The values of COLUMNS."""
+    """The values of COLUMNS, in that order."""
     report = graded.report
-    failure = graded.report.failure
-    why = (failure.title, failure.mistake.rule.text, failure.mistake.facts[:500]) if failure else ("", "", "")
-    counts = (len(report.passed), len(report.passed) + len(report.failed))
-    late = "late" if graded.entry.is_late else ""
-    values = (graded.name, graded.grade, graded.result, *counts, *why, graded.file, graded.entry.id, late)
-    return dict(zip(COLUMNS, values, strict=True))
+    failure = report.failure
+    return {
+        "name": graded.name,
+        "grade": graded.grade,
+        "result": graded.result,
+        "scenes_passed": len(report.passed),
+        "scenes": len(report.passed) + len(report.failed),
+        "failed_in": failure.title if failure else "",
+        "rule": failure.mistake.rule.text if failure else "",
+        "details": failure.mistake.facts[:500] if failure else "",
+        "file": graded.file,
+        "id": graded.entry.id,
+        "late": "late" if graded.entry.is_late else "",
+    }
 
 
 def as_csv(grades: Iterable[Graded]) -> bytes:
@@ -54,13 +62,15 @@ def as_csv(grades: Iterable[Graded]) -> bytes:
 def _cell(text: str) -> str:
     """The text on one line, after an apostrophe if a spreadsheet would take it for a formula."""
     is_formula = unicodedata.normalize("NFKC", text).lstrip().startswith(("=", "+", "-", "@"))
-    return "'" * is_formula + safe(text)
+    return f"'{safe(text)}" if is_formula else safe(text)
 
 
 def summary(grades: Sequence[Graded]) -> str:
     """How many submissions have each result."""
-    results = ", ".join(f"{count} {result}" for result, count in Counter(one.result for one in grades).most_common())
-    return f"{len(grades)} submission{'s' * (len(grades) != 1)}: {results}"
+    counts = Counter(graded.result for graded in grades)
+    results = ", ".join(f"{count} {result}" for result, count in counts.most_common())
+    noun = "submission" if len(grades) == 1 else "submissions"
+    return f"{len(grades)} {noun}: {results}"
 
 
 def as_html(step: str, grades: Sequence[Graded], notes: Iterable[str]) -> bytes:
@@ -70,21 +80,23 @@ def as_html(step: str, grades: Sequence[Graded], notes: Iterable[str]) -> bytes:
         for rule in graded.report.broken_rules:
             names[rule].append(graded.name)
     mistakes = [
-        (len(who), f"{rule.text} {rule.section}", rule.guarantee or "", ", ".join(who))
-        for rule, who in sorted(names.items(), key=lambda item: -len(item[1]))
+        (len(students), f"{rule.text} {rule.section}", rule.guarantee or "", ", ".join(students))
+        for rule, students in sorted(names.items(), key=lambda item: -len(item[1]))
     ]
-    failures = [one.report.failure for one in grades if one.result in ("unsafe", "incomplete")]
+    failures = [graded.report.failure for graded in grades if graded.result in ("unsafe", "incomplete")]
     scenes = Counter(failure.title for failure in failures if failure)
-    rows = list(map(row_of, grades))
+    rows = [row_of(graded) for graded in grades]
     optional = [column for column in ("id", "late") if any(row[column] for row in rows)]
     shown = ("name", *optional, "grade", "result", "failed_in", "details")
+    scene_rows = [(count, title) for title, count in scenes.most_common()]
+    submission_rows = [[row[column] for column in shown] for row in rows]
     parts = [
         _STYLE,
         f"<h1>Grades for {step}</h1>",
         *(f"<p>{escape(safe(note))}</p>" for note in (summary(grades), *notes)),
         _section("The most common mistakes", ("files", "broken rule", "needed for", "students"), mistakes),
-        _section("The scenes that show them", ("files", "scene"), [row[::-1] for row in scenes.most_common()]),
-        _section("All submissions", shown, [[row[column] for column in shown] for row in rows]),
+        _section("The scenes that show them", ("files", "scene"), scene_rows),
+        _section("All submissions", shown, submission_rows),
     ]
     return html(f"Grades for {step}", parts).encode()
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from itertools import takewhile
 from pathlib import Path, PurePosixPath
-from typing import Final
+from typing import Final, NamedTuple
 
 from tfraft.course.classroom.exports import PROGRAM, PYTHON, StudentUpload, steps_in
 from tfraft.course.classroom.stored_files import Files
@@ -76,19 +76,25 @@ def _for_language(entry: StudentUpload, empty: Submission) -> Submission:
     file = files.pop(main)
     assert language is not None
     path = PurePosixPath(main.removesuffix(".txt"))
-    path, root = path.with_suffix(path.suffix.lower()), str(path.parent)
+    root = str(path.parent)
+    path = path.with_suffix(path.suffix.lower())
     if language is GO:
-        root = next((str(one) for one in path.parents if str(one / "go.mod") in files), root)
+        root = next((str(folder) for folder in path.parents if str(folder / "go.mod") in files), root)
     elif language is JAVA:
         declared = declarations_in(JAVA, file.read(MAX_FILE_BYTES))
-        path, root = path.with_stem(declared.public or path.stem), str(package_root(path, declared.package))
+        root = str(package_root(path, declared.package))
+        path = path.with_stem(declared.public or path.stem)
     files = _below("" if root == "." else f"{root}/", files | {str(path): file})
     path = path.relative_to(root)
     contents = _contents(files, (str(path),), ())
     if language is JAVASCRIPT:
         return replace(empty, file=file.place, modules=contents, command=("node", f"./{path}"))
-    beside = [one for one in map(PurePosixPath, contents) if (one.parent, one.suffix) == (path.parent, path.suffix)]
-    found = commands_for(language, path, {one.name: contents[str(one)] for one in beside}, PurePosixPath(OUTPUT_FOLDER))
+    beside = [
+        other for other in map(PurePosixPath, contents) if (other.parent, other.suffix) == (path.parent, path.suffix)
+    ]
+    found = commands_for(
+        language, path, {other.name: contents[str(other)] for other in beside}, PurePosixPath(OUTPUT_FOLDER)
+    )
     return replace(empty, file=file.place, modules=contents, command=found.command, build=found.build)
 
 
@@ -96,11 +102,14 @@ def _for_language(entry: StudentUpload, empty: Submission) -> Submission:
 
 
 def _unpacked(entry: StudentUpload, sources: Sequence[str] = ()) -> Files:
-    """An archive beside the program itself has something else, such as an older version."""
+    """The files of an entry. Archives are unpacked, unless the program lies beside them: then they may be older."""
     files = {path: file for path, file in entry.files.items() if path and not path.endswith("/")}
-    if not any(
-        path in sources if sources else path in _PROJECTS or _is_node(path) for path in files if "/" not in path
-    ):
+    at_the_top = [path for path in files if "/" not in path]
+    if sources:
+        has_program = any(path in sources for path in at_the_top)
+    else:
+        has_program = any(path in _PROJECTS or _is_node(path) for path in at_the_top)
+    if not has_program:
         try:
             files = files_of(entry)
         except Exception:  # A damaged archive matters only if the program may be in it.
@@ -132,33 +141,55 @@ def _main_file(files: Files) -> str:
     return max(paths, key=lambda path: _evidence(path, files))
 
 
-def _evidence(path: str, files: Files) -> tuple[int, ...]:
-    """The signs that a file is the node, the strongest first."""
+class _NodeEvidence(NamedTuple):
+    """The signs that a file is the node. Files are compared by these fields, in this order."""
+
+    rank: int
+    """3: edited, and named after the step. 2: edited, and able to start a node. 1: an unedited starter. 0: others."""
+    first_tiebreak: int
+    """If it is named after the step: higher for a shorter path. Otherwise: whether it is in Python."""
+    second_tiebreak: int
+    """If it is named after the step: whether it is in Python. Otherwise: whether it sets timers."""
+
+
+def _evidence(path: str, files: Files) -> _NodeEvidence:
     language = _language_of(path)
     data = b""
     with suppress(Exception):  # It is reported if this file is chosen.
         data = in_utf8(files[path].read(MAX_FILE_BYTES))
     if language is None:
         can_start = NODE.name in steps_in(PurePosixPath(path).name) or b"def on_request(" in data
+    elif language is JAVASCRIPT:
+        can_start = b"stdin" in data
     else:
-        can_start = b"stdin" in data if language is JAVASCRIPT else bool(declarations_in(language, data).main)
+        can_start = bool(declarations_in(language, data).main)
     # Students try `learn new node` before they choose another language.
     starter = language.starter_for(Path(path)) if language else NODE.start
     is_changed = not is_untouched(data.decode(errors="replace"), starter)
+    is_python = language is None
     if _is_node(path):
-        return 3 if is_changed else 1, -path.count("/"), language is None
-    return (2 if is_changed else 1) * can_start, language is None, b'"set_timer"' in data
+        rank = 3 if is_changed else 1
+        depth = path.count("/")
+        return _NodeEvidence(rank, first_tiebreak=-depth, second_tiebreak=is_python)
+    rank = 0
+    if can_start:
+        rank = 2 if is_changed else 1
+    sets_timers = b'"set_timer"' in data
+    return _NodeEvidence(rank, first_tiebreak=is_python, second_tiebreak=sets_timers)
 
 
 def _home(files: Files, words: Sequence[str]) -> str:
     """The folder in which the commands run: that of a source or script that they name, or else of the project."""
     named = [word for word in words if PROGRAM.search(word) or _WRITTEN.search(word)]
     for marks in (named[:1], _PROJECTS):
-        homes = [path.removesuffix(one) for one in marks for path in files if f"/{path}".endswith(f"/{one}")]
+        homes = [path.removesuffix(mark) for mark in marks for path in files if f"/{path}".endswith(f"/{mark}")]
         if homes:
             return _nearest(homes)[0]
-    if language_of(words) is GO and "." in words and (sources := [path for path in files if path.endswith(".go")]):
-        return "".join(_nearest(sources)[0].rpartition("/")[:2])
+    go_sources = [path for path in files if path.endswith(".go")]
+    if language_of(words) is GO and "." in words and go_sources:
+        folder, slash, _name = _nearest(go_sources)[0].rpartition("/")
+        return folder + slash
+    # Otherwise it is the deepest folder that contains all files, apart from notes.
     levels = zip(*(path.split("/")[:-1] for path in files if not _NOTES.search(path)), strict=False)
     return "".join(f"{names[0]}/" for names in takewhile(lambda names: len(set(names)) == 1, levels))
 
@@ -172,16 +203,14 @@ def _below(home: str, files: Files) -> Files:
 
 def _contents(files: Files, command: Sequence[str], build: Sequence[str]) -> dict[str, bytes]:
     """Raises ValueError if nothing is left, or if a source that the commands name cannot be read."""
-    started, built = ({word.removeprefix("./") for word in words} for words in (command, build))
+    started = {word.removeprefix("./") for word in command}
+    built = {word.removeprefix("./") for word in build}
     named = started | built
     # Without a build, a teacher who starts a compiled file has asked for it.
-    wants_binary = not build and any(
-        (word in files and not PROGRAM.search(word) and not _WRITTEN.search(word))
-        or any(f"/{path}".endswith(f"/{word.replace('.', '/')}.class") for path in files)
-        for word in started
-    )
+    wants_binary = not build and any(_is_compiled_file(word, files) for word in started)
 
     def rank(path: str) -> tuple[bool, bool, int, str]:
+        """Files that the commands name come first, then sources and project files, each with the shallowest first."""
         is_needed = PROGRAM.search(path) or _WRITTEN.search(path) or path.endswith((".jar", *_PROJECTS))
         return path not in named, not is_needed, path.count("/"), path
 
@@ -193,19 +222,30 @@ def _contents(files: Files, command: Sequence[str], build: Sequence[str]) -> dic
             contents[f"{output[0]}.keep"] = b""  # A Makefile may expect the folder.
         if output and path not in named:
             continue
+        may_be_large = path in named or path.endswith(".jar")
         try:
-            data = files[path].read(room if path in named or path.endswith(".jar") else min(room, MAX_FILE_BYTES))
+            data = files[path].read(room if may_be_large else min(room, MAX_FILE_BYTES))
         except Exception:  # A link, a large file or a damaged one matters only if the build needs it.
             if path in named and (wants_binary or PROGRAM.search(path)):
                 raise
             continue
-        is_result = build and path in started - built and (output or b"\0" in data) and not data.startswith(b"#!")
+        is_only_started = bool(build) and path in started and path not in built
+        looks_built = (bool(output) or b"\0" in data) and not data.startswith(b"#!")
+        is_result = is_only_started and looks_built
         if wants_binary or not (is_result or data.startswith(_COMPILED)):
             contents[path] = _portable(path, data)
             room -= len(data)
     if not contents:
         raise ValueError("it has no source file")
     return contents
+
+
+def _is_compiled_file(word: str, files: Files) -> bool:
+    """Whether a word of a command names a file that is no source, or a compiled Java class."""
+    if word in files and not PROGRAM.search(word) and not _WRITTEN.search(word):
+        return True
+    class_file = f"/{word.replace('.', '/')}.class"
+    return any(f"/{path}".endswith(class_file) for path in files)
 
 
 def _portable(path: str, data: bytes) -> bytes:

@@ -29,7 +29,8 @@ _RUNS_NODE_JS: Final = re.compile(r"(/.*/)?(node|nodejs|npm|npx|tsc|tsx|ts-node)
 
 def reserved_bytes(*commands: Sequence[str]) -> int:
     """The memory that counts towards the limit without being used: Node.js 26 maps 512 MB for compiled code."""
-    return 2**29 if any(words and _RUNS_NODE_JS.fullmatch(words[0]) for words in commands) else 0
+    runs_node_js = any(_RUNS_NODE_JS.fullmatch(words[0]) for words in commands if words)
+    return 2**29 if runs_node_js else 0
 
 
 def environment_for(memory_bytes: int) -> dict[str, str]:
@@ -75,7 +76,12 @@ class LimitedProgram:
         if mistake.rule == IS_FAST_ENOUGH or mistake.facts.startswith(_KILLED):
             os._exit(TOO_SLOW)
         if _NO_MEMORY.search(mistake.facts + printed.getvalue()):
-            rule, subject = (STARTS, "its build") if mistake.rule == STARTS else (KEEPS_RUNNING, "it")
+            if mistake.rule == STARTS:
+                rule = STARTS
+                subject = "its build"
+            else:
+                rule = KEEPS_RUNNING
+                subject = "it"
             facts = f"{subject} has run out of memory: each process may use {self._memory_mb} MB (--memory-limit)"
             mistake = replace(mistake, rule=rule, facts=facts)
         raise Broken(mistake)

@@ -31,9 +31,12 @@ _PROBE_S: Final = 60.0
 _LEAVES_ROOT: Final = "TFRAFT_SANDBOX_LEAVES_ROOT"
 _AS_USER: Final = ("--unshare-all", "--cap-drop", "ALL")
 _AS_ROOT: Final = (
-    *("--unshare-ipc", "--unshare-pid", "--unshare-net", "--unshare-uts", "--setenv", _LEAVES_ROOT, "1"),
-    *("--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID"),
-)
+    "--unshare-ipc", "--unshare-pid", "--unshare-net", "--unshare-uts",
+    "--setenv", _LEAVES_ROOT, "1",
+    "--cap-drop", "ALL",
+    "--cap-add", "CAP_SETUID",
+    "--cap-add", "CAP_SETGID",
+)  # fmt: skip
 GO_CACHE: Final = "TFRAFT_SANDBOX_GO_CACHE"
 """The variable that has the folder with the Go packages that are compiled already."""
 _INSTALL: Final = "Grade on Linux, and install it: sudo apt install bubblewrap"
@@ -126,7 +129,8 @@ def best_confinement(tools: Sequence[Toolchain] | None = None) -> Confinement:
         return Confinement(lack="bubblewrap (bwrap) is not installed", remedy=_INSTALL, path=path)
     reason = ""
     users = (_AS_ROOT, _AS_USER) if os.geteuid() == 0 else (_AS_USER,)
-    sizes = ("--size", str(2**24 if tools is None else 2**29)), ()  # Bubblewrap before 0.7 has no --size.
+    tmp_bytes = 2**24 if tools is None else 2**29
+    sizes = [["--size", str(tmp_bytes)], []]  # Bubblewrap before 0.7 has no --size.
     # Java and Go find their own files through /proc, which many containers do not allow to mount.
     extras = [[]] if tools is None else [[*_mounts(tools), "--proc", "/proc"], _mounts(tools)]
     for user, size, extra in product(users, sizes, extras):
@@ -134,7 +138,8 @@ def best_confinement(tools: Sequence[Toolchain] | None = None) -> Confinement:
         try:
             code, output = ConfinedProcesses().run(how, "tfraft.course.classroom.sandbox", b"", _PROBE_S)
         except OSError as error:
-            code, output = None, str(error).encode()
+            code = None
+            output = str(error).encode()
         if code == 0:
             return how
         reason = output.decode(errors="replace").strip().rpartition("\n")[2]

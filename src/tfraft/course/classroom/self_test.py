@@ -133,13 +133,13 @@ def doubt_about(grades: Sequence[Graded], *, are_commands_tried: bool) -> str:
     """Why these grades may be the fault of the machine or of the commands. Empty if there is no sign of that.
 
     A single broken submission is no such sign, once known good code has run with the same commands."""
-    broken = [one for one in grades if one.result == "broken"]
+    broken = [graded for graded in grades if graded.result == "broken"]
     if len(broken) == len(grades) and (len(grades) > 1 or not are_commands_tried):
         return _doubt("no submission", broken[0])
-    languages = [(one, language_in(one.entry)) for one in grades] if broken else []
+    languages = [(graded, language_in(graded.entry)) for graded in grades] if broken else []
     for language in LANGUAGES:
-        group = [one for one, its in languages if its is language]
-        if len(group) > 1 and all(one.result == "broken" for one in group):
+        group = [graded for graded, its_language in languages if its_language is language]
+        if len(group) > 1 and all(graded.result == "broken" for graded in group):
             return _doubt(f"no submission in {language.name}", group[0])
     return ""
 
@@ -155,5 +155,7 @@ def _doubt(subject: str, example: Graded) -> str:
 
 def note_on_slow(grades: Sequence[Graded], cpu_s: int) -> str:
     """A note on the submissions that a faster machine might have passed. Empty if there are none."""
-    names = ", ".join(one.name for one in grades if IS_FAST_ENOUGH in one.report.broken_rules)
-    return names and f"Only too slow on this machine, and may pass with --time-limit {min(4 * cpu_s, 3600)}: {names}"
+    names = ", ".join(graded.name for graded in grades if IS_FAST_ENOUGH in graded.report.broken_rules)
+    if not names:
+        return ""
+    return f"Only too slow on this machine, and may pass with --time-limit {min(4 * cpu_s, 3600)}: {names}"

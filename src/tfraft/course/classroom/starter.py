@@ -16,7 +16,9 @@ def copy_package(target: Path, *, with_answers: bool) -> None:
     """Copy the sources of `tfraft` to a new folder. Compiled files are left out, because they have the hints, too."""
     ignored = ("__pycache__", "*.pyc") if with_answers else ("__pycache__", "*.pyc", "*_answer.py")
     shutil.copytree(Path(__file__).parents[2], target, ignore=shutil.ignore_patterns(*ignored))
-    for path in () if with_answers else (target / "course").rglob("*.py"):
+    if with_answers:
+        return
+    for path in (target / "course").rglob("*.py"):
         path.write_text(_without_hints(path.read_text(encoding="utf-8")), encoding="utf-8")
 
 

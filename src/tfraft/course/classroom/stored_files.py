@@ -52,7 +52,9 @@ def files_at(source: Path) -> Files:
         folders[:] = filter(_is_visible, folders)
         for name in (*folders, *filter(_is_visible, names)):
             path = Path(parent, name)
-            place = path.relative_to(source).as_posix() + "/" * (name in folders and not path.is_symlink())
+            place = path.relative_to(source).as_posix()
+            if name in folders and not path.is_symlink():
+                place += "/"
             files[place] = StoredFile(place, partial(_opened, path))
     return files
 
@@ -80,7 +82,9 @@ def is_archive(path: str) -> bool:
 def _members(source: Path) -> Files:
     # It stays open as long as one of its files exists: with .git and node_modules, reading its directory takes long.
     archive = ZipFile(source)
-    return {path: StoredFile(path, partial(_member, archive, one)) for path, one in _visible_members(archive).items()}
+    return {
+        path: StoredFile(path, partial(_member, archive, member)) for path, member in _visible_members(archive).items()
+    }
 
 
 @contextmanager

@@ -62,15 +62,14 @@ def _is_named(path: str, step: str) -> bool:
 def _file_of_step(files: Files, step: str) -> str:
     """The path of the step's file. Raises ValueError if there is none, or if it is unclear."""
     steps = {path: steps_in(PurePosixPath(path).name) for path in sorted(files) if PYTHON.search(path)}
-    found = (
-        [path for path in steps if _is_named(path, step)]
-        or [path for path in steps if step in steps[path]]
-        or [path for path in steps if not steps[path]]
-    )
+    named_exactly = [path for path in steps if _is_named(path, step)]
+    naming_this_step = [path for path in steps if step in steps[path]]
+    naming_no_step = [path for path in steps if not steps[path]]
+    found = named_exactly or naming_this_step or naming_no_step
     if not found:
         raise ValueError(f"there is no {step}.py{_remark_on_others(files, step)}")
     depth = min(path.count("/") for path in found)
-    file, *more = (path for path in found if path.count("/") == depth)
+    file, *more = [path for path in found if path.count("/") == depth]
     if more:
         raise ValueError(f"either {file} or {more[0]} could be the file of the step: keep only one, as {step}.py")
     return file

@@ -7,7 +7,7 @@ A transcript has a line of JSON for each run, with an item for each call. It is 
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
 from copy import copy
-from itertools import chain, groupby
+from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
@@ -66,9 +66,8 @@ class TranscriptWriter:
 
     def add_failure(self, mistake: Mistake) -> None:
         """Add a call that has raised."""
-        self.add(
-            "", mistake.rule.text, mistake.facts + (f" (line {mistake.line})" if mistake.line else ""), mistake.is_fatal
-        )
+        line = f" (line {mistake.line})" if mistake.line else ""
+        self.add("", mistake.rule.text, mistake.facts + line, mistake.is_fatal)
 
 
 class TranscriptReader:
@@ -204,7 +203,7 @@ class ReplayedStudent(Student):
 
 def _repeat(me: Me, name: str, value: Any) -> None:
     if name in _METHODS:
-        getattr(me, name)(*value[0], **value[1])
+        getattr(me, name)(*value[0], **value[1])  # The positional arguments, and those with names.
     elif name in me._writable:
         setattr(me, name, value)
     elif name in _fields_of(me):
@@ -226,11 +225,12 @@ def _packed(value: Any) -> Any:
         return ["entry", *map(_packed, (value.term, value.command, value.servers))]
     if isinstance(value, Mapping):
         return ["dict", *map(_packed, value.items())]
+    if isinstance(value, Set):
+        return ["set", *map(_packed, value)]
+    if isinstance(value, tuple):
+        return ["tuple", *map(_packed, value)]
     if isinstance(value, Collection):
-        return [
-            "set" if isinstance(value, Set) else "tuple" if isinstance(value, tuple) else "list",
-            *map(_packed, value),
-        ]
+        return ["list", *map(_packed, value)]
     return f"{value!r:.60}" if value else None
 
 
@@ -271,14 +271,15 @@ class RecordedProgram:
             self._writer.add_failure(broken.mistake)
             raise
         shown = _packed_log(turn.shown) if turn.shown else ()
-        effects = list(map(self._without_content, turn.effects))
+        effects = [self._without_content(effect) for effect in turn.effects]
         self._writer.add(function, effects, turn.role, turn.term, turn.voted_for, *shown)
         return turn
 
     def _without_content(self, effect: NodeEffect) -> NodeEffect:
         kind, subject, value = effect
         if kind == "timer":
-            return kind, self._timers.setdefault(subject, len(self._timers)), value
+            timer_number = self._timers.setdefault(subject, len(self._timers))
+            return kind, timer_number, value
         return effect if kind == "answer" else (kind, subject, size_of(value))
 
 
@@ -308,8 +309,12 @@ class ReplayedProgram:
 
 def _packed_log(shown: ShownLog) -> tuple[Any, ...]:
     """Each term with its number of entries, and the indexes."""
-    return [(term, len(list(same))) for term, same in groupby(shown.terms)], shown.commit_index, shown.snapshot_index
+    counts = [(term, len(list(same))) for term, same in groupby(shown.terms)]
+    return counts, shown.commit_index, shown.snapshot_index
 
 
 def _unpacked_log(counts: list[tuple[int, int]], *indexes: int) -> ShownLog:
-    return shown_log(list(chain.from_iterable([(term,)] * count for term, count in counts)), *indexes)
+    entries = []
+    for term, count in counts:
+        entries += [(term,)] * count
+    return shown_log(entries, *indexes)

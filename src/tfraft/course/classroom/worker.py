@@ -79,7 +79,10 @@ class Assignment:
 def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Report:
     """The report without an explanation. Random clusters also run after a failure, which may hide an unsafe one."""
     runs = {scene.title: list(run_scene(step.world, student, scene)) for scene in step.scenes}
-    failed = {title: bad for title, all_runs in runs.items() if (bad := [run for run in all_runs if run.mistake])}
+    failed = {}
+    for title, runs_of_scene in runs.items():
+        if bad := [run for run in runs_of_scene if run.mistake]:
+            failed[title] = bad
     titles = list(failed)
     rules = dict.fromkeys(rule for bad in failed.values() for run in bad for rule in run.rules)
     passed_seeds = 0
@@ -90,11 +93,13 @@ def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Re
         rules |= dict.fromkeys(run.rules)
         if run.mistake is not None:
             failed[f"random cluster {number + 1}"] = [run]
-        passed_seeds += not failed
-    mistakes = [(title, run.mistake, run.rules) for title, some in failed.items() for run in some if run.mistake]
+        if not failed:
+            passed_seeds += 1
+    failed_runs = [(title, run) for title, bad in failed.items() for run in bad]
     # An unsafe run is the reason for the grade, so it comes first.
-    mistakes.sort(key=lambda found: not any(rule.is_safety for rule in found[2]))
-    failure = next((FailedRun(title, [], mistake) for title, mistake, _ in mistakes), None)
+    unsafe_runs = [(title, run) for title, run in failed_runs if any(rule.is_safety for rule in run.rules)]
+    failures = (FailedRun(title, [], run.mistake) for title, run in unsafe_runs + failed_runs if run.mistake)
+    failure = next(failures, None)
     passed = [title for title in runs if title not in titles]
     return Report(passed, titles, passed_seeds, settings.seeds, failure, tuple(rules))
 
@@ -155,7 +160,8 @@ def _limit(settings: GradingSettings, *, runs_command: bool = False) -> None:
 
 def _run_command(assignment: Assignment, output: IO[bytes]) -> None:
     # Compilers keep caches in the home folder, and the check has temporary files.
-    os.environ["HOME"] = os.environ["TMPDIR"] = os.getcwd()
+    os.environ["HOME"] = os.getcwd()
+    os.environ["TMPDIR"] = os.getcwd()
     os.environ.update(environment_for(assignment.settings.memory_bytes))
     if shared := os.environ[GO_CACHE]:
         os.environ["GOCACHE"] = _go_cache_from(shared, assignment)
@@ -203,7 +209,10 @@ def main() -> None:
         os.dup2(nowhere.fileno(), 2)
         leave_root()
         if assignment.files:
-            (_run_command if assignment.settings.command else _run_files)(assignment, output)
+            if assignment.settings.command:
+                _run_command(assignment, output)
+            else:
+                _run_files(assignment, output)
         else:
             # The memory limit is for the student's code. This process holds a few copies of the transcript.
             memory_bytes = assignment.settings.memory_bytes + 4 * len(assignment.transcript)
