@@ -18,6 +18,7 @@ classroom/  the course without answers, and grades for a folder of submissions
 carry       begins the file of a step with the student's code from earlier ones
 starters    recognises a starter in which nothing is written yet
 guidance    says what to write next
+tried       lists what a passed check has tried, and what it has not
 printed     collects what the student's code prints
 time_limit  ends a process whose student's code takes too long
 observers   record a run as sentences and as a trace

@@ -24,11 +24,16 @@ def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str
     for name in continued_by(step):
         code = codes[name] if name in codes else starts[name]
         definitions = _definitions(_parsed(code))
-        different = {one for one, text in definitions.items() if taken.get(one, text) != text}
+        different = {identifier for identifier, text in definitions.items() if taken.get(identifier, text) != text}
         # A definition that is the same in both files differs, too, if it uses one that differs.
-        for _ in definitions if different else ():
+        # Each round follows one more step of such a chain.
+        for _ in range(len(definitions)):
+            if not different:
+                break
             uses = re.compile(rf"\b({'|'.join(different)})\b")
-            different |= {one for one, text in definitions.items() if one in taken and uses.search(text)}
+            different |= {
+                identifier for identifier, text in definitions.items() if identifier in taken and uses.search(text)
+            }
         code = _without_docstring(_renamed(code, different, f"_{name}"))
         taken = definitions | taken
         futures |= dict.fromkeys(_FUTURE.findall(code))
@@ -74,7 +79,12 @@ def _renamed(code: str, names: set[str], suffix: str) -> str:
             if name in names and lines[node.lineno - 1].startswith(name.encode(), node.col_offset):
                 ends.append((node.lineno - 1, node.col_offset + len(name.encode())))
         elif isinstance(node, ast.FunctionDef | ast.ClassDef | ast.Global):
-            defined = set(node.names) if isinstance(node, ast.Global) else {node.name} if node in tree.body else set()
+            if isinstance(node, ast.Global):
+                defined = set(node.names)
+            elif node in tree.body:
+                defined = {node.name}
+            else:
+                continue
             found = (re.search(rb"\b%s\b" % name.encode(), lines[node.lineno - 1]) for name in defined & names)
             ends += [(node.lineno - 1, match.end()) for match in found if match]
     for row, end in sorted(ends, reverse=True):

@@ -58,11 +58,11 @@ class Report:
     """The result of a check. `passed` and `failed` have the titles of scenes.
 
     `seeds` is the number of random clusters that have passed. They are only tried if all scenes have passed.
-    `broken_rules` has each rule that any run has broken, once, beginning with that of `failure`. If that one
-    does not violate safety, `unsafe_failure` may have another that does.
+    `broken_rules` lists each broken rule once, beginning with the rule of `failure`. If `failure` does not violate
+    safety but another run does, `unsafe_failure` may describe that run.
 
     Only for a whole node: `searched` is the number of runs of the search for failures. `not_shown` has "log" and
-    "vote" if the node must have had them, but has never shown them."""
+    "vote" if the node must have had a log or a vote, but has never shown it."""
 
     passed: list[str]
     failed: list[str]
@@ -87,8 +87,10 @@ class Report:
         An unsafe file gets 0, because it must not outscore a safe one, however incomplete that is."""
         if self.is_unsafe:
             return 0
-        all_seeds = not self.failed and self.seeds == self.wanted_seeds and self.failure is None
-        return 100 * (len(self.passed) + all_seeds) // (len(self.passed) + len(self.failed) + 1)
+        points = len(self.passed)
+        if not self.failed and self.seeds == self.wanted_seeds and self.failure is None:
+            points += 1
+        return 100 * points // (len(self.passed) + len(self.failed) + 1)
 
 
 OnResult = Callable[[str, bool], None]
@@ -129,10 +131,11 @@ def _check(step: CourseStep, student: Student, seeds: int, on_result: OnResult, 
         else:
             failed[title] = [run]
     if not failed:
-        return Report(passed, [], seeds, seeds, None)
+        return Report(passed, failed=[], seeds=seeds, wanted_seeds=seeds, failure=None)
     failure, first_rules = _explained(step, student, failed)
     rules = (rule for runs in failed.values() for run in runs for rule in run.rules)
-    return Report(passed, titles, passed_seeds, seeds, failure, tuple(dict.fromkeys((*first_rules, *rules))))
+    broken_rules = tuple(dict.fromkeys((*first_rules, *rules)))
+    return Report(passed, titles, seeds=passed_seeds, wanted_seeds=seeds, failure=failure, broken_rules=broken_rules)
 
 
 def _explained(step: CourseStep, student: Student, failed: dict[str, list[Run]]) -> tuple[FailedRun, Sequence[Rule]]:
@@ -147,7 +150,8 @@ def _explained(step: CourseStep, student: Student, failed: dict[str, list[Run]])
     with capturing() as output:
         again = replayed(world, student, run.logs, run.actions, story)
         printed = output.take()
-    run = run if again.mistake is None else again  # The student's code may depend on the clock.
+    if again.mistake is not None:  # The mistake may not repeat if the student's code depends on the clock.
+        run = again
     # An edit must repair the scenes that have failed. For the others, a sample shows that it breaks nothing.
     scenes = [scene for scene in step.scenes if scene.title in failed]
     scenes += [replace(scene, also=scene.also[::5]) for scene in step.scenes if scene.title not in failed]
@@ -157,7 +161,7 @@ def _explained(step: CourseStep, student: Student, failed: dict[str, list[Run]])
     if run.harmed is None or not run.harmed.is_safety:
         after = []  # The same attempts, again and again.
     trace = story.trace(f"{step.name}: {title}", mistake, reports).decode()
-    return FailedRun(title, before, mistake, printed, trace, after), run.rules
+    return FailedRun(title, story=before, mistake=mistake, printed=printed, trace=trace, aftermath=after), run.rules
 
 
 def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str]:
@@ -172,8 +176,10 @@ def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str
     elif mistake.function and mistake.rule.guarantee is not None:
         where = f"{mistake.helper}(), called by " if mistake.helper else ""
         lines += wrapped("Look at:   ", f"{where}{mistake.function}(). Something seems to be missing there.", width)
-    story = _shortened(failure.story, len(failure.story) if mistake.symptom else MAX_LINES - len(lines) - 1)
-    lines = [f"What happened in “{failure.title}”:" if story else f"In “{failure.title}”:", *story, *lines]
+    room = len(failure.story) if mistake.symptom else MAX_LINES - len(lines) - 1
+    story = _shortened(failure.story, room)
+    heading = f"What happened in “{failure.title}”:" if story else f"In “{failure.title}”:"
+    lines = [heading, *story, *lines]
     if failure.aftermath:
         lines += ["What this leads to:", *_shortened(failure.aftermath, MAX_LINES_AFTER)]
     if mistake.harm and mistake.harm != mistake.facts:
@@ -195,7 +201,11 @@ def advice_lines(advice: str, width: int = _WIDTH) -> list[str]:
 
 
 def _shortened(story: Sequence[str], room: int) -> list[str]:
-    return [f"  {line}" for line in (story if len(story) <= room else ["…", *story[-max(room, 3) + 1 :]])]
+    """The indented lines of a story. If they do not fit, "…" replaces the first ones."""
+    if len(story) > room:
+        kept = max(room, 3) - 1
+        story = ["…", *story[-kept:]]
+    return [f"  {line}" for line in story]
 
 
 def wrapped(label: str, text: str, width: int = _WIDTH) -> list[str]:

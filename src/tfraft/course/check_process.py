@@ -30,7 +30,7 @@ RUN_TIMEOUT_S: Final = 5.0
 """The CPU time for one run, which needs some milliseconds. Time in which the code sleeps counts, too."""
 TIMEOUT_S: Final = 90.0
 """The same for all runs together with the default number of random clusters. They need a few seconds."""
-_LOOK_S: Final = 0.25
+_POLL_S: Final = 0.25
 NEVER_RETURNS: Final = "one call was still running when the time was up"
 RUN_SHARE: Final = 0.1
 """The share of a chosen time limit that one run may use, so that an endless loop does not use all of it."""
@@ -55,8 +55,11 @@ def check_apart(
         # -P: the file of a student may be called random.py.
         command = [sys.executable, "-P", "-m", "tfraft.course.check_process"]
         arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_s), str(time_limit_s), str(first_seed)]
-        arguments += ["snapshots"] * (step is NODE_WITH_SNAPSHOTS)
-        report, stacks, errors = (Path(name, file) for file in ("report", "stacks", "errors"))
+        if step is NODE_WITH_SNAPSHOTS:
+            arguments.append("snapshots")
+        report = Path(name, "report")
+        stacks = Path(name, "stacks")
+        errors = Path(name, "errors")
         code = _exit_code([*command, *arguments], stacks, errors, Path(name, "progress"), on_progress)
         if report.exists():
             return msgspec.json.decode(report.read_bytes(), type=Report)
@@ -85,9 +88,10 @@ def _exit_code(command: list[str], stacks: Path, errors: Path, progress: Path, o
     ):
         while not is_stuck(_text(stacks)):
             with suppress(subprocess.TimeoutExpired):
-                return process.wait(_LOOK_S)
-            for line in _text(progress).split("\n")[-2:-1]:  # The last one that is complete.
-                on_progress(line)
+                return process.wait(_POLL_S)
+            *complete_lines, _unfinished = _text(progress).split("\n")
+            if complete_lines:
+                on_progress(complete_lines[-1])
         return HANGS
 
 
@@ -109,7 +113,8 @@ def ended_report(step: AnyStep, path: Path, seeds: int, stopped: str, code: int)
 
 def _stopped_report(step: AnyStep, seeds: int, title: str, mistake: Mistake) -> Report:
     titles = [scene.title for scene in step.scenes]
-    return Report([], titles, 0, seeds, FailedRun(title, [], mistake), (mistake.rule,))
+    failure = FailedRun(title, [], mistake)
+    return Report(passed=[], failed=titles, seeds=0, wanted_seeds=seeds, failure=failure, broken_rules=(mistake.rule,))
 
 
 def main(

@@ -79,8 +79,8 @@ class StudentCluster(FaultInjection, Cluster):
         self._heard_at_s: dict[ServerId, float] = {}
         """For each node: when a message from it last arrived at another one."""
         self._waiting: dict[int, list[tuple[int, asyncio.Future[bytes | None]]]] = {}
-        """The requests that wait for an entry, by index: its term, and the future for its reply. The result is None if
-        another entry is committed at this index."""
+        """For each index, the waiting requests: the term of the entry, and a future for the reply. The result is None
+        if another entry is committed at this index."""
         self._applied: dict[int, Entry] = {}
         self._task: asyncio.Task[None] | None = None
 
@@ -150,7 +150,8 @@ class StudentCluster(FaultInjection, Cluster):
         self._messages += 1
         sent = Sent(self._messages, source.server_id, target, message)
         kind = "Send" if isinstance(message, OwnMessage) else type(message).__name__
-        self._on_action("Reply" if "Reply" in kind else kind, self._nodes[source.server_id].view, "", "", sent)
+        action = "Reply" if "Reply" in kind else kind
+        self._on_action(action, self._nodes[source.server_id].view, "", "", sent)
         network = self.network
         faults = link_faults(network, source.server_id, target)
         delay_s = TRAVEL_S + faults.delay_s + network.amount("slow-disk", source.server_id)
@@ -237,10 +238,10 @@ class StudentCluster(FaultInjection, Cluster):
             return None
         node = self._nodes[server_id]
         server = node.server
-        heard_s = {one: self._now_s - at_s for one, at_s in self._heard_at_s.items() if one != server_id}
+        heard_s = {peer: self._now_s - at_s for peer, at_s in self._heard_at_s.items() if peer != server_id}
         peers = [
-            PeerStatus(one, server.match_index[one], following, 0, heard_s.get(one))
-            for one, following in server.next_index.items()
+            PeerStatus(peer, server.match_index[peer], next_index, 0, heard_s.get(peer))
+            for peer, next_index in server.next_index.items()
         ]
         return NodeStatus(
             server_id=server_id,
@@ -252,7 +253,7 @@ class StudentCluster(FaultInjection, Cluster):
             last_index=server.last_index,
             commit_index=server.commit_index,
             last_applied=server.commit_index,
-            voters={one: one for one in server.servers},
+            voters={voter: voter for voter in server.servers},
             peers=peers if server.role == LEADER else [],
             snapshot_index=node.base_index,
             heard_s=heard_s,

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from tfraft.course.edits import edits_of
+from tfraft.course.edits import CodeEdit, edits_of
 from tfraft.course.progress import GROUPS
 from tfraft.course.runs import CourseScene, Run, random_move, replayed, run_actions, run_scene
 from tfraft.course.student import ENDS, Mistake, Student
@@ -30,9 +30,9 @@ _MAX_SCENE_RUNS: Final = 150
 
 
 def with_harm(world: type[CourseWorld], student: Student, failed: Sequence[Run]) -> tuple[int, Run]:
-    """The place of one of these runs, which all break the same rule, and its continuation until harm is done.
+    """Continue one of these runs, which all break the same rule, until harm is done.
 
-    If none is found, that is the first run as it is."""
+    Returns its index in `failed` and the longer run. If no harm is found, returns the first run unchanged."""
     rule = failed[0].rules[0]
     if rule.guarantee is None:
         return 0, failed[0]
@@ -43,7 +43,8 @@ def with_harm(world: type[CourseWorld], student: Student, failed: Sequence[Run])
             return place, run
     rng = random.Random(0)
     actions = 0
-    while actions < (_MAX_ACTIONS if is_unsafe else _MAX_ACTIONS / 5):
+    max_actions = _MAX_ACTIONS if is_unsafe else _MAX_ACTIONS / 5
+    while actions < max_actions:
         place = rng.randrange(len(failed))
         run = _continued(world, student, failed[place], rng)
         if run.harmed is not None and run.harmed.is_safety and run.rules[0] == rule:
@@ -80,7 +81,13 @@ def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student:
         return mistake
     ran = set(run.evidence.call.ran)
     edits = list(edits_of(student.outline.tree, {*world.api._writable, *world.api._readable}))
-    edits.sort(key=lambda edit: (edit.rank + 2 * (edit.line not in ran), edit.line != mistake.line))
+
+    def priority(edit: CodeEdit) -> tuple[int, bool]:
+        """Prefer lines that ran in the failed call, and among equal ranks the suspected line."""
+        rank = edit.rank if edit.line in ran else edit.rank + 2
+        return rank, edit.line != mistake.line
+
+    edits.sort(key=priority)
     scenes = list(scenes)
     runs_left = _MAX_SCENE_RUNS
     for edit in edits[:_MAX_EDITS]:
@@ -93,8 +100,9 @@ def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student:
             continue
         for scene in scenes:
             runs_left -= 1
-            if any(one.mistake for one in run_scene(world, edited, scene)):
-                scenes.sort(key=lambda one: one is not scene)  # It will probably refute the next edit, too.
+            if any(result.mistake for result in run_scene(world, edited, scene)):
+                # Move this scene to the front: it will probably refute the next edit, too.
+                scenes.sort(key=lambda other: other is not scene)
                 break
         else:
             located = run.evidence.call.mistake(mistake.rule, "", edit.line)

@@ -1,4 +1,4 @@
-"""Small edits of a student's code, such as `>` for `>=`, another field, or a statement less.
+"""Small edits of a student's code, such as `>` for `>=`, another field, or a deleted statement.
 
 They are the typical slips, and also undo them. So they serve to find the line of a mistake (see diagnosis.py), and to
 make wrong solutions from correct ones, which tests the check itself.
@@ -22,8 +22,14 @@ _OPERATORS: Final[tuple[tuple[type[Any], ...], ...]] = (
 )
 _ROLES: Final = ("follower", "candidate", "leader")
 _INDEXES: Final = (
-    *("me.commit_index", "me.last_log_index", "me.snapshot_index"),
-    *(".last_log_index", ".prev_log_index", ".leader_commit", ".match_index", ".last_index"),
+    "me.commit_index",
+    "me.last_log_index",
+    "me.snapshot_index",
+    ".last_log_index",
+    ".prev_log_index",
+    ".leader_commit",
+    ".match_index",
+    ".last_index",
 )
 _FIELDS: Final = (
     _INDEXES,
@@ -44,7 +50,7 @@ _MESSAGES: Final = {
 
 @record
 class CodeEdit:
-    """Sets `field` of `node` to `value`. The lower the `rank`, the more it says about `line` if the edit helps."""
+    """Sets `field` of `node` to `value`. If the edit fixes the code, a low `rank` is strong evidence against `line`."""
 
     line: int
     rank: int
@@ -132,15 +138,17 @@ def _replacements(
             yield from ((1, ast.BoolOp(other, values)) for other in _others(operator))
             for place in range(len(values)):
                 rest = [*values[:place], *values[place + 1 :]]
-                yield 1, ast.BoolOp(operator, rest) if rest[1:] else rest[0]
+                yield 1, ast.BoolOp(operator, rest) if len(rest) > 1 else rest[0]
         case ast.BinOp(left=left, op=operator, right=right):
-            yield from (
-                (1, new) for new in (left, right, *(ast.BinOp(left, other, right) for other in _others(operator)))
-            )
+            yield 1, left
+            yield 1, right
+            yield from ((1, ast.BinOp(left, other, right)) for other in _others(operator))
         case ast.UnaryOp(op=ast.Not(), operand=operand):
             yield 1, operand
         case ast.Call(func=ast.Name(id="min" | "max" as name), args=[_, _] as args):
-            yield from ((1, new) for new in (ast.Call(_name("max" if name == "min" else "min"), args, []), *args))
+            opposite = "max" if name == "min" else "min"
+            yield 1, ast.Call(_name(opposite), args, [])
+            yield from ((1, argument) for argument in args)
         case ast.Constant(value=bool(value)):
             yield 1, ast.Constant(not value)
         case ast.Constant(value=int(value)):
@@ -150,8 +158,9 @@ def _replacements(
         case ast.Attribute() | ast.Name():
             text = ast.unparse(node)
             for family in fields:
-                if text in (texts := list(map(ast.unparse, family))):
-                    yield from ((2, copy(other)) for other, its in zip(family, texts, strict=True) if its != text)
+                others = [field for field in family if ast.unparse(field) != text]
+                if len(others) < len(family):  # The node is a member of this family.
+                    yield from ((2, copy(other)) for other in others)
     if is_test and not isinstance(node, ast.Compare | ast.UnaryOp):
         yield 2, ast.UnaryOp(ast.Not(), node)
     if is_number and _may_be_number(node):
@@ -162,34 +171,36 @@ def _replacements(
 
 
 def _fields_in(function: ast.FunctionDef, fields_of_me: set[str]) -> list[list[ast.expr]]:
-    """The families of fields that a function can use. Its variables whose names say so count as indexes."""
-    me, message, *_ = [*(argument.arg for argument in function.args.args), "", ""]
+    """The families of fields that a function can use. Variables with "index" in their names count as indexes."""
+    parameters = [argument.arg for argument in function.args.args]
+    me = parameters[0] if parameters else ""
+    message = parameters[1] if len(parameters) > 1 else ""
     used = [node for node in ast.walk(function) if isinstance(node, ast.Attribute)]
-    of_message = {
-        *_MESSAGES.get(function.name, ()),
-        *(node.attr for node in used if getattr(node.value, "id", "") == message),
-    }
+    of_message = set(_MESSAGES.get(function.name, ()))
+    of_message.update(node.attr for node in used if getattr(node.value, "id", "") == message)
     families: list[list[ast.expr]] = []
     for family in _FIELDS:
-        fields = [
-            (me if owner else message, name)
-            for owner, _, name in (text.partition(".") for text in family)
-            if name in (fields_of_me if owner else of_message)
-        ]
-        families.append([ast.Attribute(_name(owner), name, ast.Load()) for owner, name in fields if owner])
+        fields: list[ast.expr] = []
+        for text in family:
+            prefix, _, name = text.partition(".")
+            owner = me if prefix else message
+            available = fields_of_me if prefix else of_message
+            if owner and name in available:
+                fields.append(ast.Attribute(_name(owner), name, ast.Load()))
+        families.append(fields)
     variables = {node.id for node in ast.walk(function) if isinstance(node, ast.Name) and "index" in node.id}
-    variables |= {argument.arg for argument in function.args.args if "index" in argument.arg}
+    variables |= {name for name in parameters if "index" in name}
     families[0] += map(_name, sorted(variables))
     return families
 
 
 def _holds_number(node: ast.AST, field: str) -> bool:
     """Whether a number can be in this place."""
-    return (
-        not isinstance(node, ast.Attribute | ast.Expr | ast.BoolOp | ast.FormattedValue)
-        and field not in ("func", "iter", "test")
-        and not (isinstance(node, ast.Subscript) and field == "value")
-    )
+    if isinstance(node, ast.Attribute | ast.Expr | ast.BoolOp | ast.FormattedValue):
+        return False
+    if isinstance(node, ast.Subscript) and field == "value":
+        return False
+    return field not in ("func", "iter", "test")
 
 
 def _may_be_number(node: ast.expr) -> bool:
@@ -214,6 +225,6 @@ def _name(name: str) -> ast.Name:
 
 def _placed(new: Any, old: ast.AST) -> Any:
     """The new node, with the position of the old one unless it is a part of it."""
-    if any(new is one for one in ast.iter_child_nodes(old)):
+    if any(new is child for child in ast.iter_child_nodes(old)):
         return new
     return ast.fix_missing_locations(ast.copy_location(new, old))

@@ -108,7 +108,7 @@ class Election(CheckedWorld):
             self.report_action("HandleRequestVoteResponse", server, text, "§3.4", sent)
             if before.role == CANDIDATE or term != before.term:  # Others have no use for the reply.
                 self._check_term(server, before, reply, call)
-            if (before.role, before.term, server.role) == (CANDIDATE, term, FOLLOWER):
+            if before.role == CANDIDATE and server.role == FOLLOWER and term == before.term:
                 facts = f"{name} was a candidate in term {term}, and is a follower in it now"
                 self.suspects(call, STAYS_CANDIDATE, facts, call.allowed("role"))
             elif server.role == CANDIDATE and server.is_majority(len(voters := self.voters(server))):
@@ -122,7 +122,7 @@ class Election(CheckedWorld):
         votes: Collection[object] = server.votes_granted or ()
         if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
             voters = self.voters(server)
-            counted = [one for one in votes if isinstance(one, str)]
+            counted = [voter for voter in votes if isinstance(voter, str)]
             if len(counted) > len(voters) or not set(counted) <= set(voters):
                 facts = (
                     f"{server.server_id} counts the votes of {listed(sorted(counted))} in term {server.current_term}"
@@ -158,15 +158,19 @@ class Election(CheckedWorld):
             facts = f"{name} is in term {server.current_term}, and votes for {candidate} in term {term}"
             self.violates(call, REFUSES_OLD_TERMS, facts, call.outline.guard_of(call.wrote("voted_for")))
         self._record_vote(call, server, term, candidate)
-        theirs = (request.last_log_term, request.last_log_index)
-        if theirs < server.log_end:
+        candidate_log_end = (request.last_log_term, request.last_log_index)
+        if candidate_log_end < server.log_end:
             facts = f"{name}, whose log ends with {_end(server.log_end)}, votes for {candidate}, whose log ends with "
-            self.violates(call, COMPARES_LOGS, facts + _end(theirs), call.tested("last_log_term", "last_log_index"))
+            self.violates(
+                call, COMPARES_LOGS, facts + _end(candidate_log_end), call.tested("last_log_term", "last_log_index")
+            )
         if server.voted_for != candidate:
             facts = f"{name} votes for {candidate} in term {term}, and its voted_for is {server.voted_for}"
             line = call.wrote("voted_for")
             is_reset = line and call.outline.condition_of(line) == call.outline.condition_of(call.wrote("current_term"))
-            self.violates(call, REMEMBERS_VOTE, facts, None if is_reset and server.voted_for is None else line)
+            if is_reset and server.voted_for is None:
+                line = None  # That line correctly clears the vote for a new term. The assignment is missing.
+            self.violates(call, REMEMBERS_VOTE, facts, line)
 
     def _record_vote(self, call: Call, server: Server, term: int, candidate: str) -> None:
         name = server.server_id
@@ -178,11 +182,11 @@ class Election(CheckedWorld):
         name = server.server_id
         candidate = request.candidate_id
         term = request.term
-        theirs = (request.last_log_term, request.last_log_index)
-        if before.voted_for != server.voted_for == candidate:
+        candidate_log_end = (request.last_log_term, request.last_log_index)
+        if server.voted_for == candidate and before.voted_for != candidate:
             facts = f"{name} refuses {candidate}, and sets its voted_for to {candidate} all the same"
             self.violates(call, KEEPS_VOTE_FREE, facts, call.wrote("voted_for"))
-        if term < server.current_term or (name, term) in self.votes or theirs < server.log_end:
+        if term < server.current_term or (name, term) in self.votes or candidate_log_end < server.log_end:
             return
         facts = f"{name} has not voted in term {term}, and refuses {candidate}, whose log is up-to-date"
         if term > before.term and server.voted_for not in (None, candidate):

@@ -156,12 +156,13 @@ class CheckedWorld(CourseWorld):
         super().__init__(student, logs, observer)
 
     def do(self, what: str, *arguments: str) -> None:
-        """Do something, and check the server that has done it."""
+        """Perform an action, and check the server at which it has happened."""
         sent = self.in_flight.get(int(arguments[0])) if what in ("arrival", "copy") else None
         if sent is not None:
             self._note(sent)
         super().do(what, *arguments)
-        if server := self.servers.get(arguments[0] if sent is None else sent.target):
+        server_id = arguments[0] if sent is None else sent.target
+        if server := self.servers.get(server_id):
             self.observe(server)
 
     def observe(self, server: Server) -> None:
@@ -185,8 +186,9 @@ class CheckedWorld(CourseWorld):
         return self._acknowledged.get((leader.server_id, leader.current_term), {})
 
     def copies(self, leader: Server, index: int) -> int:
-        """The number of servers that a leader can know to have an entry."""
-        return (index <= leader.last_index) + sum(match >= index for match in self.acknowledged(leader).values())
+        """The number of servers that have an entry: the leader itself, and the followers that have acknowledged it."""
+        own_copies = 1 if index <= leader.last_index else 0
+        return own_copies + sum(match >= index for match in self.acknowledged(leader).values())
 
     def _recover(self, group: str, most: str = "1000") -> None:
         ProgressCheck(self, group, most).check()
@@ -197,7 +199,8 @@ class CheckedWorld(CourseWorld):
         """`me` for a server: the same object until it restarts."""
         me = self._mes.get(server.server_id)
         if me is None or me._server is not server:
-            me = self._mes[server.server_id] = self.api(server)
+            me = self.api(server)
+            self._mes[server.server_id] = me
         return me
 
     @contextmanager
@@ -206,14 +209,14 @@ class CheckedWorld(CourseWorld):
     ) -> Iterator[tuple[Call, StateBefore]]:
         """Call a function of the student. The block checks the rules of that function; those for all calls follow."""
         before = StateBefore(
-            server.current_term,
-            server.role,
-            server.voted_for,
-            server.log[:],
-            server.base_index,
-            server.commit_index,
-            server.snapshot,
-            server.disk,
+            term=server.current_term,
+            role=server.role,
+            voted_for=server.voted_for,
+            log=server.log[:],
+            base_index=server.base_index,
+            commit_index=server.commit_index,
+            snapshot=server.snapshot,
+            disk=server.disk,
         )
         call = self.student.call(function, self.me(server), *arguments)
         yield call, before
@@ -227,8 +230,10 @@ class CheckedWorld(CourseWorld):
 
     def suspects(self, call: Call, rule: Rule, facts: str, line: int | None = None, near: int | None = None) -> None:
         """Record what the code has left undone, in case the cluster gets stuck."""
-        first = next((one for one in self.suspicions if one.mistake.rule is rule), None)
-        self.suspicions.append(first or Evidence(call.mistake(rule, facts, line, near), call, 0, self.reports))
+        first = next((earlier for earlier in self.suspicions if earlier.mistake.rule is rule), None)
+        if first is None:
+            first = Evidence(call.mistake(rule, facts, line, near), call, actions=0, reports=self.reports)
+        self.suspicions.append(first)
 
     # --- The rules for all calls ---
 
@@ -251,15 +256,19 @@ class CheckedWorld(CourseWorld):
         if term < before.term:
             facts = f"{name} goes back from term {before.term} to term {term}"
             self.violates(call, TERM_GROWS, facts, call.wrote("current_term"))
-        if term > max(before.term, message.term if message else 0) and call.function not in _RAISE_THE_TERM:
+        message_term = message.term if message else 0
+        if term > max(before.term, message_term) and call.function not in _RAISE_THE_TERM:
             facts = f"{name} goes from term {before.term} to term {term}, which no message had"
             self.violates(call, KEEPS_TERM, facts, call.wrote("current_term"))
         vote = self.votes.get((name, term))
-        if vote and server.voted_for not in (vote, before.voted_for or vote, self.history.leaders.get(term, vote)):
+        # A server may also keep an earlier value, or record the winner of the term.
+        harmless_votes = (vote, before.voted_for or vote, self.history.leaders.get(term, vote))
+        if vote and server.voted_for not in harmless_votes:
             facts = f"{name} has voted for {vote} in term {term}, and sets its voted_for to {server.voted_for}"
             self.violates(call, REMEMBERS_VOTE, facts, call.wrote("voted_for"))
         has_led = before.role == LEADER and before.term == term
-        if server.role == LEADER and not has_led and not server.is_majority(len(voters := self.voters(server))):
+        voters = self.voters(server)
+        if server.role == LEADER and not has_led and not server.is_majority(len(voters)):
             facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({listed(voters)})"
             line = call.wrote("current_term") if before.role == LEADER else call.allowed("role")
             self.violates(call, ONLY_MAJORITY_LEADS, f"{facts}, and is the leader", line)
@@ -278,10 +287,12 @@ class CheckedWorld(CourseWorld):
 
     def _check_lower_commit(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
         # The rule in Figure 3.1 assumes that a request has all entries. With fewer, it lowers the commit index.
-        is_news = isinstance(message, AppendEntries) and message.leader_commit > before.commit_index
-        if is_news and isinstance(message, AppendEntries):
-            is_news = server.commit_index == message.prev_log_index + len(message.entries)
-        if not is_news:
+        follows_figure = (
+            isinstance(message, AppendEntries)
+            and message.leader_commit > before.commit_index
+            and server.commit_index == message.prev_log_index + len(message.entries)
+        )
+        if not follows_figure:
             name = server.server_id
             old = before.commit_index
             new = server.commit_index
@@ -298,8 +309,12 @@ class CheckedWorld(CourseWorld):
             return
         if server.role != LEADER:
             facts = f"{name}'s commit_index goes from {before.commit_index} to {index}, and "
-            own = f"its entry {index} is not the leader's" if first else f"no leader has committed entry {index}"
-            facts += own if index <= server.last_index else f"its log has {server.last_index} entries"
+            if index > server.last_index:
+                facts += f"its log has {server.last_index} entries"
+            elif first:
+                facts += f"its entry {index} is not the leader's"
+            else:
+                facts += f"no leader has committed entry {index}"
             self.violates(call, COMMITS_WHAT_MATCHES, facts, call.computed("commit_index"))
         elif not server.is_majority(copies := self.copies(server, index)):
             facts = f"{name} commits entry {index}, which {copies} of {len(server.servers)} servers are known to have"
@@ -308,8 +323,9 @@ class CheckedWorld(CourseWorld):
             )
         elif server.term_at(index) != term and copies < len(server.servers):
             # The copies of a later entry count for this one, too.
-            own_entries = (one for one in range(index, server.last_index + 1) if server.term_at(one) == term)
-            if not server.is_majority(self.copies(server, next(own_entries, server.last_index + 1))):
+            own_entries = (later for later in range(index, server.last_index + 1) if server.term_at(later) == term)
+            first_own_entry = next(own_entries, server.last_index + 1)
+            if not server.is_majority(self.copies(server, first_own_entry)):
                 facts = f"{name} leads in term {term}, and commits entry {index} of term {server.term_at(index)}"
                 line = call.tested("term_at", "current_term") or call.allowed("commit_index")
                 self.violates(call, OWN_TERM_ONLY, facts, line)
@@ -318,18 +334,21 @@ class CheckedWorld(CourseWorld):
         name = server.server_id
         acknowledged = self.acknowledged(server)
         for follower in server.others:
-            following = server.next_index.get(follower)
-            match = server.match_index.get(follower)
-            if type(match) is not int or match > acknowledged.get(follower, 0):
-                facts = f"{name} has match_index[{follower!r}] = {match!r:.60}, and {follower} has acknowledged "
+            next_index = server.next_index.get(follower)
+            match_index = server.match_index.get(follower)
+            if type(match_index) is not int or match_index > acknowledged.get(follower, 0):
+                facts = f"{name} has match_index[{follower!r}] = {match_index!r:.60}, and {follower} has acknowledged "
                 facts += f"entry {acknowledged[follower]}" if acknowledged.get(follower) else "nothing"
                 self.violates(call, KNOWS_MATCH, facts, call.computed("match_index"))
-            if type(following) is not int or not 1 <= following <= server.last_index + 1:
-                facts = f"{name} has next_index[{follower!r}] = {following!r:.60}, and {server.last_index} entries"
+            if type(next_index) is not int or not 1 <= next_index <= server.last_index + 1:
+                facts = f"{name} has next_index[{follower!r}] = {next_index!r:.60}, and {server.last_index} entries"
                 self.violates(call, NEXT_IS_VALID, facts, call.computed("next_index"))
 
 
 def changed(before: list[Entry], after: list[Entry]) -> str:
     """How a log has changed, by the terms of its entries."""
-    old, new = (" ".join(str(entry.term) for entry in log) or "(empty)" for log in (before, after))
-    return f"had the terms {old}, and has {new} now"
+    return f"had the terms {_terms_of(before)}, and has {_terms_of(after)} now"
+
+
+def _terms_of(log: list[Entry]) -> str:
+    return " ".join(str(entry.term) for entry in log) or "(empty)"

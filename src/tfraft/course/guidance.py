@@ -34,7 +34,9 @@ def guidance_for(step: AnyStep, report: Report, text: str, starter: str, width: 
     if report.failure is None or report.failure.mistake.is_fatal:
         return None
     if not isinstance(step, FinalStep):
-        return Guidance(_step_task(starter, width), is_begun=False) if is_untouched(text, starter) else None
+        if not is_untouched(text, starter):
+            return None
+        return Guidance(_step_task(starter, width), is_begun=False)
     unfinished = [scene.milestone for scene in step.scenes if scene.title in report.failed]
     # A failure without a symptom is an error in the code, such as an exception, and has to be corrected first.
     if not unfinished or not report.failure.mistake.symptom:
@@ -62,7 +64,7 @@ def hints_for(step: AnyStep, milestone: Milestone) -> list[str]:
     """The hints of a step. The final step has different ones for each milestone."""
     if not isinstance(step, FinalStep):
         return list(step.hints)
-    return [hint for one, hint in HINTS if one is milestone]
+    return [hint for its_milestone, hint in HINTS if its_milestone is milestone]
 
 
 def title_of(milestone: Milestone) -> str:

@@ -66,14 +66,14 @@ class Replication(CheckedWorld):
         """Call the student's functions for a reply, and for the commit index."""
         name = server.server_id
         follower = reply.server_id
-        following = server.next_index[follower]
-        match = server.match_index[follower]
+        next_before = server.next_index[follower]
+        match_before = server.match_index[follower]
         with self.calling("on_append_entries_reply", server, Received(reply), message=reply) as (call, earlier):
             answer = f"has its log up to entry {reply.match_index}" if reply.success else "has refused its entries"
             self.report_action(
                 "HandleAppendEntriesResponse", server, f"{name} learns that {follower} {answer}", "§3.5", sent
             )
-        self._check_reply(server, following, match, reply, call)
+        self._check_reply(server, next_before, match_before, reply, call)
         if server.role != LEADER:
             return
         with self.calling("advance_commit_index", server) as (call, _):
@@ -81,11 +81,9 @@ class Replication(CheckedWorld):
                 self.report_commit(server)
             index = server.last_index
             term = server.current_term
-            if (
-                server.commit_index < index
-                and server.term_at(index) == term
-                and server.is_majority(copies := self.copies(server, index))
-            ):
+            is_own_and_uncommitted = server.commit_index < index and server.term_at(index) == term
+            copies = self.copies(server, index)
+            if is_own_and_uncommitted and server.is_majority(copies):
                 facts = f"{copies} of {len(server.servers)} servers have entry {index} of term {term}, and {name}'s "
                 line = call.computed("commit_index") or call.skipped("commit_index")
                 self.suspects(call, COMMITS_WHAT_IT_CAN, f"{facts}commit_index is {server.commit_index}", line)
@@ -115,21 +113,26 @@ class Replication(CheckedWorld):
         name = server.server_id
         index = request.prev_log_index
         log = before.log
-        # It may delete from a conflict on, though it need not.
+        # A follower that refuses may delete its entries from a conflict on. It must keep those before.
         kept = min(len(log), index - 1)
         if _fits(log, request):
-            conflicts = (one for one, entry in enumerate(request.entries, index) if log[one : one + 1] != [entry])
+            conflicts = (
+                place for place, entry in enumerate(request.entries, index) if log[place : place + 1] != [entry]
+            )
             kept = min(len(log), next(conflicts, len(log)))
             has = f"{_has(name, log, index)}, as {request.leader_id}'s is" if index else "no entry is before entry 1"
             line = call.decided() if call.can_say_yes() else None
             self.suspects(call, ACCEPTS_WHAT_FITS, f"{has}, and {name} refuses", line)
         allowed = (log, log_after(log, request)) if _fits(log, request) else (log,)
-        if len(server.log) < kept or all(server.log != one[: len(server.log)] for one in allowed):
+        is_allowed_prefix = any(server.log == whole[: len(server.log)] for whole in allowed)
+        if len(server.log) < kept or not is_allowed_prefix:
             self.violates(
                 call, KEEPS_THE_REST, f"{name} refuses, and its log {changed(log, server.log)}", call.wrote("log")
             )
 
-    def _check_reply(self, server: Server, following: int, match: int, reply: AppendEntriesReply, call: Call) -> None:
+    def _check_reply(
+        self, server: Server, next_before: int, match_before: int, reply: AppendEntriesReply, call: Call
+    ) -> None:
         name = server.server_id
         follower = reply.server_id
         next_now = server.next_index[follower]
@@ -138,14 +141,14 @@ class Replication(CheckedWorld):
         if reply.success and match_now < reply.match_index:
             facts = f"{follower} has acknowledged entry {reply.match_index}, and {name} has match_index {match_now}"
             self.suspects(call, MATCH_GROWS, facts, call.computed("match_index") or call.skipped("match_index"))
-        if match < reply.match_index == match_now and next_now <= min(following, match_now):
+        if match_before < reply.match_index == match_now and next_now <= min(next_before, match_now):
             # The leader sends a limited number of entries, so it would send the same ones for ever.
             self.violates(
                 call, NEXT_GROWS, f"{follower} has entry {match_now}, and {sends}", call.computed("next_index")
             )
-        if not reply.success and next_now >= following:
+        if not reply.success and next_now >= next_before:
             line = call.computed("next_index")
-            self.suspects(call, NEXT_FALLS, f"{follower} has refused entry {following}, and {sends}", line)
+            self.suspects(call, NEXT_FALLS, f"{follower} has refused entry {next_before}, and {sends}", line)
 
 
 def _wrong_log(log: list[Entry], expected: list[Entry], end: int, call: Call) -> tuple[Rule, int | None]:
@@ -167,11 +170,9 @@ def _fits(log: list[Entry], request: AppendEntries) -> bool:
 
 
 def _has(name: str, log: list[Entry], index: int) -> str:
-    return (
-        f"{name}'s entry {index} is of term {log[index - 1].term}"
-        if 0 < index <= len(log)
-        else f"{name} has no entry {index}"
-    )
+    if 0 < index <= len(log):
+        return f"{name}'s entry {index} is of term {log[index - 1].term}"
+    return f"{name} has no entry {index}"
 
 
 def _sent(request: AppendEntries) -> str:
@@ -384,8 +385,14 @@ def _all_requests() -> Iterator[CourseScene]:
         world.catch_up("s1", "s2")
         # Those that do not fit come once before any other, and once after a heartbeat has committed an entry.
         unfitting = range(fitting + 2, 7)
-        for one in {(1, 1): (*unfitting, first), (2, 0): (first, *unfitting)}.get((first, most), (first,)):
-            world.act("send_from", "s1", "s3", str(most), str(one))
+        if first == 1 and most == 1:
+            first_indexes = [*unfitting, first]
+        elif first == 2 and most == 0:
+            first_indexes = [first, *unfitting]
+        else:
+            first_indexes = [first]
+        for first_index in first_indexes:
+            world.act("send_from", "s1", "s3", str(most), str(first_index))
             world.deliver_last("s1", "s3")
 
     for terms in ("1", "11", "111111", "133", "12", "1222", "12333", "122333", "1224", "122444"):

@@ -79,7 +79,8 @@ class Membership(CheckedWorld):
     def __init__(self, student: Student, logs: Logs = EMPTY, observer: Observer | None = None) -> None:
         super().__init__(student, logs, observer)
         for server in self.servers.values():
-            server.servers = server.first_servers = tuple(self.servers)[:FIRST_SERVERS]
+            server.first_servers = tuple(self.servers)[:FIRST_SERVERS]
+            server.servers = server.first_servers
 
     def change(self, leader_id: str, what: str) -> None:
         """An operator asks the leader for a change, such as "+s4" or "-s1+s4"."""
@@ -91,8 +92,9 @@ class Membership(CheckedWorld):
         if not leaders:
             return ()
         leader = rng.choice(leaders)
-        changes = rng.sample(list(self.servers), rng.choice((1, 1, 1, 2)))
-        return "change", leader.server_id, "".join(f"{'-' if one in leader.servers else '+'}{one}" for one in changes)
+        names = rng.sample(list(self.servers), rng.choice((1, 1, 1, 2)))
+        changes = [f"-{name}" if name in leader.servers else f"+{name}" for name in names]
+        return "change", leader.server_id, "".join(changes)
 
     def may_campaign(self, server: Server) -> bool:
         """A server that is being removed may still be needed as a leader, until that is committed (§4.2.2)."""
@@ -130,16 +132,16 @@ class Membership(CheckedWorld):
         name = server.server_id
         latest = _latest(server)
         call = self._ask(server, "configuration")
-        right = server.log[latest - 1].servers if latest else server.first_servers
-        assert right is not None
+        expected = server.log[latest - 1].servers if latest else server.first_servers
+        assert expected is not None
         result = call.result
         if not isinstance(result, Collection) or not result or not set(result) <= self.servers.keys():
             raise Broken(call.mistake(HAS_CONFIGURATION, f"it has returned {result!r:.60} on {name}", call.decided()))
         if set(result) != set(server.servers):
             server.servers = tuple(sorted(set(result)))
             self.report_action("ChangeConfiguration", server, f"{name} uses the configuration {_names(result)}", "§4.1")
-        if set(result) != set(right):
-            facts = f"{name}'s latest configuration is {_names(right)}, and configuration() returns {_names(result)}"
+        if set(result) != set(expected):
+            facts = f"{name}'s latest configuration is {_names(expected)}, and configuration() returns {_names(result)}"
             self.violates(call, USES_LATEST, facts, call.tested("commit_index") or call.decided())
 
     def _may_change(self, leader: Server, servers: set[str]) -> bool:
@@ -161,9 +163,13 @@ class Membership(CheckedWorld):
             line = call.tested("current_term", "term_at")
         else:
             # A careful leader may wait until all is committed and a new server has caught up, and may keep three.
-            up_to_date = {name} | {one for one, match in leader.match_index.items() if match == leader.last_index}
-            is_ready = servers - set(leader.servers) <= up_to_date and 2 * len(servers & up_to_date) > len(servers)
-            if not call.answer and is_ready and leader.commit_index == leader.last_index and len(servers) > _FEWEST:
+            up_to_date = {name} | {
+                follower for follower, match in leader.match_index.items() if match == leader.last_index
+            }
+            added = servers - set(leader.servers)
+            is_ready = added <= up_to_date and 2 * len(servers & up_to_date) > len(servers)
+            must_accept = is_ready and leader.commit_index == leader.last_index and len(servers) > _FEWEST
+            if not call.answer and must_accept:
                 self.violates(
                     call, ALLOWS_CHANGES, f"{name} has committed its whole log, and refuses {change}", call.decided()
                 )
@@ -174,7 +180,7 @@ class Membership(CheckedWorld):
         return call.answer
 
     def _is_majority(self, server: Server, call: Call, agreeing: set[str], rule: Rule, facts: str) -> bool:
-        """The answer to a question about a majority, which these servers may or may not be."""
+        """Return the student's answer. Records a mistake unless it says whether `agreeing` is a majority."""
         if call.answer != server.is_majority(len(agreeing & set(server.servers))):
             facts += f", {server.server_id}'s configuration is {_names(server.servers)}, and {call.function}() returns "
             self.violates(call, rule if call.answer else MAJORITY_IS_ENOUGH, f"{facts}{call.result}", call.decided())
@@ -223,7 +229,9 @@ class Membership(CheckedWorld):
         is_committed = _latest(server) <= server.commit_index
         is_removed = is_committed and name not in server.servers
         # It may first commit the entries that it has accepted meanwhile.
-        if call.answer != is_removed and (call.answer or server.commit_index == server.last_index):
+        is_too_early = call.answer and not is_removed
+        is_too_late = not call.answer and is_removed and server.commit_index == server.last_index
+        if is_too_early or is_too_late:
             facts = (
                 f"{name}'s latest configuration is {_names(server.servers)}, which is {'' if is_committed else 'not '}"
             )

@@ -121,9 +121,10 @@ class StudentNode:
         self.leader_id: str | None = None
         self.store = Store(script_clock=process_time)
         self.has_contact = False
-        """Whether it has heard from a leader or has voted since this was last set to False."""
+        """Whether it has received a leader's request or granted a vote since its election timer was restarted."""
         self._applied = 0
-        self._voters: tuple[int, set[str]] = 0, set()
+        self._voters: set[str] = set()
+        self._voters_term = 0
         self._functions = functions
         self._post = post
         self._on_applied = on_applied
@@ -140,24 +141,28 @@ class StudentNode:
         """Restart from the disk, which has the value that the student's code has saved, and the snapshot."""
         old = self.server
         servers = tuple({*old.first_servers, *old.servers, old.voted_for or old.server_id})
-        self.server = server = Server(old.server_id, servers, [], 0, first_servers=old.first_servers)
+        server = Server(old.server_id, servers, log=[], current_term=0, first_servers=old.first_servers)
+        self.server = server
         server.disk = old.disk
         server.snapshot = old.snapshot
-        self.base_index = self._applied = 0
-        self.leader_id, self.store = None, Store(script_clock=process_time)
+        self.base_index = 0
+        self._applied = 0
+        self.leader_id = None
+        self.store = Store(script_clock=process_time)
         if "on_restart" not in self._functions:  # Before step 3, nothing is lost.
             server.current_term = old.current_term
             server.voted_for = old.voted_for
             server.log = old.log
         elif server.disk is not None:
             self._functions.restart(Durable(server), server.disk)
-        server.log = list(map(_with_servers, server.log))
-        if (last := server.snapshot) is not None:
-            self._restore(last.state)
-            if server.term_at(last.last_index) != last.last_term:
+        server.log = [_with_servers(entry) for entry in server.log]
+        if (snapshot := server.snapshot) is not None:
+            self._restore(snapshot.state)
+            if server.term_at(snapshot.last_index) != snapshot.last_term:
                 server.log = []
-            self._compact_to(last.last_index, last.last_term, tuple(last.state["servers"]))
-            server.commit_index = self._applied = last.last_index
+            self._compact_to(snapshot.last_index, snapshot.last_term, tuple(snapshot.state["servers"]))
+            server.commit_index = snapshot.last_index
+            self._applied = snapshot.last_index
         self._use_latest()
         self.report_action("Restart", f"{server.server_id} starts in term {server.current_term}", "§3.8")
 
@@ -187,7 +192,7 @@ class StudentNode:
     def write(self, command: str) -> int:
         """Append a command to the log of this leader, and return its index."""
         server = self.server
-        expected = self.server.last_index + 1
+        expected = server.last_index + 1
         if "on_client_request" in self._functions:
             call = self._functions.call("on_client_request", Durable(server), command)
             if server.last_index != expected or server.log[-1].command != command:
@@ -245,22 +250,24 @@ class StudentNode:
 
     def _on_vote(self, reply: RequestVoteReply, sent: Sent) -> None:
         server = self.server
-        role = self.server.role
+        role_before = server.role
         self._functions.call("on_request_vote_reply", Durable(server), Received(reply))
         answer = "vote" if reply.vote_granted else "refusal"
         text = f"{server.server_id} receives the {answer} of {reply.server_id} from term {reply.term}"
         # The code of step 1 may count votes in its own way, but that of step 5 needs them as a set.
-        if self._voters[0] != server.current_term:
-            self._voters = server.current_term, {server.server_id}
-        term, voters = self._voters
-        if reply.vote_granted and reply.term == term:
-            voters.add(reply.server_id)
-        begins = server.role == LEADER and role != LEADER
-        if begins and not self._functions.call("has_won", MembershipMe(replace(server, votes_granted=voters))).result:
-            server.role = CANDIDATE
-            begins = False
+        if self._voters_term != server.current_term:
+            self._voters_term = server.current_term
+            self._voters = {server.server_id}
+        if reply.vote_granted and reply.term == server.current_term:
+            self._voters.add(reply.server_id)
+        is_new_leader = server.role == LEADER and role_before != LEADER
+        if is_new_leader:
+            me = MembershipMe(replace(server, votes_granted=self._voters))
+            if not self._functions.call("has_won", me).result:
+                server.role = CANDIDATE
+                is_new_leader = False
         self.report_action("HandleRequestVoteResponse", text, "§3.4", sent)
-        if begins:
+        if is_new_leader:
             self.leader_id = server.server_id
             server.next_index = dict.fromkeys(server.others, server.last_index + 1)
             server.match_index = dict.fromkeys(server.others, 0)
@@ -294,7 +301,7 @@ class StudentNode:
 
     def _on_entries_reply(self, reply: AppendEntriesReply, sent: Sent) -> None:
         server = self.server
-        before = self.server.commit_index
+        before = server.commit_index
         self._functions.call("on_append_entries_reply", Durable(server), Received(reply))
         self._functions.call("advance_commit_index", Durable(server))
         # The functions of step 3 count all servers alike; those of step 5 know which of them count.
@@ -327,19 +334,27 @@ class StudentNode:
     def _send(self, target: str) -> None:
         server = self.server
         base = self.base_index
-        following = server.next_index[target]
+        next_index = server.next_index[target]
         call = self._functions.call("needs_snapshot", Compactor(self.view), target)
-        if following <= base and not call.answer:
-            facts = f"{target} needs entry {following}, {server.server_id} has discarded those up to {base}"
+        if next_index <= base and not call.answer:
+            facts = f"{target} needs entry {next_index}, {server.server_id} has discarded those up to {base}"
             raise call.breaks(SENDS_IF_NEEDED, f"{facts}, and needs_snapshot() has returned {call.result!r:.60}")
-        if call.result and (last := server.snapshot) is not None:
+        if call.result and (snapshot := server.snapshot) is not None:
             term = server.current_term
             name = server.server_id
-            self._post(server, target, InstallSnapshot(term, name, last.last_index, last.last_term, last.state))
+            self._post(
+                server, target, InstallSnapshot(term, name, snapshot.last_index, snapshot.last_term, snapshot.state)
+            )
             return
-        entries = tuple(server.log[following - 1 : following - 1 + _MAX_ENTRIES])
-        previous = following - 1, server.term_at(following - 1) or 0
-        request = AppendEntries(server.current_term, server.server_id, *previous, entries, server.commit_index)
+        entries = tuple(server.log[next_index - 1 : next_index - 1 + _MAX_ENTRIES])
+        request = AppendEntries(
+            term=server.current_term,
+            leader_id=server.server_id,
+            prev_log_index=next_index - 1,
+            prev_log_term=server.term_at(next_index - 1) or 0,
+            entries=entries,
+            leader_commit=server.commit_index,
+        )
         self._post(server, target, request)
 
     def _adopt_term(self, term: int) -> None:
@@ -366,8 +381,8 @@ class StudentNode:
             raise call.breaks(USES_LATEST, f"configuration() has returned {call.result!r:.60}")
         server.servers = tuple(sorted(call.result))
         if server.role == LEADER:
-            server.next_index = {one: server.next_index.get(one, 1) for one in server.others}
-            server.match_index = {one: server.match_index.get(one, 0) for one in server.others}
+            server.next_index = {follower: server.next_index.get(follower, 1) for follower in server.others}
+            server.match_index = {follower: server.match_index.get(follower, 0) for follower in server.others}
 
     def _apply(self) -> None:
         server = self.server
@@ -387,7 +402,7 @@ class StudentNode:
 
     def _compact(self) -> None:
         view = self.view
-        before = self.view.last_index
+        before = view.last_index
         log = self.server.log[: self._applied]
         servers = next((entry.servers for entry in reversed(log) if entry.servers), self.server.first_servers)
         view.state = {"store": b"".join(self.store.snapshot()), "servers": servers}  # type: ignore[dict-item]
@@ -402,11 +417,8 @@ class StudentNode:
         server = self.server
         server.snapshot = view.snapshot
         server.commit_index = view.commit_index
-        server.log = [
-            *server.log[: self.base_index],
-            *([Entry(0, "")] * (view.base_index - self.base_index)),
-            *view.log,
-        ]
+        placeholders = [Entry(0, "")] * (view.base_index - self.base_index)
+        server.log = server.log[: self.base_index] + placeholders + view.log
         if view.base_index > self.base_index and view.snapshot is not None:
             keeps_entries = view.base_index < view.snapshot.last_index
             self._compact_to(view.base_index, view.base_term if keeps_entries else view.snapshot.last_term, servers)

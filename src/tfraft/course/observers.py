@@ -60,8 +60,8 @@ class StepMaker:
         log = self._change(self._logs.get(name, {}), entries, server)
         self._states[name] = state
         self._logs[name] = entries
-        sight = None if message is None else _message_view(message)
-        return Step(t, action, name, state=changes, log=log, message=sight, text=text, section=section)
+        traced = None if message is None else _message_view(message)
+        return Step(t, action, name, state=changes, log=log, message=traced, text=text, section=section)
 
     def _change(self, before: dict[int, Entry], after: dict[int, Entry], server: Server) -> LogChange | None:
         """The change of a log: all entries from the first different one on."""
@@ -86,7 +86,8 @@ class CourseStory:
     def on_action(self, action: str, server: Server, text: str, section: str, message: Sent | None) -> None:
         """Add what happened at this server."""
         # A follower that adopts a term needs no sentence, because the next one contains the reason.
-        if text and not (action == "UpdateTerm" and self._maker.role_of(server.server_id) == FOLLOWER):
+        is_implied = action == "UpdateTerm" and self._maker.role_of(server.server_id) == FOLLOWER
+        if text and not is_implied:
             self.sentences.append(text)
             self._reported_at.append(len(self._steps))
         self._steps.append(self._maker.step(self._time_of(action), action, server, text, section, message))
@@ -115,12 +116,12 @@ class CourseStory:
 
 
 def _state_of(server: Server) -> dict[str, Any]:
-    leads = server.role == LEADER
+    is_leader = server.role == LEADER
     return {
         "role": server.role,
         "term": server.current_term,
         "voted_for": server.voted_for,
-        "leader": server.server_id if leads else None,
+        "leader": server.server_id if is_leader else None,
         "votes": sorted(server.votes_granted or (), key=str),
         "first": server.base_index + 1,
         "last": server.last_index,
@@ -130,8 +131,8 @@ def _state_of(server: Server) -> dict[str, Any]:
         "voters": list(server.servers),
         "old_voters": [],
         "learners": [],
-        "next": dict(server.next_index) if leads else {},
-        "match": dict(server.match_index) if leads else {},
+        "next": dict(server.next_index) if is_leader else {},
+        "match": dict(server.match_index) if is_leader else {},
         "timeout_at": None,
         "unknown": list(server.unknown),
     }

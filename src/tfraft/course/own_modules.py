@@ -36,12 +36,12 @@ def modules_with_state(outline: Outline, folder: Path) -> set[str]:
     """The modules that each server loads for itself, with MODULE for the file. Servers share the others, because a
     check has thousands of restarts."""
     files = {MODULE: outline, **_helpers_of(outline, folder)}
-    if any(one.assigns_shared for one in files.values()):
+    if any(file.assigns_shared for file in files.values()):
         return set(files)
-    passed_on = set[str]().union(*(one.passed_on for one in files.values()))
-    own = {name.partition(".")[0] for name, one in files.items() if one.has_global_state(passed_on)}
-    for _ in files:
-        own |= {name.partition(".")[0] for name, one in files.items() if one.imported & own}
+    passed_on = set[str]().union(*(file.passed_on for file in files.values()))
+    own = {name.partition(".")[0] for name, file in files.items() if file.has_global_state(passed_on)}
+    for _ in files:  # A module that imports one with state has state, too. Each round follows one more import.
+        own |= {name.partition(".")[0] for name, file in files.items() if file.imported & own}
     return {name for name in files if name.partition(".")[0] in own}
 
 
@@ -55,7 +55,8 @@ def _helpers_of(outline: Outline, folder: Path) -> dict[str, Outline]:
             for depth in range(1, len(parts)):  # A package needs no __init__.py.
                 helpers.setdefault(".".join(parts[:depth]), Outline(ast.Module([], [])))
             with suppress(OSError, SyntaxError, ValueError):  # The import reports it.
-                helper = helpers[".".join(parts).removesuffix(".__init__")] = outline_of(path)
+                helper = outline_of(path)
+                helpers[".".join(parts).removesuffix(".__init__")] = helper
                 names += helper.imported.difference(names)
     return helpers
 
@@ -63,10 +64,13 @@ def _helpers_of(outline: Outline, folder: Path) -> dict[str, Outline]:
 def _files_of(name: str, folder: Path) -> list[Path]:
     file = folder / f"{name}.py"
     package = folder / name
-    spec = find_spec(name) if name != "tfraft" and (file.is_file() or package.is_dir()) else None
-    if spec is not None and str(package) in (spec.submodule_search_locations or ()):
+    is_in_folder = name != "tfraft" and (file.is_file() or package.is_dir())
+    spec = find_spec(name) if is_in_folder else None
+    if spec is None:
+        return []
+    if str(package) in (spec.submodule_search_locations or ()):
         return sorted(package.rglob("*.py"))
-    return [file] if spec is not None and spec.origin == str(file) else []
+    return [file] if spec.origin == str(file) else []
 
 
 def switch_to(module: ModuleType, helpers: Iterable[str] | None = None) -> None:
@@ -77,8 +81,9 @@ def switch_to(module: ModuleType, helpers: Iterable[str] | None = None) -> None:
     if before is module:
         return
     sys.modules[MODULE] = module
-    for name in (left := getattr(before, _HELPERS, {})):
-        left[name] = sys.modules.pop(name, None)
+    helpers_before = getattr(before, _HELPERS, {})
+    for name in helpers_before:
+        helpers_before[name] = sys.modules.pop(name, None)
     for name, helper in getattr(module, _HELPERS).items():
         if helper is not None:
             sys.modules[name] = helper
@@ -93,7 +98,11 @@ _CONSTANTS: Final[dict[int, tuple[Any, ...]]] = {}
 
 def _is_constant(value: tuple[Any, ...]) -> bool:
     for item in value:
-        if type(item) not in _ATOMS and not (type(item) is tuple and (id(item) in _CONSTANTS or _is_constant(item))):
+        if type(item) in _ATOMS:
+            continue
+        if type(item) is not tuple:
+            return False
+        if id(item) not in _CONSTANTS and not _is_constant(item):
             return False
     if len(_CONSTANTS) > 10_000:
         _CONSTANTS.clear()
@@ -123,8 +132,9 @@ class SaveCopier(dict[int, tuple[Any, Any]]):
         before = self._log
         start = log[: len(self._log)]
         kept = before if start == before or _attributes(start) == _attributes(before) else ()
-        self._log = copy = [*kept, *(_copied(entry, self) for entry in log[len(kept) :])]
-        return copy
+        added = [_copied(entry, self) for entry in log[len(kept) :]]
+        self._log = [*kept, *added]
+        return self._log
 
 
 def _attributes(entries: Sequence[Any]) -> list[Any]:
@@ -136,6 +146,7 @@ def _copied(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
     kind = type(value)
     if kind in _ATOMS:
         return value
+    # The items are tested in place, because that saves a call for most of them.
     if kind is dict:
         return {
             key if type(key) in _ATOMS else _copied(key, seen): (
@@ -153,19 +164,23 @@ def _copied(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
         return kind([item if type(item) in _ATOMS else _copied(item, seen) for item in value])
     if isinstance(value, type | Enum | FunctionType):
         return _own(value)
-    return seen[id(value)][1] if id(value) in seen else _rebuilt(value, seen)
+    if id(value) in seen:
+        _original, copy = seen[id(value)]
+        return copy
+    return _rebuilt(value, seen)
 
 
 def _rebuilt(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
-    """A copy by the protocol that `deepcopy` uses, too. That would keep the classes of the sender."""
+    """A copy made with `__reduce_ex__`. `deepcopy` does the same, but would keep the classes of the sender."""
     try:
         parts = value.__reduce_ex__(4)
     except TypeError:
         return deepcopy(value)
     if isinstance(parts, str):  # The name of a constant.
         return value
-    create, arguments, state, items, pairs = (*parts, None, None, None)[:5]
-    copy = _copied(create, seen)(*[_copied(one, seen) for one in arguments])
+    create, arguments, state, items, pairs = (*parts, None, None, None)[:5]  # The last three are optional.
+    create = _copied(create, seen)
+    copy = create(*[_copied(argument, seen) for argument in arguments])
     seen[id(value)] = value, copy  # Objects may refer to each other, as in a doubly linked list.
     state = _copied(state, seen)
     if state is not None and hasattr(type(copy), "__setstate__"):

@@ -54,6 +54,7 @@ class _Promises:
     appended_by: Call | None = None
     saved_by: Call | None = None
     copy: tuple[Server, Call | None] | None = None
+    """The last result of `_restarted_copy`."""
 
 
 class Persistence(Election, Replication):
@@ -78,7 +79,8 @@ class Persistence(Election, Replication):
 
     def _restart(self, server_id: str) -> None:
         old = self.servers[server_id]
-        self.servers[server_id] = server = replace(_empty(old, {}), disk=old.disk, state_at_save=old.state_at_save)
+        server = replace(_empty(old, {}), disk=old.disk, state_at_save=old.state_at_save)
+        self.servers[server_id] = server
         if old.disk is None:
             self.report_action("Restart", server, f"{server_id} stops, and starts again with nothing", "§3.8")
             return
@@ -118,27 +120,30 @@ class Persistence(Election, Replication):
             promises.appended_by = call
         if server.disk is not before.disk:
             promises.saved_by = call
-        what = ""
-        count = 0
+        promise = ""
+        promised_index = 0
         disk = server.disk
         if call.function == "on_election_timeout" and self.me(server)._requests:
-            what = f"{name} asks for votes in term {term}"
+            promise = f"{name} asks for votes in term {term}"
             disk = server.disk_at_request
         elif call.function == "on_request_vote" and call.answer:
-            what = f"{name} votes for {server.voted_for} in term {term}"
+            promise = f"{name} votes for {server.voted_for} in term {term}"
         elif isinstance(message, AppendEntries) and call.answer:
-            count = message.prev_log_index + len(message.entries)
-            what = f"{name} acknowledges {f'entry {count}' if count else 'a heartbeat'} in term {term}"
+            promised_index = message.prev_log_index + len(message.entries)
+            acknowledged = f"entry {promised_index}" if promised_index else "a heartbeat"
+            promise = f"{name} acknowledges {acknowledged} in term {term}"
         elif server.commit_index > before.commit_index and self._counts_itself(server):
-            what = f"{name} counts its own copy to commit entry {server.commit_index}"
-            count = server.commit_index
-        is_new = what and (term > promises.term or count > len(promises.entries) or not count)
-        if what:
-            promises.term, promises.entries = term, max(promises.entries, server.log[:count], key=len)
+            promise = f"{name} counts its own copy to commit entry {server.commit_index}"
+            promised_index = server.commit_index
+        is_new = False
+        if promise:
+            is_new = term > promises.term or promised_index > len(promises.entries) or promised_index == 0
+            promises.term = term
+            promises.entries = max(promises.entries, server.log[:promised_index], key=len)
         if is_new and disk is not server.disk:
-            self._check_disk(server, disk, what, call)
+            self._check_disk(server, disk, promise, call)
         if is_new or server.disk is not before.disk:
-            self._check_disk(server, server.disk, what or f"{name} saves", call)
+            self._check_disk(server, server.disk, promise or f"{name} saves", call)
 
     def _counts_itself(self, server: Server) -> bool:
         """Like a follower's, the leader's copy of an entry counts only when it is saved (§10.2.1)."""
@@ -150,36 +155,40 @@ class Persistence(Election, Replication):
         # Most solutions save the same again after each heartbeat.
         if promises.copy is None or type(disk) not in (dict, list, tuple, str) or disk != promises.copy[0].disk:
             self._own_of_copy.clear()
-            me = Durable(again := replace(_empty(server, self._own_of_copy), disk=disk))
+            restarted = replace(_empty(server, self._own_of_copy), disk=disk)
+            me = Durable(restarted)
             call = None if disk is None else self.student.call("on_restart", me, self.student.read_back(disk, me))
-            promises.copy = again, call
+            promises.copy = restarted, call
         return promises.copy
 
-    def _check_disk(self, server: Server, disk: Any, what: str, call: Call) -> None:
+    def _check_disk(self, server: Server, disk: Any, promise: str, call: Call) -> None:
         """Check that the server would keep its promises after a restart from this disk."""
         name = server.server_id
         promises = self._promises[server.server_id]
-        again, restart = self._restarted_copy(server, disk)
-        vote = self.votes.get((name, again.current_term))
-        if again.current_term < promises.term:
+        restarted, restart = self._restarted_copy(server, disk)
+        vote = self.votes.get((name, restarted.current_term))
+        if restarted.current_term < promises.term:
             lost = "current_term"
-            state = f"in term {again.current_term}"
-        elif vote and again.voted_for not in (vote, name, self.history.leaders.get(again.current_term, vote)):
+            state = f"in term {restarted.current_term}"
+        elif vote and restarted.voted_for not in (vote, name, self.history.leaders.get(restarted.current_term, vote)):
             lost = "voted_for"
-            state = f"with voted_for {again.voted_for}, not {vote}"
-        elif again.log[: len(promises.entries)] != promises.entries:
-            kept = sum(old == new for old, new in zip(promises.entries, again.log, strict=False))
+            state = f"with voted_for {restarted.voted_for}, not {vote}"
+        elif restarted.log[: len(promises.entries)] != promises.entries:
+            kept = sum(old == new for old, new in zip(promises.entries, restarted.log, strict=False))
             lost = "log"
             state = f"with {kept} of the {len(promises.entries)} entries that others rely on"
         else:
             return
         gets = "nothing was saved" if disk is None else f"on_restart() would get {_shown(disk)}"
-        facts = f"{what}; {gets}, and it would start again {state}"
+        facts = f"{promise}; {gets}, and it would start again {state}"
         if disk is not server.disk:
             self.violates(call, _SAVES[lost], facts, call.wrote("request_votes"))
         elif restart is None or promises.saved_by is None or server.state_at_save[lost] != getattr(server, lost):
             # A save is missing after the change.
-            self.violates((lost == "log" and promises.appended_by) or call, _SAVES[lost], facts)
+            changed_by = call
+            if lost == "log" and promises.appended_by:
+                changed_by = promises.appended_by
+            self.violates(changed_by, _SAVES[lost], facts)
         elif not _saves_field(promises.saved_by, lost):
             self.violates(promises.saved_by, _SAVES[lost], facts, promises.saved_by.wrote("save"))
         else:

@@ -1,6 +1,6 @@
 """Progress: when a majority of the servers can talk to each other, they elect a leader and commit a client's write.
 
-Each run ends with this check. The cluster is treated kindly: no message is lost, the server with the most up-to-date
+Each run ends with this check. The conditions are ideal: no message is lost, the server with the most up-to-date
 log times out undisturbed, and it has several times the attempts that it needs. So any strategy passes, however slow,
 and only code that is stuck fails. What the code left undone in the last attempt is then the explanation.
 """
@@ -87,12 +87,12 @@ class ProgressCheck:
             self._world.do("arrival" if sent.target in self._names else "loss", str(sent.number))
 
     def _cause(self, harm: str, reports: int) -> Evidence:
-        """The first time that the code left undone what it still did not do in the last attempt."""
+        """The earliest suspicion whose rule was still broken in the last attempt."""
         world = self._world
-        lasting = {one.mistake.rule for one in world.suspicions[self._last_attempt :]}
-        for one in world.suspicions:
-            if one.mistake.rule in lasting:
-                return replace(one, actions=len(world.performed))
+        lasting = {suspicion.mistake.rule for suspicion in world.suspicions[self._last_attempt :]}
+        for suspicion in world.suspicions:
+            if suspicion.mistake.rule in lasting:
+                return replace(suspicion, actions=len(world.performed))
         return Evidence(Mistake(MAKES_PROGRESS, harm), world.student.last_call, len(world.performed), reports)
 
 
@@ -101,16 +101,20 @@ def _chosen(world: CourseWorld, group: str) -> list[Server]:
     servers = [server for server in world.servers.values() if group != "failover" or server.role != LEADER]
     term = max((server.current_term for server in servers), default=0)
     leaders = [server for server in servers if server.role == LEADER and server.current_term == term]
-    first = max(leaders or filter(world.may_campaign, servers), key=lambda server: server.log_end, default=None)
+    candidates = leaders or [server for server in servers if world.may_campaign(server)]
+    first = max(candidates, key=lambda server: server.log_end, default=None)
     if first is None:
         return []
-    members = [one for one in servers if one.server_id in first.others and one.log_end <= first.log_end]
-    needed = len(first.servers) // 2 + 1 - (first.server_id in first.servers)
+    members = [other for other in servers if other.server_id in first.others and other.log_end <= first.log_end]
+    needed = first.others_for_majority
     if len(members) < needed:
         return []
-    return [first, *{"majority": members[:needed], "failover": members[::-1][:needed], "all": members}[group]]
+    groups = {"majority": members[:needed], "failover": members[::-1][:needed], "all": members}
+    return [first, *groups[group]]
 
 
 def listed(names: list[str]) -> str:
     """Such as "s1, s2 and s3"."""
-    return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
+    if len(names) < 2:
+        return "".join(names)
+    return f"{', '.join(names[:-1])} and {names[-1]}"

@@ -71,7 +71,7 @@ def run_actions(
         evidence = [Evidence(mistake, call, len(cluster.performed), cluster.reports)]
     if not evidence:
         return Run(logs, cluster.performed, None)
-    rules = [one.mistake.rule for one in evidence]
+    rules = [found.mistake.rule for found in evidence]
     if harmed is not None and harmed.is_safety and not rules[-1].is_safety:
         rules.append(harmed)
     mistake = replace(evidence[0].mistake, harm=end.harm if end else "")
@@ -90,7 +90,7 @@ def run_scene(world: type[CourseWorld], student: Student, scene: CourseScene) ->
 
     def play(cluster: CourseWorld) -> None:
         scene.play(cluster)
-        if scene.checks_progress and not any(one.mistake.rule.is_safety for one in cluster.mistakes):
+        if scene.checks_progress and not any(found.mistake.rule.is_safety for found in cluster.mistakes):
             cluster.finish(*GROUPS)
 
     yield run_actions(world, student, scene.logs, play)
@@ -120,7 +120,9 @@ def random_run(world: type[CourseWorld], seed: int) -> tuple[Logs, Play]:
 
 def _random_log(rng: random.Random) -> tuple[int, ...]:
     """A log of terms 1 and 2. Entries with the same index and term are the same in all logs, as §3.5 requires."""
-    return (1,) + (rng.choice((1, 2)),) * rng.randrange(4)
+    later_term = rng.choice((1, 2))
+    later_entries = rng.randrange(4)
+    return (1,) + (later_term,) * later_entries
 
 
 def random_move(cluster: CourseWorld, rng: random.Random) -> None:
@@ -151,8 +153,7 @@ def random_move(cluster: CourseWorld, rng: random.Random) -> None:
 
 def _some_others(server: Server, rng: random.Random) -> list[str]:
     """Just enough for a majority."""
-    needed = len(server.servers) // 2 + (server.server_id not in server.servers)
-    return rng.sample(server.others, min(needed, len(server.others)))
+    return rng.sample(server.others, min(server.others_for_majority, len(server.others)))
 
 
 def shrink(world: type[CourseWorld], student: Student, run: Run) -> Run:
@@ -162,8 +163,10 @@ def shrink(world: type[CourseWorld], student: Student, run: Run) -> Run:
     def attempt(logs: Logs, actions: Sequence[Action]) -> bool:
         nonlocal run, tries
         tries -= 1
-        again = replayed(world, student, logs, actions) if tries >= 0 else None
-        if again is None or (again.rules[:1], again.harmed) != (run.rules[:1], run.harmed):
+        if tries < 0:
+            return False
+        again = replayed(world, student, logs, actions)
+        if again.rules[:1] != run.rules[:1] or again.harmed != run.harmed:
             return False
         run = again
         return True

@@ -130,7 +130,7 @@ class Server:
     own: dict[str, Any] = field(default_factory=dict)
     """The attributes that the student's code has added to `me`."""
     unknown: tuple[str, ...] = ("leader",)
-    """What the student's code does not show, so that a picture must not tell it."""
+    """The parts of the state that the student's code does not show. The dashboard leaves them out."""
 
     @property
     def last_index(self) -> int:
@@ -156,6 +156,12 @@ class Server:
     def others(self) -> list[str]:
         """All servers of the cluster except this one."""
         return [server for server in self.servers if server != self.server_id]
+
+    @property
+    def others_for_majority(self) -> int:
+        """The number of other servers that this one needs for a majority. It counts itself only as a member."""
+        majority = len(self.servers) // 2 + 1
+        return majority - 1 if self.server_id in self.servers else majority
 
     def is_majority(self, count: int) -> bool:
         """Whether this number of servers is more than half of the cluster."""

@@ -68,7 +68,7 @@ DELETES_CONFLICTS: Final = Rule(
     Guarantee.LOG_MATCHING,
 )
 LONG_LOG: Final = 20
-"""The number of committed entries from which a log must get shorter. A solution may keep fewer, or wait for so many."""
+"""The number of committed entries at which a server must compact its log. It may do so earlier."""
 
 
 class Snapshots(CheckedWorld):
@@ -113,7 +113,8 @@ class Snapshots(CheckedWorld):
             self.report_action("Snapshot", server, text, "§5.1")
         # A leader may keep what a follower still needs.
         needless = min([server.commit_index, *(index - 1 for index in server.next_index.values())])
-        if server.base_index == before.base_index <= needless - LONG_LOG:
+        has_discarded = server.base_index != before.base_index
+        if not has_discarded and needless - before.base_index >= LONG_LOG:
             facts = f"{server_id} has {len(server.log)} entries in its log, and has discarded none"
             self.violates(call, DISCARDS, facts, call.wrote("log") or call.decided())
             raise harm(DISCARDS, f"the log of {server_id} grows until its disk is full")
@@ -123,18 +124,22 @@ class Snapshots(CheckedWorld):
         if leader.role != LEADER or target == leader_id:
             return
         with self.calling("needs_snapshot", leader, target) as (call, _):
-            following = leader.next_index[target]
-            last = leader.snapshot
-        is_needed = following <= leader.base_index
+            next_index = leader.next_index[target]
+            snapshot = leader.snapshot
+        is_needed = next_index <= leader.base_index
         if call.answer != is_needed:
-            facts = f"{target} needs entry {following}, {leader_id} has discarded those up to {leader.base_index}, and "
+            facts = (
+                f"{target} needs entry {next_index}, {leader_id} has discarded those up to {leader.base_index}, and "
+            )
             record = self.violates if is_needed else self.suspects
             record(call, SENDS_IF_NEEDED, f"{facts}needs_snapshot() returns {call.result}", call.decided())
-        if call.answer and last is not None:
+        if call.answer and snapshot is not None:
             self.post(
                 leader,
                 target,
-                InstallSnapshot(leader.current_term, leader_id, last.last_index, last.last_term, last.state),
+                InstallSnapshot(
+                    leader.current_term, leader_id, snapshot.last_index, snapshot.last_term, snapshot.state
+                ),
             )
         elif not is_needed:
             super()._send(leader_id, target, most)
@@ -203,7 +208,8 @@ class Snapshots(CheckedWorld):
         if server.state != _state_at(index):
             has = f"{name} has the state {server.state!r:.60}, where {index} entries give {_state_at(index)}"
             raise harm(REPLACES_STATE, f"clients read wrong data: {has}")
-        if server.base_index > (saved := server.snapshot.last_index if server.snapshot else 0):
+        saved = server.snapshot.last_index if server.snapshot else 0
+        if server.base_index > saved:
             raise harm(
                 SAVES_FIRST,
                 f"entry {saved + 1} is neither in the log of {name} nor in its snapshot: a restart loses it",
@@ -228,8 +234,8 @@ class Snapshots(CheckedWorld):
             facts = f"{name} has the state {server.state!r:.60} and commit_index {server.commit_index}"
             facts += f", and its log begins with entry {server.base_index + 1}"
             is_state_right = server.state == _state_at(max(before.commit_index, server.base_index))
-            fields = ("commit_index",) if is_state_right else ("state",)
-            self.violates(call, REPLACES_STATE, facts, call.wrote(*fields))
+            wrong_field = "commit_index" if is_state_right else "state"
+            self.violates(call, REPLACES_STATE, facts, call.wrote(wrong_field))
         if server.log != before.log:
             self._check_rest(server, before, call, message)
         super().check_call(server, before, call, message)
@@ -265,9 +271,8 @@ class Snapshots(CheckedWorld):
                 return
         if server.last_index < old.last_index:
             facts = f"{name}'s log ended with entry {old.last_index}, and ends with entry {server.last_index} now"
-            self.violates(
-                call, KEEPS_LATER, facts, call.outline.condition_of(line := call.tested("delete_from")) or line
-            )
+            line = call.tested("delete_from")
+            self.violates(call, KEEPS_LATER, facts, call.outline.condition_of(line) or line)
 
 
 def _apply(state: dict[str, str], index: int) -> None:
@@ -278,7 +283,12 @@ def _apply(state: dict[str, str], index: int) -> None:
 
 
 def _state_at(index: int) -> dict[str, str]:
-    return {} if not index else {"x": str(index), "odd": "yes"} if index % 2 else {"x": str(index)}
+    """The state after the entries up to this index."""
+    if index == 0:
+        return {}
+    if index % 2 == 1:
+        return {"x": str(index), "odd": "yes"}
+    return {"x": str(index)}
 
 
 # --- The scenes that show typical mistakes, and the hints ---
@@ -417,8 +427,8 @@ def _all_snapshots() -> Iterator[CourseScene]:
         world.act("send_from", "s1", "s3", "0", str(committed + 1))
         world.deliver_last("s1", "s3")
         for _ in range(2):  # The second time, s3 has later entries, and the last one is not committed.
-            for one in range(index, 0, -1):
-                world.act("send_snapshot", "s1", "s3", str(one))
+            for last_index in range(index, 0, -1):
+                world.act("send_snapshot", "s1", "s3", str(last_index))
                 world.deliver_last("s1", "s3")
             world.write("s1")
             world.act("send_from", "s1", "s3", "9", str(index + 1))

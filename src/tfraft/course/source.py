@@ -94,12 +94,8 @@ class Outline:
                     return True
                 case ast.Attribute(attr="cache" | "lru_cache"):
                     return True
-        tables = [
-            node.value
-            for node in self.tree.body
-            if isinstance(node, ast.Assign)
-            and all(isinstance(one, ast.Name) and one.id not in passed_on for one in node.targets)
-        ]
+        assignments = [node for node in self.tree.body if isinstance(node, ast.Assign)]
+        tables = [node.value for node in assignments if all(_stays_local(name, passed_on) for name in node.targets)]
         found = (node for node in _run_on_import(self.tree) if _may_create_state(node))
         return self.assigns_shared or any(isinstance(node, ast.Call) or node not in tables for node in found)
 
@@ -117,9 +113,10 @@ class Outline:
         return [node for node in ast.walk(self.tree) if isinstance(node, ast.FunctionDef | ast.If)]
 
     def guard_of(self, line: int | None) -> int | None:
-        """The same if it combines several conditions, so that a missing one would belong there."""
+        """Like `condition_of`, but only for an `if` with `and` or `or`: a missing condition would belong there."""
         condition = self.condition_of(line)
-        return condition if any(isinstance(node, ast.BoolOp) for node in self.nodes[condition or 0]) else None
+        is_compound = any(isinstance(node, ast.BoolOp) for node in self.nodes[condition or 0])
+        return condition if is_compound else None
 
     def _around(self, line: int) -> list[ast.stmt]:
         return [node for node in self._blocks if node.lineno <= line <= (node.end_lineno or 0)]
@@ -140,7 +137,8 @@ class Trail:
         """The line that last wrote the first of these fields that was written, in place or not."""
         for field in fields:
             place = self._last(lambda node, field=field: _changes(node, field))  # type: ignore[misc]
-            if line := self.assigned.get(field) if place is None else self.ran[place]:
+            line = self.assigned.get(field) if place is None else self.ran[place]
+            if line:
                 return line if line in self.ran else None  # Otherwise it is a line of another file.
         return None
 
@@ -177,19 +175,19 @@ class Trail:
         """The line that computed the result or, if that is a constant, the last condition before it."""
         own = [place for place in range(len(self.ran)) if self._function_name(place) == self.function]
         for place in reversed(own):
-            if any(
-                isinstance(node, ast.If) or _returns_expression(node) for node in self.outline.nodes[self.ran[place]]
-            ):
+            nodes = self.outline.nodes[self.ran[place]]
+            if any(isinstance(node, ast.If) or _returns_expression(node) for node in nodes):
                 return self._origin(place)
         return None
 
     def can_say_yes(self) -> bool:
         """Whether the function has a `return` with anything but False or None."""
         functions = (node for node in self.outline.tree.body if getattr(node, "name", "") == self.function)
-        results = [node.value for one in functions for node in ast.walk(one) if isinstance(node, ast.Return)]
+        results = [node.value for function in functions for node in ast.walk(function) if isinstance(node, ast.Return)]
         return any(result is not None and getattr(result, "value", True) for result in results)
 
     def _last(self, matches: Callable[[ast.AST], bool], before: int | None = None) -> int | None:
+        """The index in `ran` of the last line that has a matching node."""
         places = reversed(range(len(self.ran) if before is None else before))
         return next((place for place in places if any(map(matches, self.outline.nodes[self.ran[place]]))), None)
 
@@ -211,7 +209,7 @@ class Trail:
                     end += 1
                 if name != self.function:
                     return Trail(self.outline, name, self.ran[:end], {}).decided() or line
-            case ast.BoolOp(values=values) if all(isinstance(one, ast.Name) for one in values):
+            case ast.BoolOp(values=values) if all(isinstance(operand, ast.Name) for operand in values):
                 return None  # Any of several lines.
         return line if earlier is None else self._origin(earlier)
 
@@ -222,8 +220,8 @@ class Trail:
 
 def reads(node: ast.AST, *fields: str) -> bool:
     """Whether the code reads an attribute with one of these names."""
-    attributes = (one for one in ast.walk(node) if isinstance(one, ast.Attribute))
-    return any(one.attr in fields and isinstance(one.ctx, ast.Load) for one in attributes)
+    attributes = (child for child in ast.walk(node) if isinstance(child, ast.Attribute))
+    return any(child.attr in fields and isinstance(child.ctx, ast.Load) for child in attributes)
 
 
 def _changes(node: ast.AST, field: str) -> bool:
@@ -235,6 +233,10 @@ def _changes(node: ast.AST, field: str) -> bool:
         case ast.Attribute(value=ast.Attribute(attr=name), attr=method):
             return name == field and method in _MUTATING
     return False
+
+
+def _stays_local(target: ast.expr, passed_on: set[str]) -> bool:
+    return isinstance(target, ast.Name) and target.id not in passed_on
 
 
 def _assigns(node: ast.AST, name: str) -> bool:

@@ -119,14 +119,17 @@ class Call(Trail):
         function = self.outline.function_at(self.ran[-1]) if self.ran else None
         names = [argument.arg for argument in function.args.args[place : place + 1]] if function else []
         lines = (line for line in reversed(self.ran) if self.outline.function_at(line) is function)
-        return next(
-            (line for line in lines if any(getattr(node, "id", "") in names for node in self.outline.nodes[line])), None
-        )
+        for line in lines:
+            if any(getattr(node, "id", "") in names for node in self.outline.nodes[line]):
+                return line
+        return None
 
     def mistake(self, rule: Rule, facts: str, line: int | None = None, near: int | None = None) -> Mistake:
         """The mistake of this call. If no line is wrong, `near` is in the function that lacks something."""
         for name, place in self.assigned.items():
-            meant = difflib.get_close_matches(name, self._me._writable if self._me else (), 1, 0.8)
+            # A new attribute that is never read, and whose name resembles a field, is probably misspelt.
+            fields = self._me._writable if self._me else ()
+            meant = difflib.get_close_matches(name, fields, n=1, cutoff=0.8)
             if meant and name in vars(self._me) and not reads(self.outline.tree, name):
                 facts = f"{facts}. The code sets me.{name}; did you mean {meant[0]}?"
                 line = place
@@ -135,7 +138,9 @@ class Call(Trail):
         return Mistake(rule, facts, line, self.function, helper)
 
     def breaks(self, rule: Rule, facts: str, *fields: str) -> Broken:
-        """The error to raise if this call breaks a rule, decided by the value of one of these fields, if by any."""
+        """The error to raise if this call breaks a rule.
+
+        It names the line that wrote one of `fields` or, if none are given, the last line that ran."""
         last = self.ran[-1] if self.ran else None
         return Broken(self.mistake(rule, facts, self.wrote(*fields) if fields else last))
 
@@ -178,13 +183,14 @@ class Student:
         self._load()
 
     def own_module(self, seed: int) -> ModuleType:
-        """The file as a process has it that has just started, with this seed for `random`. Raises like `begin`."""
+        """The module for a server that has just started, with this seed for `random`. Raises like `begin`."""
         first = self._load()
         random.seed(seed)
         return self.new_module() if self._with_state else first
 
     def _load(self) -> ModuleType:
-        self._first = self._first or self.new_module()
+        if self._first is None:
+            self._first = self.new_module()
         for name in self._functions:
             if not callable(getattr(self._first, name, None)):
                 raise Broken(Mistake(HAS_FUNCTIONS, f"there is no function {name}()"))
@@ -192,7 +198,8 @@ class Student:
 
     def call(self, name: str, me: Me, *arguments: Any) -> Call:
         """Call a function of the file. Raises Broken if it raises, or does not end."""
-        switch_to(module := self._module_of(me))
+        module = self._module_of(me)
+        switch_to(module)
         me._begin_call()
         try:
             result = self._call_traced(f"{name}() on {me._server.server_id}", getattr(module, name), me, *arguments)

@@ -248,7 +248,7 @@ class Compactor(Me):
 
     def save_snapshot(self, last_index: int, last_term: int, state: dict[str, str]) -> None:
         """Write a snapshot to the disk, which replaces the previous one."""
-        if not type(last_index) is type(last_term) is int or not isinstance(state, dict):
+        if type(last_index) is not int or type(last_term) is not int or not isinstance(state, dict):
             given = f"{last_index!r:.20}, {last_term!r:.20}, {state!r:.60}"
             raise WrongUse(f"me.save_snapshot() takes an index, a term and a dict, not {given}")
         self._record_line("save_snapshot")
@@ -328,5 +328,7 @@ class Received:
 
 def _unknown(owner: str, name: str, names: Iterable[str]) -> str:
     names = list(names)
-    close = difflib.get_close_matches(name, names, 1, 0.5)
-    return f"{owner} has no {name}" + (f"; did you mean {close[0]}?" if close else f"; it has {', '.join(names)}")
+    close = difflib.get_close_matches(name, names, n=1, cutoff=0.5)
+    if close:
+        return f"{owner} has no {name}; did you mean {close[0]}?"
+    return f"{owner} has no {name}; it has {', '.join(names)}"

@@ -30,11 +30,6 @@ class FinalStep(StepFiles):
     scenes: tuple[NodeScene, ...]
     hints: tuple[str, ...]
 
-    @property
-    def start_in_javascript(self) -> str:
-        """The file that students begin with if they write JavaScript."""
-        return self._file("start").with_suffix(".js").read_text(encoding="utf-8")
-
 
 AnyStep = CourseStep | FinalStep
 
@@ -72,8 +67,9 @@ def files_to_run(own: Mapping[str, Path], solutions: Mapping[str, Path]) -> dict
 def milestones_of(step: AnyStep) -> dict[str, list[str]]:
     """The titles of the scenes of each milestone. Only the final step has milestones."""
     milestones: dict[str, list[str]] = {}
-    for scene in step.scenes if isinstance(step, FinalStep) else ():
-        milestones.setdefault(scene.milestone.name.lower(), []).append(scene.title)
+    if isinstance(step, FinalStep):
+        for scene in step.scenes:
+            milestones.setdefault(scene.milestone.name.lower(), []).append(scene.title)
     return milestones
 
 
@@ -84,12 +80,17 @@ def seeds_of(step: AnyStep) -> int:
 
 def time_factor_of(step: AnyStep) -> int:
     """How much longer than usual the default time limits are. A whole node saves hundreds of entries for a write."""
-    return 70 if step is NODE_WITH_SNAPSHOTS else 5 if step is NODE else 1
+    if step is NODE_WITH_SNAPSHOTS:
+        return 70
+    return 5 if step is NODE else 1
 
 
 def first_seed_of(secret: str | None) -> int:
     """The seed of the first random cluster. With a secret, students cannot know it."""
-    return int.from_bytes(hashlib.sha256(secret.encode(errors="replace")).digest()[:6]) if secret else 1
+    if not secret:
+        return 1
+    digest = hashlib.sha256(secret.encode(errors="replace")).digest()
+    return int.from_bytes(digest[:6])
 
 
 def program_of(

@@ -1,6 +1,6 @@
 """Ends a process when a student's code takes too long, in a way that does not depend on the load of the machine.
 
-A thread looks at the main thread several times a second. It counts CPU time, and the looks at which the main thread was
+A thread polls the main thread several times a second. It counts CPU time, and the polls at which the main thread was
 still at the same instruction, as in `sleep` or `input`. Time in which other processes have the processor counts as
 neither. A loop in C, such as `sum(range(10**15))`, stops that thread as well. Then `faulthandler` writes the stack to a
 file once a second, and the parent process notices that with `is_stuck`.
@@ -36,7 +36,7 @@ WHAT_TAKES_TIME: Final = (
 _CALL_S: Final = 10.0
 """The time after which a single call counts as endless, however much is left for its run."""
 _PACKAGE: Final = f"{Path(__file__).parents[1]}{os.sep}"
-_LOOK_S: Final = 0.1
+_POLL_S: Final = 0.1
 _STUCK_S: Final = 10
 _HAS_CPU_TIMER: Final = hasattr(signal, "setitimer") and hasattr(faulthandler, "register")
 
@@ -80,13 +80,13 @@ class TimeLimit:
         call_began_s = 0.0
         call_s = 0.0
         while self._used_s() <= min(self._run_ends_s, self._ends_s) and call_s < _CALL_S:
-            time.sleep(_LOOK_S)
+            time.sleep(_POLL_S)
             self._postpone_stacks()
             frame = sys._current_frames()[main_thread]
             cpu_s = time.process_time()
             place = frame.f_code, frame.f_lasti
             if place == last_place:
-                self._waited_s += max(_LOOK_S - (cpu_s - last_cpu_s), 0.0)
+                self._waited_s += max(_POLL_S - (cpu_s - last_cpu_s), 0.0)
             last_place = place
             last_cpu_s = cpu_s
             call = _call_of_student(frame)
@@ -96,7 +96,8 @@ class TimeLimit:
             call_s = self._used_s() - call_began_s
         if self._stacks is not None:
             faulthandler.dump_traceback(self._stacks)
-        os._exit(HANGS if call_s >= min(self._run_s / 2, _CALL_S) else TOO_SLOW)
+        is_hanging = call_s >= min(self._run_s / 2, _CALL_S)
+        os._exit(HANGS if is_hanging else TOO_SLOW)
 
 
 def _call_of_student(innermost: FrameType) -> FrameType | None:

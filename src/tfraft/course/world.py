@@ -130,7 +130,7 @@ class CourseWorld:
             raise self.student.last_call.breaks(USES_WHAT_EXISTS, facts) from error
 
     def do(self, what: str, *arguments: str) -> None:
-        """Do something as a part of the present action."""
+        """Call the method `_<what>`, such as `_arrival`, as a part of the present action."""
         getattr(self, f"_{what}")(*arguments)
 
     def finish(self, *groups: str) -> None:
@@ -166,7 +166,10 @@ class CourseWorld:
 
     def deliver_among(self, group: Collection[str]) -> None:
         """All messages between these servers arrive, and those that are sent because of them."""
-        while among := [sent for sent in self.in_flight.values() if sent.source in group and sent.target in group]:
+        while True:
+            among = [sent for sent in self.in_flight.values() if sent.source in group and sent.target in group]
+            if not among:
+                return
             self._act_on("arrival", among)
 
     def lose_all(self) -> None:
@@ -228,7 +231,9 @@ class CourseWorld:
         leader = rng.choice(leaders)
         if rng.random() < 0.3:
             return "write", leader
-        return "send", leader, rng.choice(self.servers[leader].others), rng.choice("0199")
+        follower = rng.choice(self.servers[leader].others)
+        max_entries = rng.choice(("0", "1", "9", "9"))
+        return "send", leader, follower, max_entries
 
     def special_action(self, rng: random.Random) -> tuple[str, ...]:
         """A random action that only this step has, such as a restart; empty if there is none."""
@@ -268,15 +273,15 @@ class CourseWorld:
 
     def _send_from(self, leader_id: str, target: str, most: str, first: str) -> None:
         leader = self.servers[leader_id]
-        following = int(first)
-        if leader.role != LEADER or following > leader.last_index + 1:
+        next_index = int(first)
+        if leader.role != LEADER or next_index > leader.last_index + 1:
             return
         request = AppendEntries(
             term=leader.current_term,
             leader_id=leader_id,
-            prev_log_index=following - 1,
-            prev_log_term=leader.term_at(following - 1) or 0,
-            entries=tuple(leader.log[following - 1 - leader.base_index :][: int(most)]),
+            prev_log_index=next_index - 1,
+            prev_log_term=leader.term_at(next_index - 1) or 0,
+            entries=tuple(leader.log[next_index - 1 - leader.base_index :][: int(most)]),
             leader_commit=leader.commit_index,
         )
         self.post(leader, target, request)
@@ -317,7 +322,8 @@ class CourseWorld:
         self.adopt_term(server, request.term)
         is_free = server.voted_for in (None, request.candidate_id)
         is_current = request.term == server.current_term
-        granted = is_current and is_free and (request.last_log_term, request.last_log_index) >= server.log_end
+        is_up_to_date = (request.last_log_term, request.last_log_index) >= server.log_end
+        granted = is_current and is_free and is_up_to_date
         if granted:
             server.voted_for = request.candidate_id
         self.report_vote(server, request, granted, sent)
@@ -432,7 +438,12 @@ class CourseWorld:
         """Report to the observer whether a follower has accepted a request."""
         first = request.prev_log_index + 1
         last = request.prev_log_index + len(request.entries)
-        what = "a heartbeat" if last < first else f"entry {first}" if last == first else f"entries {first} to {last}"
+        if last < first:
+            what = "a heartbeat"
+        elif last == first:
+            what = f"entry {first}"
+        else:
+            what = f"entries {first} to {last}"
         verb = "accepts" if success else "refuses"
         after = f", after entry {first - 1} of term {request.prev_log_term}" if first > 1 else ""
         text = f"{server.server_id} {verb} {what} of {request.leader_id}{after}"

@@ -12,7 +12,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tests.course.final.nodes import JAVASCRIPT, edited, needs_node
+from tests.course.final.nodes import JAVASCRIPT, JAVASCRIPT_STARTER, edited, needs_node
 from tests.course.solutions import answer, changed
 from tests.support.systems import skip_module_on_windows
 from tfraft.cli.app import run
@@ -167,7 +167,7 @@ def test_nodes_in_another_language_are_built_and_graded(tmp_path):
 @needs_node
 def test_class_with_nodes_in_python_and_in_javascript_is_graded_at_once(tmp_path):
     node = SYLLABUS["node"]
-    files = {"ann.js": node.start_in_javascript, "bo/node.py": "from raft.core import *", "bo/raft/core.py": node.start}
+    files = {"ann.js": JAVASCRIPT_STARTER, "bo/node.py": "from raft.core import *", "bo/raft/core.py": node.start}
     results = graded(tmp_path, files, "node")
     assert [row["details"].partition(":")[0] for row in results.rows.values()] == ["no leader", "no leader"]
 

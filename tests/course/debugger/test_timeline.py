@@ -117,7 +117,7 @@ def test_delivery_by_hand_has_the_effect_of_the_recorded_one(timeline_of, node):
     same_tick = [(at, new) for at, (old, new) in pairs if new.call and new.what.received and new.now_ms == old.now_ms]
     for number, event in same_tick[:: -len(same_tick) // 5]:
         expected = outcome(timeline, number + 1)
-        timeline.move(OwnMove(number, "deliver", number=event.what.received[4]))
+        timeline.move(OwnMove(number, "deliver", number=event.what.received.number))
         assert outcome(timeline, number + 1) == expected
         timeline.discard_moves()
 

@@ -21,8 +21,8 @@ from itertools import combinations, product
 from pathlib import Path
 
 from tests.course.final.mutants import Opened
-from tests.course.final.nodes import edited
-from tfraft.course.final.failures import NodeRun, failures_in, failures_of
+from tests.course.final.nodes import edited, failures_in
+from tfraft.course.final.failures import NodeRun, failures_of
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenarios.moves import PATIENCE_MS
 from tfraft.course.final.scenarios.scenes import SCENES

@@ -5,17 +5,24 @@ from pathlib import Path
 
 import pytest
 
+from tfraft.course.final import languages
+from tfraft.course.final.failures import NodeRun, failures_of
 from tfraft.course.syllabus import NODE
 
 INSPECT = "def on_inspect(me):\n    return me.log[1:], me.commit_index\n"
 ANSWER = NODE.answer.replace(INSPECT, "")
 """The solution without its shown log, so that only its answers can give a mistake away."""
 TEXTBOOK = Path(__file__).with_name("node_textbook.py").read_text()
-JAVASCRIPT = (
-    NODE.start_in_javascript.partition("class Raft extends")[0] + Path(__file__).with_name("raft.js").read_text()
-)
+JAVASCRIPT_STARTER = languages.JAVASCRIPT.starter_for(Path("node.js"))
+JAVASCRIPT = JAVASCRIPT_STARTER.partition("class Raft extends")[0] + Path(__file__).with_name("raft.js").read_text()
 needs_node = pytest.mark.skipif(shutil.which("node") is None, reason="Node.js is not installed")
 WITH_CLASSES = Path(__file__).with_name("node_with_classes.py").read_text()
+
+
+def failures_in(scene, program, seed=0):
+    """The failures of all runs of a scene, as they are found. `seed` is for the student's random numbers."""
+    for play in scene.plays:
+        yield from failures_of(scene, NodeRun(scene, play, seed).played(program))
 
 
 def edited(code, *changes):
@@ -251,7 +258,7 @@ PROGRESS_MISTAKES = {
     ),
     "no timer after a restart": ("{}\n    restart_election_timer(me)", "{}\n    saved or restart_election_timer(me)"),
     "every message restarts the timer": ("    HANDLERS[", "    restart_election_timer(me)\n    HANDLERS["),
-    "a vote lasts for ever": ('"follower", None\n', '"follower", me.voted_for\n'),
+    "a vote lasts for ever": ("me.voted_for = None\n        save(me)", "save(me)"),
     "next_index never goes back": (
         'me.next_index[follower] = reply["index"]\n        send_entries(me, follower)',
         "pass",
@@ -292,8 +299,8 @@ SAFETY_MISTAKES = {
     "votes of old terms count": (' and reply["term"] == me.current_term and', " and"),
     "a vote counts twice": ("me.votes.add(voter)", "me.votes.add(len(me.votes))"),
     "votes are kept from an earlier term": (
-        "me.server_id, {me.server_id}",
-        'me.server_id, getattr(me, "votes", {me.server_id})',
+        "me.votes = {me.server_id}",
+        'me.votes = getattr(me, "votes", {me.server_id})',
     ),
     "half of the servers are a majority": ("2 * count > len", "2 * count >= len"),
     "two votes in a term": (" and me.voted_for in (None, candidate)", ""),
@@ -320,7 +327,7 @@ SAFETY_MISTAKES = {
     "a vote is saved only with a new term": (
         *(VOTE, VOTE.replace("        save(me)\n", "")),
         *('    if message["term"] > me.current_term:', '    if is_new := message["term"] > me.current_term:'),
-        *('"follower", None\n        save(me)', '"follower", None'),
+        *("me.voted_for = None\n        save(me)", "me.voted_for = None"),
         "    HANDLERS[",
         '    if is_new and message["type"] == "RequestVote" and message["log_end"] >= log_end(me):\n'
         "        me.voted_for = sender\n    if is_new:\n        save(me)\n    HANDLERS[",
@@ -461,7 +468,7 @@ CLIENT_MISTAKES = {
         "Can a new request be taken for one that was executed before?",
     ),
     "APPEND takes each text for one letter": (
-        edited(ANSWER, "else len(me.values[key])", "else len(me.values[key]) - len(text) + 1"),
+        edited(ANSWER, "return len(me.values[key])", "return len(me.values[key]) - len(text) + 1"),
         "APPEND the new length",
     ),
     "a read counts replies instead of servers": (ANSWER + COUNTED_READS, "a majority of different servers"),

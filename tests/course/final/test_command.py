@@ -5,12 +5,11 @@ import sys
 
 import pytest
 
-from tests.course.final.nodes import JAVASCRIPT, edited, needs_node
+from tests.course.final.nodes import JAVASCRIPT, edited, failures_in, needs_node
 from tests.docs.blocks import the_block
 from tfraft.course.final import command
 from tfraft.course.final.advice import explained
 from tfraft.course.final.command import CommandProgram
-from tfraft.course.final.failures import failures_in
 from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.final.verdict import check_node
 from tfraft.course.printed import capturing

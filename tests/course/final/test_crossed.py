@@ -6,8 +6,7 @@ from itertools import combinations
 import pytest
 
 from tests.course.final.crossed import COUNTED, SWITCHES, WHOLE_COMMIT, WHOLE_LOG, code_of, designs
-from tests.course.final.nodes import ANSWER, edited
-from tfraft.course.final.failures import failures_in
+from tests.course.final.nodes import ANSWER, edited, failures_in
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenarios.scenes import SCENES
 

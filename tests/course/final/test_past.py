@@ -2,9 +2,18 @@
 
 import pytest
 
-from tests.course.final.nodes import ANSWER, BY_INDEX, ONE_ENTRY, READ, READ_INDEX, TEXTBOOK, UP_TO_DATE, edited
+from tests.course.final.nodes import (
+    ANSWER,
+    BY_INDEX,
+    ONE_ENTRY,
+    READ,
+    READ_INDEX,
+    TEXTBOOK,
+    UP_TO_DATE,
+    edited,
+    failures_in,
+)
 from tfraft.course.final.advice import explained
-from tfraft.course.final.failures import failures_in
 from tfraft.course.final.network import MAX_MESSAGES
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenarios.scenes import SCENES

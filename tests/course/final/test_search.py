@@ -4,10 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.course.final.nodes import ANSWER, edited
+from tests.course.final.nodes import ANSWER, edited, failures_in
 from tfraft.cli.main import main
 from tfraft.course.debugger.targets import DebugTarget
-from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.search.faults import faults_for
 from tfraft.course.final.search.histories import HISTORIES

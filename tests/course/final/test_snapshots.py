@@ -4,9 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.course.final.nodes import ANSWER, edited, with_group_commit
+from tests.course.final.nodes import ANSWER, edited, failures_in, with_group_commit
 from tfraft.course.final.advice import mistake_of
-from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenarios.cost import COST_SCENES, write_cost
 from tfraft.course.final.scenarios.snapshot_scenes import SNAPSHOT_SCENES

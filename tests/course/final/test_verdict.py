@@ -17,13 +17,13 @@ from tests.course.final.nodes import (
     SAFETY_MISTAKES,
     WITH_CLASSES,
     edited,
+    failures_in,
     symptom_of,
     with_group_commit,
 )
 from tests.docs.blocks import the_block
 from tfraft.course.check import explanation
 from tfraft.course.final.advice import explained
-from tfraft.course.final.failures import failures_in
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenarios.scenes import SCENES, random_play
 from tfraft.course.final.symptoms import EARLY_WRITE
@@ -278,7 +278,13 @@ def test_starter_is_incomplete_but_not_unsafe(path):
 
 
 def test_global_variables_are_neither_shared_nor_kept_in_a_crash(path):
-    code = edited(ANSWER, "saved or (", "DISK.get(me.server_id) or (", "me.save(", "DISK[me.server_id] = (")
+    code = edited(
+        ANSWER,
+        "    if saved is None:",
+        "    saved = DISK.get(me.server_id)\n    if saved is None:",
+        "me.save(",
+        "DISK[me.server_id] = (",
+    )
     assert any(failures(path, f"{code}DISK = {{}}\n", seed=0))
 
 

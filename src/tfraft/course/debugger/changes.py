@@ -17,7 +17,9 @@ _MAX_ROWS: Final = 300
 
 @record
 class ValueRow:
-    """A part of a value, such as `log[2]`. If it has changed, `before` is its earlier text. An absent one has none."""
+    """A part of a value, such as `log[2]`. If it has changed, `before` is its earlier text.
+
+    The text of a part that does not exist is empty."""
 
     path: str
     text: str
@@ -28,7 +30,9 @@ def rows_of(value: bytes, before: bytes | None = None) -> list[ValueRow]:
     """The rows of a value. Without `before`, nothing counts as changed."""
     new = _parsed(value)
     old = new if before is None else _parsed(before)
-    return [] if new is _ABSENT else list(_rows("", new, old, 0))[:_MAX_ROWS]
+    if new is _ABSENT:
+        return []
+    return list(_rows("", new, old, depth=0))[:_MAX_ROWS]
 
 
 def text_of_json(value: bytes, longest: int = _LONGEST) -> str:
@@ -38,8 +42,10 @@ def text_of_json(value: bytes, longest: int = _LONGEST) -> str:
 
 
 def _parsed(value: bytes) -> Any:
+    if value == b"null":
+        return _ABSENT
     try:
-        return _ABSENT if value == b"null" else json.loads(value, parse_float=lambda text: round(float(text), 6))
+        return json.loads(value, parse_float=lambda text: round(float(text), 6))
     except (ValueError, RecursionError):
         return text_of_json(value)
 
@@ -47,20 +53,24 @@ def _parsed(value: bytes) -> Any:
 def _rows(path: str, new: Any, old: Any, depth: int) -> Iterator[ValueRow]:
     text = _text(new)
     before = _text(old)
-    is_long = not depth or max(len(text), len(before)) > _SHORT
-    if not (new and isinstance(new, dict | list) and is_long and depth < _MAX_DEPTH and not _is_entry(path, text)):
+    has_parts = isinstance(new, dict | list) and bool(new)
+    is_long = depth == 0 or max(len(text), len(before)) > _SHORT
+    is_split = has_parts and is_long and depth < _MAX_DEPTH and not _is_entry(path, text)
+    if not is_split:
         yield ValueRow(path, text, None if new == old else before)
         return
-    parts = _parts(path, new)
-    earlier = _parts(path, old) if type(old) is type(new) else {}
-    rows = [(key, parts.get(key, _ABSENT), earlier.get(key, _ABSENT)) for key in parts | earlier]
-    if isinstance(new, list) and len(rows) > _MAX_PARTS:
-        changed = [row for row in rows[:-_MAX_PARTS] if row[1] != row[2]][:_MAX_PARTS]
-        if left_out := len(rows) - _MAX_PARTS - len(changed):
+    new_parts = _parts(path, new)
+    old_parts = _parts(path, old) if type(old) is type(new) else {}
+    paths = list(new_parts | old_parts)
+    if isinstance(new, list) and len(paths) > _MAX_PARTS:
+        # Of a long list, show the last items, and the first of the others that have changed.
+        changed = [key for key in paths[:-_MAX_PARTS] if new_parts.get(key, _ABSENT) != old_parts.get(key, _ABSENT)]
+        shown = changed[:_MAX_PARTS] + paths[-_MAX_PARTS:]
+        if left_out := len(paths) - len(shown):
             yield ValueRow(f"{path}[…]", f"{left_out} more")
-        rows = [*changed, *rows[-_MAX_PARTS:]]
-    for row in rows:
-        yield from _rows(*row, depth + 1)
+        paths = shown
+    for key in paths:
+        yield from _rows(key, new_parts.get(key, _ABSENT), old_parts.get(key, _ABSENT), depth + 1)
 
 
 def _is_entry(path: str, text: str) -> bool:
@@ -75,7 +85,9 @@ def _parts(path: str, value: dict[str, Any] | list[Any]) -> dict[str, Any]:
 
 
 def _text(value: Any) -> str:
+    if value is _ABSENT:
+        return ""
     try:
-        return "" if value is _ABSENT else text_of_json(printable(json.dumps(value, ensure_ascii=False)).encode())
+        return text_of_json(printable(json.dumps(value, ensure_ascii=False)).encode())
     except RecursionError:
         return "…"

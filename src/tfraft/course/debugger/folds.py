@@ -9,7 +9,8 @@ _SHORTEST: Final = 10
 def folds_of(forms: Iterable[Hashable | None]) -> list[tuple[int, int]]:
     """The first and last numbers of each long series of events whose forms have all occurred before.
 
-    An event without a form, such as a fault, is never folded, and what follows it is new."""
+    A form is a summary of an event without its numbers. An event without a form, such as a fault, is never folded,
+    and after it all forms count as new."""
     series: list[list[int]] = [[]]
     seen: set[Hashable] = set()
     for number, form in enumerate(forms, 1):

@@ -1,4 +1,4 @@
-"""Runs the debugger's worker in a separate process, so that the page outlives whatever a student's code does."""
+"""Runs the debugger's worker in a separate process, so that a student's code cannot crash the page."""
 
 import os
 import subprocess
@@ -65,7 +65,7 @@ class DebuggerProcess:
         if worker := self._worker:
             worker.terminate()
         with self._lock:
-            self._stop(is_told=self._worker is worker)
+            self._stop(is_terminating=self._worker is worker)
             self._folder.cleanup()
 
     def _start(self, request: PlayScene) -> None:
@@ -78,15 +78,15 @@ class DebuggerProcess:
         self._played = request
         # -P: a student's file may be called random.py. -B: Python could miss an edit of a module that it has cached.
         command = [sys.executable, "-P", "-B", "-m", "tfraft.course.debugger.worker"]
-        command += [msgspec.json.encode(target).decode()]
+        command.append(msgspec.json.encode(target).decode())
         pipe = subprocess.PIPE
-        environ = {**os.environ, "PYTHONHASHSEED": "0"}  # Sets have the order of the check.
+        environ = {**os.environ, "PYTHONHASHSEED": "0"}  # Sets then have the same order as in the check.
         environ["TMPDIR"] = self._folder.name  # A worker that is killed, as always on Windows, cannot remove its files.
         with self._errors.open("wb") as errors:
             self._worker = start_child(command, stdin=pipe, stdout=pipe, stderr=errors, env=environ)
 
     def _exchange(self, request: PageRequest | CheckScene) -> bytes:
-        """The answer is empty if the worker has ended."""
+        """Send a request to the worker, and return its answer. That is empty if the worker has ended."""
         assert self._worker is not None
         assert self._worker.stdin is not None
         assert self._worker.stdout is not None
@@ -94,25 +94,27 @@ class DebuggerProcess:
             self._worker.stdin.write(msgspec.json.encode(request) + b"\n")
             self._worker.stdin.flush()
         answer = self._worker.stdout.readline()
-        if answer.startswith(b'"'):
+        if answer.startswith(b'"'):  # A JSON string is an error message.
             raise SettingError(msgspec.json.decode(answer))
         return answer
 
     def _ended(self) -> SceneResult:
+        """The result if the student's code has ended the worker, or has hung."""
         assert self._worker is not None
         code = self._worker.wait()
         errors = self._errors.read_text(encoding="utf-8", errors="replace")
         self._stop()
         stack = errors if "Timeout (" in errors else ""
         assert stack or "worker.py" not in errors, errors
-        return SceneResult(ended_report(NODE, Path(self._find_target().path), 0, stack, code), [], [])
+        report = ended_report(NODE, Path(self._find_target().path), seeds=0, stopped=stack, code=code)
+        return SceneResult(report, events=[], notes=[])
 
-    def _stop(self, *, is_told: bool = False) -> None:
+    def _stop(self, *, is_terminating: bool = False) -> None:
         worker = self._worker
         self._worker = None
         if worker is not None:
             with suppress(OSError), worker:
-                if not is_told:  # A second signal would interrupt it while it ends the node's processes.
+                if not is_terminating:  # A second signal would interrupt it while it ends the node's processes.
                     worker.terminate()
                 with suppress(subprocess.TimeoutExpired):
                     worker.wait(_EXIT_S)

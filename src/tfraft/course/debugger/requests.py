@@ -1,4 +1,6 @@
-"""What the page and the terminal can ask of the debugger. Events are numbered from 1. Nothing here names a program."""
+"""The requests of the page and the terminal to the debugger. Events are numbered from 1.
+
+No request contains a path or a command, so the page cannot choose what is run."""
 
 from typing import Annotated, Literal
 
@@ -24,8 +26,11 @@ _Key = Annotated[str, msgspec.Meta(min_length=1, max_length=20)]
 class SavedMove(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """A move in words, because a change of the code gives events and messages other numbers.
 
-    It follows the `occurrence`-th event with the title `after` since the previous move; without a title, it follows
-    that move. `subject` is a timer, a request, or a kind of message, of which it takes the `latest`-th from the end."""
+    `after` is the title of the event that the move follows. If several events since the previous move have this title,
+    `occurrence` selects one, counted from the first. Without a title, the move follows the previous move directly.
+
+    `subject` describes a timer, a request or a kind of message. If several fit, `latest` selects one, counted from the
+    last."""
 
     action: MoveAction
     after: str = ""
@@ -50,7 +55,7 @@ class PlayScene(_Request, tag="play", frozen=True):
 
 @inspected
 class TryNextRun(_Request, tag="next", frozen=True):
-    """Play one more run of the scene, and show it if it fails. All at once would keep the page waiting for seconds."""
+    """Play one more run of the scene, and show it if it fails. Playing all runs would block the page for seconds."""
 
 
 @inspected
@@ -69,7 +74,7 @@ class ShowEvent(_Request, tag="event", frozen=True):
 
 @inspected
 class OwnMove(_Request, tag="move", frozen=True):
-    """Something that the student does after an event, in place of all later ones.
+    """A move that the student makes after an event. It replaces all later events.
 
     `number` is that of a message, of a timer of the server, or of a request."""
 
@@ -83,7 +88,9 @@ class OwnMove(_Request, tag="move", frozen=True):
 
 @inspected
 class CheckScene(_Request, tag="check", frozen=True):
-    """For the terminal: a report on this scene, or on all. `server` is the one whose input is wanted, if not None."""
+    """For the terminal: a report on this scene, or on all scenes.
+
+    Unless `server` is None, the result includes the input of that server. An empty name selects it automatically."""
 
     scene: str = ""
     is_verbose: bool = False

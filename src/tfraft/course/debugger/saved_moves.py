@@ -55,17 +55,21 @@ def make_first(timeline: RunTimeline, move: OwnMove) -> SavedMove:
     """Make a move, and return its description. Raises SettingError if it is impossible."""
     is_at_the_end = bool(timeline.moves) and move.event == len(timeline.events)
     timeline.move(move)
-    earlier = [one.event for _, one in timeline.moves[:-1]]
-    titles = [""] if is_at_the_end else _titles(timeline, earlier[-1] if earlier else 0, move.event)
+    if is_at_the_end:
+        titles = [""]
+    else:
+        previous = timeline.moves[-2].move.event if len(timeline.moves) > 1 else 0
+        titles = _titles(timeline, previous, move.event)
     subjects = _subjects(timeline, move)
     subject = subjects.get(move.number, "")
+    later_alike = [number for number, text in subjects.items() if text == subject and number > move.number]
     return SavedMove(
         action=move.action,
         after=titles[-1],
         occurrence=titles.count(titles[-1]),
         server=move.server if move.action in _ON_A_SERVER else "",
         subject=subject,
-        latest=1 + sum(text == subject and number > move.number for number, text in subjects.items()),
+        latest=1 + len(later_alike),
         verb=move.verb,
         key=move.key,
     )
@@ -73,7 +77,13 @@ def make_first(timeline: RunTimeline, move: OwnMove) -> SavedMove:
 
 def make_again(timeline: RunTimeline, saved: SavedMove) -> None:
     """Make a move after the earlier ones. Raises SettingError with the reason if it is no longer possible."""
-    move = OwnMove(_event_before(timeline, saved), saved.action, saved.server or "s1", 0, saved.verb, saved.key)
+    move = OwnMove(
+        event=_event_before(timeline, saved),
+        action=saved.action,
+        server=saved.server or "s1",
+        verb=saved.verb,
+        key=saved.key,
+    )
     event = timeline.event(move.event)
     if move.server not in event.servers:
         raise SettingError(f"there is no server {move.server!r:.20}")
@@ -82,7 +92,7 @@ def make_again(timeline: RunTimeline, saved: SavedMove) -> None:
         if len(numbers) < saved.latest:
             raise SettingError(f"there is no {saved.subject:.100} after event {move.event}")
         move = msgspec.structs.replace(move, number=numbers[-saved.latest])
-    if saved.action in ("drop", "duplicate") and all(packet[4] != move.number for packet in event.in_flight):
+    if saved.action in ("drop", "duplicate") and all(packet.number != move.number for packet in event.in_flight):
         raise SettingError(f"the {saved.subject} is not on its way after event {move.event}")
     timeline.move(move)
 
@@ -90,7 +100,7 @@ def make_again(timeline: RunTimeline, saved: SavedMove) -> None:
 def _event_before(timeline: RunTimeline, saved: SavedMove) -> int:
     if not saved.after:
         return len(timeline.events)
-    previous = timeline.moves[-1][1].event if timeline.moves else 0
+    previous = timeline.moves[-1].move.event if timeline.moves else 0
     titles = _titles(timeline, previous, len(timeline.events))
     numbers = [number for number, title in enumerate(titles, previous + 1) if title == saved.after]
     if len(numbers) < saved.occurrence:
@@ -104,16 +114,18 @@ def _titles(timeline: RunTimeline, after: int, last: int) -> list[str]:
 
 
 def _subjects(timeline: RunTimeline, move: OwnMove) -> dict[int, str]:
-    """All that such a move could act on, by the number that it would have."""
+    """A description of each message, timer or request that this kind of move can act on, by its `OwnMove.number`."""
     event = timeline.event(move.event)
     if move.action in _ON_A_MESSAGE:
-        calls = [one.what for one in timeline.events[: move.event] if isinstance(one.what, Handled)]
+        calls = [past.what for past in timeline.events[: move.event] if isinstance(past.what, Handled)]
         packets = [packet for call in calls for packet in call.sent]
-        return {one[4]: f"{kind_of(one[2])} from {one[0]} to {one[1]}" for one in packets}
+        return {
+            packet.number: f"{kind_of(packet.message)} from {packet.source} to {packet.target}" for packet in packets
+        }
     if move.action == "fire":
         timers = event.servers[move.server].timers
         return {place: f"timer {timer_text(timer)} on {move.server}" for place, (timer, _) in enumerate(timers)}
     if move.action == "repeat":
         requests = [call for call in timeline.world.calls if call.sent_at[0] <= event.end]
-        return {call.place: f"request {call.command[0]} {call.command[1]}" for call in requests}
+        return {call.place: f"request {call.verb} {call.key}" for call in requests}
     return {}

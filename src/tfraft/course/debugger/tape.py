@@ -17,7 +17,7 @@ from tfraft.course.student import ENDS, Broken, Mistake
 from tfraft.record import record
 from tfraft.system.workers import interrupt_main_thread
 
-_LOOK_S: Final = 0.1
+_POLL_S: Final = 0.1
 _STUCK_S: Final = 10.0
 
 
@@ -33,6 +33,11 @@ class TapedCall:
     variables: bytes
     line: dict[str, Any] | None
 
+    @property
+    def is_fatal(self) -> bool:
+        """Whether the node has hung in this call, or could not be started."""
+        return isinstance(self.result, Mistake) and self.result.is_fatal
+
 
 class _TooLong(BaseException):
     """Not an Exception, because a student's `except Exception` would catch that."""
@@ -45,17 +50,19 @@ class WatchedProgram(FileProgram):
 
     def __init__(self, path: Path, answer_s: float) -> None:
         super().__init__(path)
-        self.last_event, self.is_inspected = None, False
-        """Only a `CommandProgram` uses these."""
+        # These two exist only so that this class has the same attributes as `CommandProgram`.
+        self.last_event = None
+        self.is_inspected = False
         self._answer_s = answer_s
         self._calls = 0
-        self._is_calling = self._is_late = False
+        self._is_calling = False
+        self._is_late = False
         self._fatal: Mistake | None = None
         signal.signal(signal.SIGINT, self._interrupt)
         threading.Thread(target=self._watch, args=(threading.get_ident(),), daemon=True).start()
 
     def recover(self) -> None:
-        """Call the node again, although it has hung."""
+        """Allow calls again after the node has hung."""
         self._fatal = None
         self._is_late = False
 
@@ -83,15 +90,20 @@ class WatchedProgram(FileProgram):
             raise _TooLong
 
     def _watch(self, main_thread: int) -> None:
-        """Looks are counted instead of seconds, so that time in which this process is suspended does not count."""
+        """Interrupt a call that takes too long. Counts polls, not seconds, in case this process is suspended."""
         assert sys.__stderr__ is not None
-        calls = 0
-        looks = 0
-        while looks * _LOOK_S < self._answer_s + 1:
+        watched_call = 0
+        polls = 0
+        while polls * _POLL_S < self._answer_s + 1:
             faulthandler.dump_traceback_later(_STUCK_S, exit=True, file=sys.__stderr__)
-            time.sleep(_LOOK_S)
-            calls, looks = self._calls, looks + 1 if self._is_calling and calls == self._calls else 0
-            if looks == round(self._answer_s / _LOOK_S):
+            time.sleep(_POLL_S)
+            current_call = self._calls
+            if self._is_calling and current_call == watched_call:
+                polls += 1
+            else:
+                polls = 0
+            watched_call = current_call
+            if polls == round(self._answer_s / _POLL_S):
                 interrupt_main_thread(main_thread)
 
 
@@ -99,10 +111,10 @@ DebuggedProgram = WatchedProgram | CommandProgram
 
 
 class Tape:
-    """A program that answers from `calls` as far as these go. After that it calls the node, and adds to them.
+    """A program that first replays the recorded `calls`. After their end, it calls the node and records the results.
 
-    So a run repeats exactly, and without waiting for a hang again. The node is given the calls that it has missed just
-    before its first new one."""
+    So a run repeats exactly, and without waiting for a hang again. Just before the first new call, the node executes
+    the replayed calls, so that it has the right state."""
 
     def __init__(self, program: DebuggedProgram, calls: list[TapedCall]) -> None:
         self.calls = calls
@@ -137,7 +149,15 @@ class Tape:
         except Broken as broken:
             result = broken.mistake
         variables = self._program.variables_of(server_id)
-        return TapedCall(server_id, now_ms, function, arguments, result, variables, self._program.last_event)
+        return TapedCall(
+            server=server_id,
+            clock_ms=now_ms,
+            function=function,
+            arguments=arguments,
+            result=result,
+            variables=variables,
+            line=self._program.last_event,
+        )
 
     def _catch_up(self) -> None:
         if self._missed is None:
@@ -146,7 +166,7 @@ class Tape:
         self._missed = None
         self._program.begin(servers, seed)
         for call in self.calls[first:]:
-            if not (isinstance(call.result, Mistake) and call.result.is_fatal):
+            if not call.is_fatal:
                 with suppress(Broken):
                     self._program.call(call.server, call.clock_ms, call.function, *call.arguments)
         PRINTED.take()

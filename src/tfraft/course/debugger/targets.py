@@ -32,7 +32,7 @@ class DebugTarget:
     @property
     def scenes(self) -> tuple[NodeScene, ...]:
         """The scenes of a whole check."""
-        return (NODE_WITH_SNAPSHOTS if self.snapshots else NODE).scenes
+        return NODE_WITH_SNAPSHOTS.scenes if self.snapshots else NODE.scenes
 
     def scene_named(self, text: str) -> tuple[NodeScene, int]:
         """The scene with this name or title, or the only one that contains it, and its seed. Raises SettingError."""
@@ -43,10 +43,15 @@ class DebugTarget:
         if run := FailureSearch.scene_named(name):
             return run, 0
         found = [scene for scene in NODE_WITH_SNAPSHOTS.scenes if name and name in name_of(scene.title)]
-        found = [scene for scene in found if name == name_of(scene.title)] or found
-        found = [scene for scene in found if scene in self.scenes] or found
+        # Prefer an exact name, and then the scenes of this check.
+        if exact := [scene for scene in found if name == name_of(scene.title)]:
+            found = exact
+        if checked := [scene for scene in found if scene in self.scenes]:
+            found = checked
         if len(found) == 1:
             return found[0], 0
-        names = ", ".join(name_of(scene.title) for scene in found[:3]) + ", …" * (len(found) > 3)
+        names = ", ".join(name_of(scene.title) for scene in found[:3])
+        if len(found) > 3:
+            names += ", …"
         problem = f"{text!r} fits several scenes: {names}" if found else f"there is no scene {text!r}"
         raise SettingError(f"{problem}   (tf-raft learn check node --scene list)")

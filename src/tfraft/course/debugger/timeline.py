@@ -1,7 +1,7 @@
 """One run as a list of events. The student can leave it after any event, and continue with moves of their own.
 
-The network calls an observer after each event. While a run is recorded, that keeps the state of the cluster. To go
-back, the scene and the earlier moves are played again from the tape, and the observer stops each at the right event.
+The network calls an observer after each event. While a run is recorded, the observer stores the state of the cluster.
+To go back, the scene and the earlier moves are replayed from the tape, and the observer stops each at the right event.
 """
 
 from bisect import bisect_left
@@ -43,8 +43,8 @@ class ServerAfterEvent:
 class RunEvent:
     """An event and the cluster after it.
 
-    Its position is kept in three units: `count` in calls of the observer, `calls` in calls on the tape, and `end` in
-    events of the network."""
+    Its position in the run has three units: `count` is the number of calls of the observer so far, `calls` the length
+    of the tape, and `end` the number of events of the network."""
 
     what: Step | Handled
     call: TapedCall | None
@@ -57,7 +57,27 @@ class RunEvent:
     end: int
 
 
+@record
+class MadeMove:
+    """A move of the student. `count` is the number of calls of the observer before it."""
+
+    count: int
+    move: OwnMove
+
+
+@record
+class _RecordedRun:
+    """The run without the student's moves."""
+
+    events: list[RunEvent]
+    tape: Tape
+    world: DirectedNetwork
+    failure: RunFailure | None
+
+
 class _Stop(Exception):
+    """Raised by the observer to end a replay."""
+
     def __init__(self, world: DirectedNetwork) -> None:
         self.world = world
 
@@ -68,8 +88,7 @@ class RunTimeline:
     def __init__(self, program: DebuggedProgram, run: NodeRun, symptom: Symptom | None = None) -> None:
         self.run = run
         self.events: list[RunEvent] = []
-        self.moves: list[tuple[int, OwnMove]] = []
-        """Each with the observer's count before it."""
+        self.moves: list[MadeMove] = []
         self._program = program
         self._tape = Tape(program, [])
         self._count = 0
@@ -77,16 +96,16 @@ class RunTimeline:
         program.recover()
         world = run.played(self._tape, self._observe)
         failures = list(failures_of(run.scene, world))
-        failures.sort(key=lambda one: (one.finding.symptom is not symptom, one.is_of_later_milestone))
+        failures.sort(key=lambda failure: (failure.finding.symptom is not symptom, failure.is_of_later_milestone))
         self.failure: RunFailure | None = next(iter(failures), None)
         self.world = self.failure.world if self.failure else world
         # The continuations after crashes have been recorded, too. At most one of them belongs to the story.
-        own = set(map(id, self.world.events))
-        self.events = [event for event in self.events if id(event.what) in own]
+        ids_in_story = {id(event) for event in self.world.events}
+        self.events = [event for event in self.events if id(event.what) in ids_in_story]
         for number, event in enumerate(self.events, 1):
-            if event.call and isinstance(event.call.result, Mistake) and event.call.result.is_fatal:
+            if event.call and event.call.is_fatal:
                 del self.events[number:]
-        self._recorded = self.events, self._tape, self.world, self.failure
+        self._recorded = _RecordedRun(self.events, self._tape, self.world, self.failure)
 
     def event(self, number: int) -> RunEvent:
         """The event of this number. Raises SettingError if there is none."""
@@ -101,7 +120,10 @@ class RunTimeline:
     def discard_moves(self) -> None:
         """Return to the recorded run."""
         self.moves = []
-        self.events, self._tape, self.world, self.failure = self._recorded
+        self.events = self._recorded.events
+        self._tape = self._recorded.tape
+        self.world = self._recorded.world
+        self.failure = self._recorded.failure
 
     def move(self, move: OwnMove) -> None:
         """Replace the events after `move.event` by those of the move. Raises SettingError if it is impossible."""
@@ -111,17 +133,19 @@ class RunTimeline:
         if not self.moves or event is not self.events[-1]:
             self._go_back_to(event)
         self.events = self.events[: move.event]
-        self.moves.append((self._count, move))
+        self.moves.append(MadeMove(self._count, move))
         _make(self.world, move)
         # What the student has caused is more interesting than what the scene had caused before.
-        left_at = self.event(self.moves[0][1].event).end
-        failures = sorted(failures_so_far(self.run.scene, self.world), key=lambda one: one.finding.end <= left_at)
+        left_at = self.event(self.moves[0].move.event).end
+        failures = sorted(
+            failures_so_far(self.run.scene, self.world), key=lambda failure: failure.finding.end <= left_at
+        )
         self.failure = next(iter(failures), None)
 
     def _require_possible(self, move: OwnMove, event: RunEvent) -> None:
         if move.server not in event.servers:
             raise SettingError(f"there is no server {move.server!r:.20}")
-        sent = sum(len(one.sent) for one in self.world.events[: event.end] if isinstance(one, Handled))
+        sent = sum(len(past.sent) for past in self.world.events[: event.end] if isinstance(past, Handled))
         limits = dict.fromkeys(("deliver", "drop", "duplicate"), sent)
         limits["fire"] = len(event.servers[move.server].timers)
         limits["repeat"] = sum(call.sent_at[0] <= event.end for call in self.world.calls)
@@ -129,15 +153,20 @@ class RunTimeline:
             raise SettingError(f"there is nothing to {move.action} after event {move.event}")
 
     def _go_back_to(self, event: RunEvent) -> None:
-        self.moves = [(count, move) for count, move in self.moves if count < event.count]
+        self.moves = [made for made in self.moves if made.count < event.count]
         self._tape = Tape(self._program, self._tape.calls[: event.calls])
         self._count = 0
-        first, *others = [*(count for count, _ in self.moves), event.count]
-        self._repeat(lambda: list(failures_of(self.run.scene, self.run.played(self._tape, self._observe))), first)
-        for (_, move), count in zip(self.moves, others, strict=True):
-            self._repeat(partial(_make, self.world, move), count)
+        # The scene runs until the first move, each move until the next one, and the last of them until the event.
+        stops = [made.count for made in self.moves] + [event.count]
+        self._replay_until(stops[0], self._play_scene)
+        for made, stop in zip(self.moves, stops[1:], strict=True):
+            self._replay_until(stop, partial(_make, self.world, made.move))
 
-    def _repeat(self, play: Callable[[], object], count: int) -> None:
+    def _play_scene(self) -> None:
+        world = self.run.played(self._tape, self._observe)
+        list(failures_of(self.run.scene, world))  # This plays the continuations after crashes.
+
+    def _replay_until(self, count: int, play: Callable[[], None]) -> None:
         self._stops_at = count
         try:
             play()
@@ -149,12 +178,24 @@ class RunTimeline:
     def _observe(self, world: DirectedNetwork, what: Step | Handled) -> None:
         self._count += 1
         if self._stops_at is None:
-            call = self._tape.calls[-1] if isinstance(what, Handled) else None
-            servers = {name: self._state_of(world, name, call) for name in world.names}
-            cluster = world.now_ms, servers, world.links, list(islice(world.in_flight(), _MAX_IN_FLIGHT))
-            self.events.append(RunEvent(what, call, *cluster, self._count, len(self._tape.calls), len(world.events)))
+            self._record(world, what)
         elif self._count == self._stops_at:
             raise _Stop(world)
+
+    def _record(self, world: DirectedNetwork, what: Step | Handled) -> None:
+        call = self._tape.calls[-1] if isinstance(what, Handled) else None
+        event = RunEvent(
+            what=what,
+            call=call,
+            now_ms=world.now_ms,
+            servers={name: self._state_of(world, name, call) for name in world.names},
+            links=world.links,
+            in_flight=list(islice(world.in_flight(), _MAX_IN_FLIGHT)),
+            count=self._count,
+            calls=len(self._tape.calls),
+            end=len(world.events),
+        )
+        self.events.append(event)
 
     def _state_of(self, world: DirectedNetwork, name: str, call: TapedCall | None) -> ServerAfterEvent:
         host = world.hosts[name]
@@ -165,9 +206,14 @@ class RunTimeline:
             shown = None if isinstance(call.result, Mistake) else call.result.shown
             variables = before.variables if call.variables == before.variables else call.variables  # Saves memory.
             before = replace(before, shown=shown or before.shown, variables=variables)
-        timers = [(timer, at_ms - host.clock_ms) for timer, at_ms in host.timers.items()]
-        role = host.role if host.is_up else "down"
-        return ServerAfterEvent(role, host.term, host.disk, timers, before.shown, before.variables)
+        return ServerAfterEvent(
+            role=host.role if host.is_up else "down",
+            term=host.term,
+            disk=host.disk,
+            timers=[(timer, at_ms - host.clock_ms) for timer, at_ms in host.timers.items()],
+            shown=before.shown,
+            variables=before.variables,
+        )
 
 
 def _make(world: DirectedNetwork, move: OwnMove) -> None:
@@ -179,16 +225,16 @@ def _make(world: DirectedNetwork, move: OwnMove) -> None:
         host.is_fragile = False
     try:
         if text := _effect_of(world, move):
-            world.tell("Tell", None, text)
+            world.narrate("Tell", None, text)
     except Stalled as stalled:
         world.findings[stalled.finding.symptom] = stalled.finding
-        world.tell("Tell", None, stalled.finding.facts)
+        world.narrate("Tell", None, stalled.finding.facts)
 
 
 def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
-    """Returns a sentence, unless an event of a server tells what has happened."""
+    """Carry out a move. Returns a sentence that describes it, or "" if it has caused an event of its own."""
     name = move.server
-    host = world.hosts[move.server]
+    host = world.hosts[name]
     if not host.is_up and move.action in ("crash", "request", "repeat"):
         return f"nothing happens, because {name} is down"
     match move.action:
@@ -207,8 +253,10 @@ def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
             world.ask_again(name, world.calls[move.number])
         case "isolate" | "heal":
             before = world.links
-            kept = [link for link in world.links if name not in link]
-            world.connect(world.names if move.action == "heal" else (), one_way=kept)
+            if move.action == "heal":
+                world.connect(world.names)
+            else:
+                world.connect(one_way=[link for link in world.links if name not in link])
             return "the links stay as they are" if world.links is before else ""
         case "wait":
             world.run(WAIT_MS)
@@ -226,12 +274,12 @@ def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
 
 
 def _effect_on_message(world: DirectedNetwork, action: str, packet: Packet) -> str:
-    message = f"a message from {packet[0]} to {packet[1]}"
+    message = f"a message from {packet.source} to {packet.target}"
     if action == "duplicate":
         world.duplicate(packet)
         return f"{message} is duplicated"
     world.drop(packet)
-    if action == "drop" or not world.hosts[packet[1]].is_up:
+    if action == "drop" or not world.hosts[packet.target].is_up:
         return f"{message} is dropped"
     world.repeat([packet])
     return ""

@@ -1,4 +1,4 @@
-"""The events of a timeline for people: as documents for the page, and as lines for the terminal."""
+"""Formats the events of a timeline: as documents for the page, and as lines for the terminal."""
 
 import re
 from collections.abc import Hashable, Iterator
@@ -28,9 +28,15 @@ STALL_MARKS: Final = ("progress ends", "no timer left", "check gives up")
 _MAX_REQUESTS: Final = 60
 _EARLIER_MESSAGES: Final = 30
 _MAX_ACTIONS: Final = 200
+_PARAMETERS: Final = {
+    "on_start": ("saved",),
+    "on_timer": ("name",),
+    "on_message": ("sender", "message"),
+    "on_request": ("client", "number", "command"),
+}
 _ENTRY: Final = re.compile(r"\bentry (\d{1,9})\b")
 _NUMBER: Final = re.compile(r"(?<![a-z\d])\d+")
-"""Not that in the name of a server or a client."""
+"""A number, unless it is part of a name such as s1 or c2."""
 
 
 class TimelineView:
@@ -41,13 +47,14 @@ class TimelineView:
         failure = timeline.failure
         self._stall = stall_of(failure.world, failure.finding) if failure else None
         self._sent_in: dict[int, int] = {}
+        """For the number of each message, the number of the event that has sent it."""
         self._arrives_in: dict[int, list[int]] = {}
-        """The numbers of events by the numbers of messages."""
+        """For the number of each message, the numbers of the events in which it arrives."""
         for number, event in enumerate(timeline.events, 1):
             if isinstance(event.what, Handled):
-                self._sent_in |= {packet[4]: number for packet in event.what.sent}
+                self._sent_in |= {packet.number: number for packet in event.what.sent}
                 if event.what.received:
-                    self._arrives_in.setdefault(event.what.received[4], []).append(number)
+                    self._arrives_in.setdefault(event.what.received.number, []).append(number)
 
     def marks(self) -> list[tuple[str, int]]:
         """The events that matter for the failure, in their order, each with its name."""
@@ -57,12 +64,16 @@ class TimelineView:
             ends = zip(STALL_MARKS, (self._stall.moment, self._stall.last_timer, failure.finding.end), strict=True)
             return [(name, self._timeline.number_at(at)) for name, at in ends if at]
         first = failure.cause or failure.finding
-        moments = [("likely cause", first.origin), ("harm", (failure.harm or failure.finding).end)]
-        # It is right to execute a request once, and the second time shows only in a read.
-        moments += [
+        harm = failure.harm or failure.finding
+        # The first execution of a request is correct, and the second one shows only in a later read.
+        first_sign = first.end if first.symptom is EXECUTED_TWICE else first.moment
+        moments = [
+            ("likely cause", first.origin),
+            ("harm", harm.end),
             ("request", first.moment),
-            ("first sign", first.end if first.symptom is EXECUTED_TWICE else first.moment),
+            ("first sign", first_sign),
         ]
+        # If two marks are at the same event, the later one in this list wins.
         names = {self._timeline.number_at(at): name for name, at in moments if at}
         return [(name, number) for number, name in sorted(names.items())]
 
@@ -70,36 +81,39 @@ class TimelineView:
         """The index of the log entry that the first sign of the failure names, if it names one."""
         if (failure := self._timeline.failure) is None:
             return None
-        named = _ENTRY.search((failure.cause or failure.finding).facts)
+        first = failure.cause or failure.finding
+        named = _ENTRY.search(first.facts)
         return int(named[1]) if named else None
 
     def folds(self) -> list[tuple[int, int]]:
         """The first and last numbers of the series of events that differ from earlier ones only in numbers."""
         count = len(self._timeline.events)
-        kept = {count, *(number for _, number in self.marks())}
-        kept.update(move.event + 1 for _, move in self._timeline.moves)
+        kept = {count}
+        kept.update(number for _, number in self.marks())
+        kept.update(made.move.event + 1 for made in self._timeline.moves)
         return folds_of(None if number in kept else self._form(number) for number in range(1, count + 1))
 
     def _form(self, number: int) -> Hashable | None:
-        """None for a fault or progress."""
+        """A summary of an event without its numbers. None for a fault or for progress, which are never folded."""
         event = self._timeline.event(number)
         result = self._result(number)
         if not isinstance(event.what, Handled) or re.search("commits|snapshot|answers|fails|crashes", result):
             return None
-        sends = tuple((packet[1], _outline(packet[2])) for packet in event.what.sent)
-        return title_of(event), _NUMBER.sub("", f"{result} {event.what.printed}"), sends
+        sends = tuple((packet.target, _outline(packet.message)) for packet in event.what.sent)
+        without_numbers = _NUMBER.sub("", f"{result} {event.what.printed}")
+        return title_of(event), without_numbers, sends
 
     def row(self, number: int) -> Document:
         """An event in the list of events. `result` has its changes of role, term and commit index."""
         event = self._timeline.event(number)
         printed = event.what.printed if isinstance(event.what, Handled) else ""
-        row = {
+        return {
             "server": _server_of(event),
             "ms": event.now_ms,
             "title": title_of(event),
             "result": self._result(number),
+            "printed": printed.strip()[:200],
         }
-        return row | {"printed": printed.strip()[:200]}
 
     def _before(self, number: int, name: str) -> ServerAfterEvent:
         return self._timeline.events[number - 2].servers[name] if number > 1 else ServerAfterEvent()
@@ -114,57 +128,79 @@ class TimelineView:
             return "fails"
         if new.role == "down":
             return "crashes before the end of this event"
-        parts = [f"{new.role} in term {new.term}"] if (old.role, old.term) != (new.role, new.term) else []
+        parts = []
+        if old.role != new.role or old.term != new.term:
+            parts.append(f"{new.role} in term {new.term}")
         if old.shown and new.shown and old.role != "down":
-            parts += [f"commits {new.shown.commit_index}"] * (new.shown.commit_index > old.shown.commit_index)
-            parts += [f"snapshot at {new.shown.snapshot_index}"] * (
-                new.shown.snapshot_index != old.shown.snapshot_index
-            )
+            if new.shown.commit_index > old.shown.commit_index:
+                parts.append(f"commits {new.shown.commit_index}")
+            if new.shown.snapshot_index != old.shown.snapshot_index:
+                parts.append(f"snapshot at {new.shown.snapshot_index}")
         if not new.timers and (old.timers or old.role == "down"):
             parts.append("has no timer")
         clients = dict.fromkeys(client for kind, client, _ in call.result.effects if kind == "answer")
-        return ", ".join([*parts, f"answers {' '.join(clients)}"] if clients else parts)
+        if clients:
+            parts.append(f"answers {' '.join(clients)}")
+        return ", ".join(parts)
 
     # --- For the page ---
 
     def details(self, number: int) -> Document:
         """An event, and the cluster after it."""
         event = self._timeline.event(number)
-        sent = self._timeline.world.sent
-        flying = {packet[4] for packet in event.in_flight}
-        earlier = [sent[one] for one, at in self._sent_in.items() if at <= number and one not in flying]
-        what = event.what if isinstance(event.what, Handled) else None
+        printed = ""
+        received = None
+        if isinstance(event.what, Handled):
+            printed = event.what.printed
+            if event.what.received:
+                received = self._message(event.what.received)
+        in_flight = [self._message(packet) | {"is_cut": packet.link not in event.links} for packet in event.in_flight]
         return self.row(number) | {
             "number": number,
-            "printed": what.printed if what else "",
+            "printed": printed,
             "input": rows_of(_input_of(event)),
-            "received": self._message(what.received) if what and what.received else None,
+            "received": received,
             "actions": list(self._actions(event)),
             "error": _error_of(event),
             "servers": [self._server(number, name) for name in event.servers],
-            "in_flight": [self._message(one) | {"is_cut": one[:2] not in event.links} for one in event.in_flight],
-            "earlier": [self._message(packet) for packet in earlier[: -_EARLIER_MESSAGES - 1 : -1]],
+            "in_flight": in_flight,
+            "earlier": self._earlier_messages(number),
             "requests": self._requests(event),
             "steps": list(_steps_of(event)),
         }
 
+    def _earlier_messages(self, number: int) -> list[Document]:
+        """The last messages that are no longer in flight after an event, the newest first."""
+        in_flight = {packet.number for packet in self._timeline.event(number).in_flight}
+        sent = [message for message, sent_in in self._sent_in.items() if sent_in <= number]
+        earlier = [self._timeline.world.sent[message] for message in sent if message not in in_flight]
+        return [self._message(packet) for packet in reversed(earlier[-_EARLIER_MESSAGES:])]
+
     def _message(self, packet: Packet) -> Document:
-        source, target, value, _, number = packet
-        sent_in, label = self._sent_in.get(number, 1), _label(value)  # It may be older than this run.
-        message = {"number": number, "from": source, "to": target, "kind": label.kind, "text": message_text(label)}
-        term = self._timeline.event(sent_in).servers[source].term
-        return message | {"term": term, "sent_in": sent_in, "arrives_in": self._arrives_in.get(number, [])[:5]}
+        sent_in = self._sent_in.get(packet.number, 1)  # The message may be older than this run.
+        label = _label(packet.message)
+        return {
+            "number": packet.number,
+            "from": packet.source,
+            "to": packet.target,
+            "kind": label.kind,
+            "text": message_text(label),
+            "term": self._timeline.event(sent_in).servers[packet.source].term,
+            "sent_in": sent_in,
+            "arrives_in": self._arrives_in.get(packet.number, [])[:5],
+        }
 
     def _actions(self, event: RunEvent) -> Iterator[Document]:
         if event.call is None or isinstance(event.call.result, Mistake) or not isinstance(event.what, Handled):
             return
         packets = iter(event.what.sent)
         for place, effect in enumerate(event.call.result.effects[:_MAX_ACTIONS]):
-            packet = next(packets, None) if effect[0] == "send" else None
+            kind, _, _ = effect
+            packet = next(packets, None) if kind == "send" else None
             text = _action_text(effect)
             if place >= event.what.done:
                 text = f"prevented by the crash: {text}"
-            yield {"kind": effect[0], "text": text, "message": packet and self._message(packet)}
+            yield {"kind": kind, "text": text, "message": self._message(packet) if packet else None}
 
     def _server(self, number: int, name: str) -> Document:
         old = self._before(number, name)
@@ -180,7 +216,7 @@ class TimelineView:
         }
 
     def _requests(self, event: RunEvent) -> list[Document]:
-        calls = self._timeline.world.calls
+        calls = [call for call in self._timeline.world.calls if call.sent_at[0] <= event.end]
         number_at = self._timeline.number_at
         return [
             {
@@ -190,7 +226,7 @@ class TimelineView:
                 "answered_in": number_at(int(call.answered_at)) if call.answered_at <= event.end else None,
                 "result": text_of_json(json_of(call.result), 80),
             }
-            for call in [call for call in calls if call.sent_at[0] <= event.end][-_MAX_REQUESTS:]
+            for call in calls[-_MAX_REQUESTS:]
         ]
 
     # --- For the terminal ---
@@ -198,7 +234,9 @@ class TimelineView:
     def lines(self) -> Iterator[str]:
         """All events, each with its prints and its actions, except for those that a stall repeats."""
         marks = self.marks()
-        folds = {first: last for first, last in self.folds() if first > marks[0][1]} if self._stall else {}
+        folds = {}
+        if self._stall:
+            folds = {first: last for first, last in self.folds() if first > marks[0][1]}
         folded_until = 0
         for number, event in enumerate(self._timeline.events, 1):
             if number in folds:
@@ -210,19 +248,23 @@ class TimelineView:
             below = []
             if isinstance(event.what, Handled):
                 if packet := event.what.received:
-                    sent = f"in {self._sent_in[packet[4]]}" if packet[4] in self._sent_in else "earlier"
-                    title += f" (sent {sent}): {text_of_json(json_of(packet[2]))}"
+                    sent = f"in {self._sent_in[packet.number]}" if packet.number in self._sent_in else "earlier"
+                    title += f" (sent {sent}): {text_of_json(json_of(packet.message))}"
                 below = [f"| {line}" for line in event.what.printed.expandtabs().splitlines()]
             below += [action["text"] for action in self._actions(event)]
-            below += [f"=> {text}" for text in [_error_of(event) or self._result(number)] if text]
+            if outcome := _error_of(event) or self._result(number):
+                below.append(f"=> {outcome}")
             yield f"{number:5} {event.now_ms / 1000:6.2f} s  {title}"
             yield from (f"{'':20}{line}" for line in below)
             yield from (f"{'':16}^^^ {name}" for name, marked in marks if marked == number)
 
     def input_of(self, server: str) -> str:
         """The lines that the process of a server has read. Each `id` is the number of its event."""
-        calls = [(number, one.call) for number, one in enumerate(self._timeline.events, 1) if one.call]
-        lines = [call.line | {"id": number} for number, call in calls if call.server == server and call.line]
+        lines = []
+        for number, event in enumerate(self._timeline.events, 1):
+            call = event.call
+            if call and call.server == server and call.line:
+                lines.append(call.line | {"id": number})
         return b"".join(msgspec.json.encode(line) + b"\n" for line in lines).decode(errors="replace")
 
 
@@ -233,7 +275,7 @@ def _server_of(event: RunEvent) -> str | None:
 
 
 def _label(message: Any) -> OwnMessage:
-    return MessageLabels().labelled("", "", 0, message)
+    return MessageLabels().labelled(source="", target="", term=0, message=message)
 
 
 def kind_of(message: Any) -> str:
@@ -242,10 +284,11 @@ def kind_of(message: Any) -> str:
 
 
 def _outline(message: Any) -> str:
-    """The type of a message and its truth values, which tell a refusal from a confirmation."""
+    """The type of a message and its truth values, which distinguish a refusal from a confirmation."""
     label = _label(message)
     values = label.fields.get("values")
-    values = values if isinstance(values, list) else label.fields.values()
+    if not isinstance(values, list):
+        values = label.fields.values()
     return f"{label.kind} {[value for value in values if isinstance(value, bool)]}"
 
 
@@ -253,7 +296,9 @@ def title_of(event: RunEvent) -> str:
     """Such as `s1 receives Vote from s2`."""
     if (call := event.call) is None:
         assert isinstance(event.what, Step)
-        return _links_text(event) if event.what.network else event.what.text or f"{event.what.node} crashes"
+        if event.what.network:
+            return _links_text(event)
+        return event.what.text or f"{event.what.node} crashes"
     match call.function, call.arguments:
         case "on_message", (sender, message):
             return f"{call.server} receives {kind_of(message)} from {sender}"
@@ -268,9 +313,16 @@ def title_of(event: RunEvent) -> str:
 def _links_text(event: RunEvent) -> str:
     if len(event.links) == len(event.servers) ** 2:
         return "all links work"
-    arrows = {(True, True): "↔", (True, False): "→", (False, True): "←"}
-    ways = {pair: (pair in event.links, pair[::-1] in event.links) for pair in combinations(event.servers, 2)}
-    links = [arrows[way].join(pair) for pair, way in ways.items() if way in arrows]
+    links = []
+    for left, right in combinations(event.servers, 2):
+        works_forward = (left, right) in event.links
+        works_backward = (right, left) in event.links
+        if works_forward and works_backward:
+            links.append(f"{left}↔{right}")
+        elif works_forward:
+            links.append(f"{left}→{right}")
+        elif works_backward:
+            links.append(f"{left}←{right}")
     return f"only these links work: {', '.join(links)}" if links else "all links are cut"
 
 
@@ -285,8 +337,10 @@ def _action_text(effect: NodeEffect) -> str:
         name = timer_text(subject)
         return f"cancel timer {name}" if value is None else f"set timer {name} to {value:.0f} ms"
     if kind == "answer":
-        return f"reply to {subject} #{value[0]}: {text_of_json(json_of(value[1]))}"
-    return f"{'save' if kind == 'save' else f'send to {subject}'}: {text_of_json(json_of(value))}"
+        number, result = value
+        return f"reply to {subject} #{number}: {text_of_json(json_of(result))}"
+    action = "save" if kind == "save" else f"send to {subject}"
+    return f"{action}: {text_of_json(json_of(value))}"
 
 
 def _input_of(event: RunEvent) -> bytes:
@@ -294,9 +348,8 @@ def _input_of(event: RunEvent) -> bytes:
         return b"null"
     if call.line:
         return json_of({key: value for key, value in call.line.items() if key not in ("id", "type")})
-    names = {"on_start": "saved", "on_timer": "name", "on_message": "sender message"}
     values = map(timer_text, call.arguments) if call.function == "on_timer" else call.arguments
-    arguments = zip(names.get(call.function, "client number command").split(), values, strict=True)
+    arguments = zip(_PARAMETERS[call.function], values, strict=True)
     return json_of({"now": call.clock_ms, **dict(arguments)})
 
 
@@ -311,7 +364,8 @@ def _steps_of(event: RunEvent) -> Iterator[Step]:
     cuts = [pair for pair in product(event.servers, event.servers) if pair not in event.links]
     yield Step(0, "Fault", network=Network(cuts=cuts))
     for name, state in event.servers.items():
-        show(server := Server(name, tuple(event.servers), [], 0), NodeTurn([], state.role, state.term, state.shown))
+        server = Server(name, tuple(event.servers), log=[], current_term=0)
+        show(server, NodeTurn([], state.role, state.term, state.shown))
         if state.role == "down":
             server.role = state.role
-        yield StepMaker().step(0, "Look", server, "", "", None)
+        yield StepMaker().step(0, "Look", server, text="", section="", message=None)

@@ -86,19 +86,24 @@ class Debugger:
             check.play_all(target.seeds, target.first_seed, stops_early=stops_early)
         self._report = check.report()
         first = check.first
-        self._show((first and first.run) or runs[0], first)
+        if first and first.run:
+            self._show(first.run, first)
+        else:
+            self._show(runs[0], first)
 
     def _show(self, run: NodeRun, known: RunFailure | None) -> None:
         """Record a run. `known` is its failure, if it has been played before."""
         self._program.is_inspected = True
         self._timeline = RunTimeline(self._program, run, known.finding.symptom if known else None)
         self._view = TimelineView(self._timeline)
-        self._failure = failure = known or self._timeline.failure
-        if failure and not failure.is_of_later_milestone:
+        self._failure = known or self._timeline.failure
+        if self._failure and not self._failure.is_of_later_milestone:
             self._untried = []
         self._rerun = PlayScene(name_of(run.scene.title), run.scene.plays.index(run.play) + 1)
-        if self._is_whole_check and self._report and set(self._report.broken_rules[:1]) & OF_NO_SCENE:
-            self._rerun = PlayScene()
+        if self._is_whole_check and self._report and self._report.broken_rules:
+            first_rule = self._report.broken_rules[0]
+            if first_rule in OF_NO_SCENE:
+                self._rerun = PlayScene()
 
     def _make_moves_again(self) -> None:
         if self._failure and self._failure.finding.rule in OF_NO_SCENE:
@@ -112,10 +117,10 @@ class Debugger:
                 return
 
     def _report_on_moves(self) -> Report:
-        """It has neither a pass nor a failure if a move is impossible, and nothing has failed until then."""
+        """The report is empty if a move is no longer possible, and nothing has failed before it."""
         timeline = self._timeline
         if self._obstacle and timeline.failure is None:
-            return Report([], [], 0, 0, None)
+            return Report(passed=[], failed=[], seeds=0, wanted_seeds=0, failure=None)
         if timeline.failure is None and self._moves[-1].action != "audit":
             self._move(OwnMove(len(timeline.events), "audit"))
         self._view = TimelineView(timeline)
@@ -123,9 +128,11 @@ class Debugger:
         if timeline.moves:
             title += ", with your moves"
         if timeline.failure is None:
-            return Report([title], [], 0, 0, None)
+            return Report(passed=[title], failed=[], seeds=0, wanted_seeds=0, failure=None)
         failure = replace(explained(timeline.failure), title=title)
-        return Report([], [title], 0, 0, failure, (failure.mistake.rule,))
+        return Report(
+            passed=[], failed=[title], seeds=0, wanted_seeds=0, failure=failure, broken_rules=(failure.mistake.rule,)
+        )
 
     def _move(self, move: OwnMove) -> None:
         saved = make_first(self._timeline, move)
@@ -136,9 +143,12 @@ class Debugger:
         run = self._untried.pop(0)
         self._program.is_inspected = False
         failures = failures_of(run.scene, run.played(self._program))
-        failure = min(failures, key=lambda one: one.is_of_later_milestone, default=None)
+        failure = min(failures, key=lambda found: found.is_of_later_milestone, default=None)
         self._program.is_inspected = True
-        if failure and not (self._failure and failure.is_of_later_milestone):
+        if failure is None:
+            return
+        # A failure of a later milestone does not replace one that is shown already.
+        if self._failure is None or not failure.is_of_later_milestone:
             self._show(run, failure)
 
     def answer(self, request: PageRequest | CheckScene) -> Document | SceneResult:
@@ -159,7 +169,8 @@ class Debugger:
                 self._timeline.discard_moves()
                 self._moves = []
                 self._obstacle = ""
-                self._report = None if self._is_about_moves else self._report
+                if self._is_about_moves:
+                    self._report = None
             case ShowRun() | PlayScene():
                 pass
             case _:
@@ -168,13 +179,17 @@ class Debugger:
         return self._run(kept=request.event if isinstance(request, OwnMove) else 0)
 
     def _run(self, kept: int) -> Document:
-        """The page has the first `kept` events already."""
+        """The whole run for the page, without the first `kept` events, which the page has already."""
         timeline = self._timeline
-        scene = self._timeline.run.scene
-        titles = [one.title for one in self._target.scenes]
+        scene = timeline.run.scene
+        titles = [listed.title for listed in self._target.scenes]
         titles += [f"random cluster {number + 1}" for number in range(min(self._target.seeds, 100))]
-        failure = timeline.failure if timeline.moves else timeline.failure or self._failure
-        is_unbuilt = self._failure is not None and self._failure.finding.rule is STARTS
+        failure = timeline.failure
+        if failure is None and not timeline.moves:
+            failure = self._failure
+        build_output = ""
+        if self._failure is not None and self._failure.finding.rule is STARTS:
+            build_output = explained(self._failure).printed
         return {
             "rerun": PlayScene(self._rerun.scene, self._rerun.run, tuple(self._moves)),
             "moves_file": self._moves_file(),
@@ -184,11 +199,11 @@ class Debugger:
             "untried": 0 if self._moves else len(self._untried),
             "has_failed": failure is not None,
             "verdict": self._verdict(failure),
-            "build_output": explained(self._failure).printed if self._failure and is_unbuilt else "",
+            "build_output": build_output,
             "marks": self._view.marks(),
             "named_entry": self._view.named_entry(),
             "folds": self._view.folds(),
-            "left_at": timeline.moves[0][1].event if timeline.moves else None,
+            "left_at": timeline.moves[0].move.event if timeline.moves else None,
             "is_python": not self._target.command,
             "kept": kept,
             "events": [self._view.row(number + 1) for number in range(kept, len(timeline.events))],
@@ -206,26 +221,30 @@ class Debugger:
         )
 
     def _verdict(self, failure: RunFailure | None) -> list[str]:
-        reported = self._report and self._report.failure
+        reported = self._report.failure if self._report else None
         if reported and not self._timeline.moves:
             return self._explanation(reported.mistake)
-        if failure is None and self._timeline.moves:
-            return ["No guarantee is violated so far."]
-        if failure is None and self._moves:
-            return ["The recorded run passes."]
-        if failure is None and self._untried:
-            return [f"This run passes. Checking the rest of the scene: {len(self._untried)} to go…"]
-        if failure is None and self._is_run_of_the_search:
-            return ["This run passes.", MAY_HAVE_MOVED]
         if failure is None:
-            return ["All scenes and random clusters pass." if self._is_whole_check else "This scene passes."]
+            return self._verdict_without_failure()
         lines = self._explanation(mistake_of(failure))
         if self._timeline.failure is None:
             lines.append("Note: The run shown here has not failed again. Does the node use random numbers of its own?")
         return lines
 
+    def _verdict_without_failure(self) -> list[str]:
+        if self._timeline.moves:
+            return ["No guarantee is violated so far."]
+        if self._moves:
+            return ["The recorded run passes."]
+        if self._untried:
+            return [f"This run passes. Checking the rest of the scene: {len(self._untried)} to go…"]
+        if self._is_run_of_the_search:
+            return ["This run passes.", MAY_HAVE_MOVED]
+        return ["All scenes and random clusters pass." if self._is_whole_check else "This scene passes."]
+
     def _explanation(self, mistake: Mistake) -> list[str]:
-        return explanation(FailedRun("", [], mistake), Path(self._target.path), _NO_WRAPPING)[1:]
+        _heading, *lines = explanation(FailedRun("", [], mistake), Path(self._target.path), _NO_WRAPPING)
+        return lines
 
     def _result(self, request: CheckScene) -> SceneResult:
         assert self._report is not None
@@ -237,20 +256,21 @@ class Debugger:
             return SceneResult(self._report, events, notes)
         if request.server and request.server not in self._timeline.world.names:
             raise SettingError(f"--server takes one of {' '.join(self._timeline.world.names)}, not {request.server!r}")
-        marked = [
-            (name, at, call)
-            for name, at in self._view.marks()
-            if name != "request" and (call := self._timeline.event(at).call)
-        ]
-        server = request.server or (marked[0][2].server if marked else "s1")
-        for name, number, call in marked:
-            place = (
-                f"the event with the id {number}" if call.line else f"{call.function}() at me.now == {call.clock_ms}"
-            )
+        server = request.server
+        for name, number in self._view.marks():
+            call = self._timeline.event(number).call
+            if name == "request" or call is None:
+                continue
+            if not server:  # By default, it is the server of the first mark.
+                server = call.server
+            place = f"{call.function}() at me.now == {call.clock_ms}"
+            if call.line:
+                place = f"the event with the id {number}"
             if name in STALL_MARKS:
                 notes.append(f"{name.capitalize()}: on {call.server}, in {place}.")
             else:
                 notes.append(f"The {name} is on {call.server}, in {place}.")
+        server = server or "s1"
         script = _SCRIPT.format(
             path=self._target.path, scene=run.scene.title, run=self._rerun.run, seed=self._target.first_seed
         )
@@ -262,7 +282,8 @@ def repeat_run(path: str, title: str, run: int, first_seed: int) -> None:
     """Play a run of a Python node in this process, without a time limit, and print its failures."""
     allow_imports_beside(Path(path))
     scene, seed = DebugTarget(path, first_seed=first_seed).scene_named(title)
-    for failure in failures_of(scene, NodeRun(scene, scene.plays[run - 1], seed).played(FileProgram(Path(path)))):
+    world = NodeRun(scene, scene.plays[run - 1], seed).played(FileProgram(Path(path)))
+    for failure in failures_of(scene, world):
         sys.stdout.write(f"{mistake_of(failure).facts}\n")
 
 
@@ -288,7 +309,8 @@ def main(arguments: str) -> None:
         stack.enter_context(capturing())
         for request in map(decoder.decode, requests):
             try:
-                debugger = debugger or Debugger(target, program, request)
+                if debugger is None:
+                    debugger = Debugger(target, program, request)
                 answers.write(msgspec.json.encode(debugger.answer(request)) + b"\n")
             except SettingError as error:
                 answers.write(msgspec.json.encode(str(error)) + b"\n")

@@ -10,8 +10,8 @@ Every server of the cluster runs the three functions below. `me` is the server o
     me.servers              the names of all servers, with its own; cannot be changed
     me.role                 "follower", "candidate" or "leader"
     me.current_term         the latest term it has seen, a number
-    me.voted_for            whom it has voted for in the current term, or None
-    me.votes_granted        as a candidate: a set of those who have voted for it
+    me.voted_for            the server that it has voted for in the current term, or None
+    me.votes_granted        as a candidate: the set of servers that have voted for it
     me.last_log_index       the index of the last entry in its log; cannot be changed
     me.last_log_term        the term of that entry; cannot be changed
     me.request_votes()      sends a RequestVote with its current term to all other servers
@@ -24,7 +24,7 @@ Messages can be late, arrive twice, or never. Heartbeats, timers and the disk ar
 
 
 def on_election_timeout(me):
-    """No leader was heard of for an election timeout: start an election.
+    """The election timeout has elapsed without a message from a leader: start an election.
 
     - It begins the next term, and becomes a candidate.
     - It votes for itself. That vote is the only one that it has so far.
@@ -46,7 +46,7 @@ def on_request_vote(me, request):
 def on_request_vote_reply(me, reply):
     """The answer to a request of yours has arrived.
 
-    The reply has: term, server_id (who answers), vote_granted (True or False).
+    The reply has: term, server_id (the sender), vote_granted (True or False).
 
     - A higher term has the same effect as in a request.
     - Only a candidate counts votes, and only those that were granted in its current term.

@@ -12,7 +12,7 @@ Your functions answer questions, and change nothing. `me` is the server on which
     me.term_at(index)       the term of an entry; 0 for index 0
     me.servers_at(index)    the configuration in an entry, a set such as {"s1", "s2", "s3"}; None if the entry is an
                             ordinary command. Index 0 has the configuration with which the cluster began
-    me.votes_granted        as a candidate: a set of those who have voted for it, itself included. Servers that
+    me.votes_granted        as a candidate: the set of servers that have voted for it, itself included. Servers that
                             are not in the configuration can be in it, too
     me.match_index          of a leader: for each other server the last index it is known to have, a dict. Servers that
                             are not in the configuration can be in it, too

@@ -7,10 +7,16 @@ ELECTION_MS = 150
 
 
 def on_start(me, saved):
-    me.current_term, me.voted_for, me.log = saved or (0, None, [(0, None)])
+    if saved is None:
+        me.current_term = 0
+        me.voted_for = None
+        me.log = [(0, None)]
+    else:
+        me.current_term, me.voted_for, me.log = saved
     me.role = "follower"
     me.others = [server for server in me.servers if server != me.server_id]
-    me.commit_index = me.last_applied = 0
+    me.commit_index = 0
+    me.last_applied = 0
     me.values = {}
     me.sessions = {}
     restart_election_timer(me)
@@ -28,7 +34,9 @@ def on_message(me, sender, message):
     if message["term"] > me.current_term:
         if me.role == "leader":
             restart_election_timer(me)
-        me.current_term, me.role, me.voted_for = message["term"], "follower", None
+        me.current_term = message["term"]
+        me.role = "follower"
+        me.voted_for = None
         save(me)
     HANDLERS[message["type"]](me, sender, message)
 
@@ -60,12 +68,15 @@ def restart_election_timer(me):
 
 
 def log_end(me):
+    """The term and the index of the last entry: the order in which logs are compared (§3.6.1)."""
     return me.log[-1][0], len(me.log) - 1
 
 
 def start_election(me):
     me.current_term += 1
-    me.role, me.voted_for, me.votes = "candidate", me.server_id, {me.server_id}
+    me.role = "candidate"
+    me.voted_for = me.server_id
+    me.votes = {me.server_id}
     save(me)
     restart_election_timer(me)
     for server in me.others:
@@ -103,7 +114,8 @@ def send_heartbeats(me):
 
 def send_entries(me, server):
     previous = me.next_index[server] - 1
-    term, entries = me.log[previous][0], me.log[previous + 1 :]
+    term = me.log[previous][0]
+    entries = me.log[previous + 1 :]
     send(me, server, "AppendEntries", previous=previous, previous_term=term, entries=entries, commit=me.commit_index)
 
 
@@ -130,7 +142,8 @@ def on_appended(me, follower, reply):
     if me.role != "leader" or reply["term"] != me.current_term:
         return
     if reply["success"]:
-        me.match_index[follower] = index = max(me.match_index[follower], reply["index"])
+        index = max(me.match_index[follower], reply["index"])
+        me.match_index[follower] = index
         me.next_index[follower] = index + 1
         copies = 1 + sum(match >= index for match in me.match_index.values())
         if is_majority(me, copies) and me.log[index][0] == me.current_term:
@@ -152,6 +165,7 @@ HANDLERS = {
 
 
 def commit(me, index):
+    """Apply the entries up to `index`. `me.sessions` has the last number and result of each client (§6.3)."""
     me.commit_index = max(me.commit_index, index)
     while me.last_applied < me.commit_index:
         me.last_applied += 1
@@ -166,8 +180,11 @@ def commit(me, index):
 def execute(me, verb, key, text=""):
     if verb == "GET":
         return me.values.get(key)
-    me.values[key] = text if verb == "SET" else me.values.get(key, "") + text
-    return "OK" if verb == "SET" else len(me.values[key])
+    if verb == "SET":
+        me.values[key] = text
+        return "OK"
+    me.values[key] = me.values.get(key, "") + text
+    return len(me.values[key])
 
 
 def on_inspect(me):

@@ -368,7 +368,7 @@ func (r *Raft) termAt(index int) int {
 func (r *Raft) seeTerm(term int) {
 }
 
-// onElectionTimeout is called when no leader was heard of for an election timeout.
+// onElectionTimeout is called when the election timeout has elapsed without a message from a leader.
 func (r *Raft) onElectionTimeout() {
 }
 

@@ -488,7 +488,7 @@ class Raft extends Server {
     /** A message with this term has arrived. This runs before the method for the message. */
     void seeTerm(int messageTerm) {}
 
-    /** No leader was heard of for an election timeout. */
+    /** The election timeout has elapsed without a message from a leader. */
     void onElectionTimeout() {}
 
     /** A candidate asks for a vote. */

@@ -192,7 +192,7 @@ class Raft extends Server {
   /** A message with this term has arrived. This runs before the method for the message. */
   seeTerm(term) {}
 
-  /** No leader was heard of for an election timeout. */
+  /** The election timeout has elapsed without a message from a leader. */
   onElectionTimeout() {}
 
   /** A candidate asks for a vote. From milestone 2 on, a RequestVote needs lastLogIndex and lastLogTerm. */

@@ -137,7 +137,7 @@ def see_term(me, term):
 
 
 def on_election_timeout(me):
-    """No leader was heard of for an election timeout. As in step 1."""
+    """The election timeout has elapsed without a message from a leader. As in step 1."""
 
 
 def on_request_vote(me, sender, request):

@@ -38,7 +38,8 @@ def explained(failure: RunFailure) -> FailedRun:
         moment = stall.moment
         sign = stall.facts
     story = RunStory(failure.world, replace(failure.finding, moment=moment, origin=first.origin))
-    trace = story.trace(f"node: {title}", sign, f"{mistake.facts[:1].upper()}{mistake.facts[1:]}. {mistake.rule.text}")
+    capitalized = mistake.facts[:1].upper() + mistake.facts[1:]
+    trace = story.trace(f"node: {title}", sign, f"{capitalized}. {mistake.rule.text}")
     return FailedRun(title, story.sentences(), mistake, story.printed(), trace, messages=story.messages())
 
 
@@ -62,9 +63,9 @@ def mistake_of(failure: RunFailure) -> Mistake:
 
 
 def _advice(failure: RunFailure, stall: Stall | None) -> str:
-    """It depends on the symptom and on what has happened in the run, but not on what the scene aims at.
+    """The advice depends on the symptom and on the events of the run, but not on the purpose of the scene.
 
-    What the run has shown comes first: the role that has erred, a missing timer, an interrupted event. General
+    Specific evidence comes first: the role that has made the mistake, a missing timer, an interrupted event. General
     questions follow."""
     first = failure.cause or failure.finding
     assert first.symptom is not None
@@ -110,7 +111,9 @@ def _about_raft(failure: RunFailure) -> str:
 
 
 def _has_snapshots(failure: RunFailure) -> bool:
-    """Runs of their milestone write until there are some. In others, a server shows one, or a leader saves less."""
+    """Whether the node has taken a snapshot in this run.
+
+    The scenes about snapshots always cause one. In other scenes, a server shows one, or a leader's save shrinks."""
     if failure.scene.milestone is Milestone.SNAPSHOTS:
         return True
     sizes: dict[str, int] = {}

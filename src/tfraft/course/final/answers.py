@@ -28,9 +28,9 @@ def wrong_answer(calls: Sequence[ClientCall]) -> Finding | None:
     """What is wrong with the answers to these requests, if they are not linearizable."""
     answered = _in_order(calls)
     # The search for an order takes a missing value for an empty one.
-    emptied = {call.command[1]: call for call in reversed(calls) if call.command[::2] == ("SET", "")}
+    emptied = {call.key: call for call in reversed(calls) if _sets_empty_value(call)}
     for call in answered:
-        empty = emptied.get(call.command[1])
+        empty = emptied.get(call.key)
         if not _is_well_formed(call, may_be_empty=empty is not None):
             return replace(_finding(WRONG_ANSWER, _answer(call), call, call), advice=WRONG_RESULT)
         if empty and call.result is None and empty.answered_at < call.sent_at[0]:
@@ -39,14 +39,20 @@ def wrong_answer(calls: Sequence[ClientCall]) -> Finding | None:
     wrong = first_impossible(calls)
     if wrong is None:
         return None
-    related = [call for call in calls if call.command[1] == wrong.command[1]]
+    related = [call for call in calls if call.key == wrong.key]
     if any(len(text) > 1 for call in related for text in call.command[2:]):
         return _wrong_text(wrong, related)
     for read in _in_order(related):
-        is_evidence = read.command[0] == "GET" and read.answered_at >= wrong.answered_at
-        if is_evidence and (found := _twice(read, related) or _missing(read, related)):
+        is_evidence = read.verb == "GET" and read.answered_at >= wrong.answered_at
+        if not is_evidence:
+            continue
+        if found := _twice(read, related) or _missing(read, related):
             return found
     return _contradiction(wrong, related)
+
+
+def _sets_empty_value(call: ClientCall) -> bool:
+    return call.verb == "SET" and call.text == ""
 
 
 def _in_order(calls: Iterable[ClientCall]) -> list[ClientCall]:
@@ -54,25 +60,32 @@ def _in_order(calls: Iterable[ClientCall]) -> list[ClientCall]:
 
 
 def _is_well_formed(call: ClientCall, may_be_empty: bool) -> bool:
-    if call.command[0] == "GET":
-        return call.result is None or (isinstance(call.result, str) and (call.result != "" or may_be_empty))
-    return call.result == "OK" if call.command[0] == "SET" else isinstance(call.result, int)
+    if call.verb == "GET":
+        if call.result == "":
+            return may_be_empty
+        return call.result is None or isinstance(call.result, str)
+    if call.verb == "SET":
+        return call.result == "OK"
+    return isinstance(call.result, int)
 
 
 def _wrong_text(wrong: ClientCall, calls: Sequence[ClientCall]) -> Finding:
     """The finding for a key whose writes have longer texts, which they may share. Only runs without faults have one."""
     so_far = _in_order(call for call in calls if call.answered_at <= wrong.answered_at)
-    writes = [call for call in so_far if call.command[0] != "GET"]
+    writes = [call for call in so_far if call.verb != "GET"]
     equal = [call for call in writes[:-1] if call.command == writes[-1].command]
-    other = (equal or so_far[:-1] or so_far)[-1]
+    # Begin with the last equal write, or else with the previous answer, if there is one.
+    candidates = equal or so_far[:-1] or so_far
+    other = candidates[-1]
     before = "".join(f"{_answer(call)}. " for call in so_far[so_far.index(other) : -1])
-    finding = _finding(WRONG_ANSWER, f"{before}{'Then ' * bool(before)}{_answer(wrong)}", other, wrong)
+    facts = f"{before}Then {_answer(wrong)}" if before else _answer(wrong)
+    finding = _finding(WRONG_ANSWER, facts, other, wrong)
     return replace(finding, advice=SAME_COMMAND if equal else WRONG_RESULT, moment=finding.end)
 
 
 def _twice(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
     value = str(read.result or "")
-    writes = {call.command[2]: call for call in calls if call.command[0] != "GET"}
+    writes = {call.text: call for call in calls if call.verb != "GET"}
     for place, letter in enumerate(value):
         if letter in value[:place] and letter in writes and writes[letter].sent_at[0] < read.answered_at:
             return _executed_twice(writes[letter], read, f"which has the {letter} more than once")
@@ -81,7 +94,12 @@ def _twice(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
 
 def _executed_twice(write: ClientCall, read: ClientCall, remark: str) -> Finding:
     sent_at = [at for at in write.sent_at if at < read.answered_at]
-    times = f"{len(sent_at)} times" if len(sent_at) > 2 else "twice" if len(sent_at) == 2 else "once"
+    if len(sent_at) > 2:
+        times = f"{len(sent_at)} times"
+    elif len(sent_at) == 2:
+        times = "twice"
+    else:
+        times = "once"
     answer = f", and got {write.result!r:.60}" if write.answered_at < read.answered_at else ""
     facts = f"{write.client} has sent {write} {times}{answer}. Then {_answer(read)}, {remark}"
     finding = _finding(EXECUTED_TWICE, facts, write, read)
@@ -93,18 +111,20 @@ def _executed_twice(write: ClientCall, read: ClientCall, remark: str) -> Finding
 def _missing(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
     """The first write that the read should show, and does not. An earlier read can confirm a write, too."""
     value = str(read.result or "")
-    writes = {call.command[2]: call for call in calls if call.command[0] != "GET"}
-    base = writes.get(value[:1])
-    base = base if base is not None and base.command[0] == "SET" else None
+    writes = {call.text: call for call in calls if call.verb != "GET"}
+    first_set = writes.get(value[:1])
+    if first_set is not None and first_set.verb != "SET":
+        first_set = None
     for proof in _in_order(call for call in calls if call.answered_at < read.sent_at[0]):
-        for letter in str(proof.result or "") if proof.command[0] == "GET" else proof.command[2]:
+        confirmed_letters = str(proof.result or "") if proof.verb == "GET" else proof.text
+        for letter in confirmed_letters:
             write = writes.get(letter)
             if write is None or letter in value:
                 continue
-            if base is not None and _took_effect_by(base, calls) > write.sent_at[0]:
+            if first_set is not None and _took_effect_by(first_set, calls) > write.sent_at[0]:
                 continue  # The SET may have come later.
-            if base is not None and any(write.sent_at[0] < at < read.answered_at for at in base.sent_at):
-                return _executed_twice(base, read, f"although {write} has come after it")
+            if first_set is not None and any(write.sent_at[0] < at < read.answered_at for at in first_set.sent_at):
+                return _executed_twice(first_set, read, f"although {write} has come after it")
             facts = f"{_answer(proof)}. Later, {_answer(read)}, without the {letter}"
             if _is_lost(write, proof, read, calls):
                 return _finding(LOST_WRITE, facts, proof, read)
@@ -113,19 +133,19 @@ def _missing(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
 
 
 def _took_effect_by(write: ClientCall, calls: Sequence[ClientCall]) -> float:
-    reads = (call for call in calls if call.command[0] == "GET" and write.command[2] in str(call.result or ""))
+    reads = (call for call in calls if call.verb == "GET" and write.text in str(call.result or ""))
     return min(call.answered_at for call in (write, *reads))
 
 
 def _is_lost(write: ClientCall, proof: ClientCall, read: ClientCall, calls: Sequence[ClientCall]) -> bool:
     """Whether a write that a read lacks is gone. Otherwise only the read is stale, and later writes build on it."""
-    later = [call for call in calls if call.command[0] == "APPEND" and call.sent_at[0] > proof.answered_at]
-    sets = {call.command[2] for call in calls if call.command[0] == "SET" and call is not write}
-    for letters in (set(str(call.result or "")) for call in calls if call.command[0] == "GET"):
-        if not letters & {write.command[2], *sets} and any(call.command[2] in letters for call in later):
+    later = [call for call in calls if call.verb == "APPEND" and call.sent_at[0] > proof.answered_at]
+    sets = {call.text for call in calls if call.verb == "SET" and call is not write}
+    for letters in (set(str(call.result or "")) for call in calls if call.verb == "GET"):
+        if not letters & {write.text, *sets} and any(call.text in letters for call in later):
             return True
-    is_tested = any(call.command[0] == "APPEND" and call.answered_at > read.answered_at for call in _in_order(calls))
-    return not is_tested or first_impossible([call for call in calls if call.command[0] != "GET"]) is not None
+    is_tested = any(call.verb == "APPEND" and call.answered_at > read.answered_at for call in _in_order(calls))
+    return not is_tested or first_impossible([call for call in calls if call.verb != "GET"]) is not None
 
 
 def _contradiction(wrong: ClientCall, calls: Sequence[ClientCall]) -> Finding:
@@ -137,7 +157,7 @@ def _contradiction(wrong: ClientCall, calls: Sequence[ClientCall]) -> Finding:
     other = next((call for call in reversed(earlier) if _length(call) == _length(wrong)), earlier[-1])
     facts = f"{_answer(other)}. Later, {_answer(wrong)}"
     is_too_short = other.answered_at < wrong.sent_at[0] and _length(wrong) <= _length(other)
-    is_read_later = any(call.command[0] == "GET" and call.answered_at >= wrong.answered_at for call in _in_order(calls))
+    is_read_later = any(call.verb == "GET" and call.answered_at >= wrong.answered_at for call in _in_order(calls))
     if is_too_short and not is_read_later:
         return _finding(LOST_WRITE, f"{facts}, although the value can only have grown", other, wrong)
     facts += ". No order of the requests explains all answers up to this one"
@@ -149,27 +169,27 @@ def _contradiction(wrong: ClientCall, calls: Sequence[ClientCall]) -> Finding:
 def _moved(wrong: ClientCall, earlier: Sequence[ClientCall]) -> Finding | None:
     """The finding if an earlier answer has the letter of a write at another place. Prefers the answer to a read."""
     places = _places(wrong)
-    for other in sorted(earlier, key=lambda call: (call.command[0] != "GET", -call.answered_at)):
+    for other in sorted(earlier, key=lambda call: (call.verb != "GET", -call.answered_at)):
         for letter, place in _places(other).items():
             if places.get(letter, place) != place:
                 remark = f"The {letter} cannot be both letter {place} and letter {places[letter]} of the value"
                 finding = _finding(WRONG_ANSWER, f"{_answer(other)}. Later, {_answer(wrong)}. {remark}", other, wrong)
-                are_reads = other.command[0] == wrong.command[0] == "GET"
+                are_reads = other.verb == wrong.verb == "GET"
                 return replace(finding, advice=OTHER_ORDER) if are_reads else finding
     return None
 
 
 def _places(call: ClientCall) -> dict[str, int]:
     """Where an answer says that letters are in the value, counted from 1."""
-    if call.command[0] == "GET":
+    if call.verb == "GET":
         return {letter: place for place, letter in enumerate(str(call.result or ""), 1)}
-    return {call.command[2]: _length(call)}
+    return {call.text: _length(call)}
 
 
 def _length(call: ClientCall) -> int:
     if isinstance(call.result, int):
         return call.result
-    return 1 if call.command[0] == "SET" else len(call.result or "")
+    return 1 if call.verb == "SET" else len(call.result or "")
 
 
 def _answer(call: ClientCall) -> str:

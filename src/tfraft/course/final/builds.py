@@ -62,20 +62,28 @@ def declarations_in(language: Language, data: bytes) -> SourceOutline:
     """What a file declares. It need not be valid."""
     text = in_utf8(data).decode()
     code = _NO_CODE.sub(" ", text)
-    package = found[1] if (found := _PACKAGE.search(code)) else ""
+    found = _PACKAGE.search(code)
+    package = found[1] if found else ""
     words = frozenset(re.findall(r"\w+", code))
     if language is GO:
         own = frozenset(f"{owner}.{name}".lstrip(".") for owner, name in _GO_NAME.findall(code)) - {"init", "_"}
-        return SourceOutline("" if _GO_IGNORED.search(text) else package, own, words, "main" * ("main" in own))
+        if _GO_IGNORED.search(text):
+            package = ""
+        return SourceOutline(package, own, words, main="main" if "main" in own else "")
     names: list[str] = []
     depth = 0
     main = ""
     public = ""
     for token in _JAVA_TOKEN.finditer(code):
-        depth += {"{": 1, "}": -1}.get(token[0], 0)
-        if token[2] and depth == 0:
-            names.append(token[2])
-            public = token[2] if token[1] else public
+        modifiers, type_name = token.groups()
+        if token[0] == "{":
+            depth += 1
+        elif token[0] == "}":
+            depth -= 1
+        elif type_name and depth == 0:
+            names.append(type_name)
+            if modifiers:  # They begin with `public`.
+                public = type_name
         elif token[0].startswith("void") and depth == 1 and names:
             main = main or names[-1]
     return SourceOutline(package, frozenset(names), words, main, public)
@@ -97,10 +105,18 @@ def commands_for(language: Language, path: PurePath, folder: Mapping[str, bytes]
         # Without optimizations, Delve can show each variable.
         return NodeCommands(("go", "build", "-gcflags=-N -l", "-o", program, *map(str, sources)), (program,), sources)
     package = chosen[path.name].package
-    main = next((one.main for one in chosen.values() if one.main), path.stem)
+    main = next((outline.main for outline in chosen.values() if outline.main), path.stem)
     # The class path has no classes, so that none from an earlier build can stand in for its source.
     paths = ("-cp", str(output), "-sourcepath", str(package_root(path, package)), "-d", str(target))
-    build = ("javac", *(f"-J{one}" for one in _QUICK_JAVA), "-g", "-encoding", "UTF-8", *paths, *map(str, sources))
+    build = (
+        "javac",
+        *(f"-J{option}" for option in _QUICK_JAVA),
+        "-g",
+        "-encoding",
+        "UTF-8",
+        *paths,
+        *map(str, sources),
+    )
     return NodeCommands(build, ("java", *_QUICK_JAVA, "-cp", str(target), f"{package}.{main}".lstrip(".")), sources)
 
 
@@ -115,11 +131,11 @@ def _program_of(language: Language, file: str, folder: Mapping[str, bytes]) -> d
 
     def belongs(other: SourceOutline) -> bool:
         parts = chosen.values()
-        if other.package != chosen[file].package or any(one.names & other.names for one in parts):
+        if other.package != chosen[file].package or any(part.names & other.names for part in parts):
             return False
-        if other.main and not any(one.main for one in parts):
-            return any(one.names & other.words for one in parts)
-        return language is GO or any(one.words & other.names for one in parts)
+        if other.main and not any(part.main for part in parts):
+            return any(part.names & other.words for part in parts)
+        return language is GO or any(part.words & other.names for part in parts)
 
     while name := next((name for name, other in others.items() if belongs(other)), None):
         chosen[name] = others.pop(name)

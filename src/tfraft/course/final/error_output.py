@@ -50,4 +50,6 @@ def crash_reason(printed: str) -> str:
         return f": {first[0].strip():.200}"
     lines = [line.strip() for line in printed.splitlines()[-40:] if line.strip()]
     causes = [line for line in lines if any(word in line for word in ("Error:", "error", "Exception", "panic"))]
-    return f": {(causes or lines)[-1]:.200}" if lines else ""
+    if causes:
+        return f": {causes[-1]:.200}"
+    return f": {lines[-1]:.200}" if lines else ""

@@ -45,9 +45,9 @@ class NodeRun:
             world.observer = observer
             world.start()
         else:
-            world = self._prepared(program, self.scene.preparation, {} if prepared is None else prepared).restarted(
-                observer
-            )
+            if prepared is None:
+                prepared = {}
+            world = self._prepared(program, self.scene.preparation, prepared).restarted(observer)
         world.patience_ms = self.patience_ms
         world.has_flooded = self.has_flooded
         with _noting_stalls(world):
@@ -58,7 +58,8 @@ class NodeRun:
 
     def _prepared(self, program: NodeProgram, preparation: Play, known: dict[Play, DirectedNetwork]) -> DirectedNetwork:
         if preparation not in known:
-            world = known[preparation] = DirectedNetwork(program, self.scene.size, self.seed)
+            world = DirectedNetwork(program, self.scene.size, self.seed)
+            known[preparation] = world
             world.start()
             with _noting_stalls(world):
                 preparation(world)
@@ -72,7 +73,7 @@ def _noting_stalls(world: DirectedNetwork) -> Iterator[None]:
         yield
     except Stalled as stalled:
         world.checkpoint()
-        if None not in world.findings:  # Otherwise it may only lack the servers that have raised.
+        if not world.has_raised:  # Otherwise the stall may only be due to the servers that have raised.
             world.findings[stalled.finding.symptom] = stalled.finding
 
 
@@ -101,13 +102,9 @@ class RunFailure:
     @property
     def is_harm(self) -> bool:
         """Whether it violates safety, and needs no further proof."""
-        return self.finding.rule.is_safety and not (self.finding.symptom and self.finding.symptom.leads_to)
-
-
-def failures_in(scene: NodeScene, program: NodeProgram, seed: int = 0) -> Iterator[RunFailure]:
-    """The failures of all runs of a scene, as they are found. `seed` is for the student's random numbers."""
-    for play in scene.plays:
-        yield from failures_of(scene, NodeRun(scene, play, seed).played(program))
+        symptom = self.finding.symptom
+        is_only_a_sign = symptom is not None and symptom.leads_to is not None
+        return self.finding.rule.is_safety and not is_only_a_sign
 
 
 def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[RunFailure]:
@@ -116,8 +113,8 @@ def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[RunFailure
     harm = wrong_answer(world.calls)
     if harm is None and scene.milestone is not Milestone.ELECTIONS:
         found = _after_crashes(world)
-        if None in world.findings and scene.milestone >= Milestone.CRASHES:  # Its own error has the shorter story.
-            found = (one for one in found if one[1].error is None)
+        if world.has_raised and scene.milestone >= Milestone.CRASHES:  # Its own error has the shorter story.
+            found = ((after, finding) for after, finding in found if finding.error is None)
         harmed, harm = next(found, (world, None))
     return _failures(scene, world, harmed, harm)
 
@@ -132,17 +129,21 @@ def _failures(
 ) -> Iterator[RunFailure]:
     found = list(world.findings.values())
     if harm is not None:
-        earlier = [one for one in found if one.symptom and one.end <= harm.end and _is_shared(one, world, harmed)]
+        earlier = [
+            finding
+            for finding in found
+            if finding.symptom and finding.end <= harm.end and _is_shared(finding, world, harmed)
+        ]
         kind = LOST_WRITE if harm.symptom is WRONG_ANSWER else harm.symptom
-        signs = (one for one in earlier if one.symptom and one.symptom.leads_to is kind)
+        signs = (finding for finding in earlier if finding.symptom and finding.symptom.leads_to is kind)
         # An answer that came too early explains a lost write, but not a wrong result.
-        cause = next((one for one in signs if kind is harm.symptom or not one.calls), None)
-        if two_leaders := next((one for one in earlier if one.symptom is TWO_LEADERS), None):
-            yield RunFailure(scene, harmed, two_leaders, _lost_vote(found, two_leaders), harm)
+        cause = next((sign for sign in signs if kind is harm.symptom or not sign.calls), None)
+        if two_leaders := next((finding for finding in earlier if finding.symptom is TWO_LEADERS), None):
+            yield RunFailure(scene, harmed, two_leaders, cause=_lost_vote(found, two_leaders), harm=harm)
         else:
             yield RunFailure(scene, harmed, harm, cause if harm.symptom else None)
     two_leaders = world.findings.get(TWO_LEADERS)
-    lost_vote = two_leaders and _lost_vote(found, two_leaders)
+    lost_vote = _lost_vote(found, two_leaders) if two_leaders else None
     for finding in found:
         if finding is lost_vote:
             assert two_leaders is not None
@@ -152,8 +153,8 @@ def _failures(
 
 def _lost_vote(found: Sequence[Finding], two_leaders: Finding) -> Finding | None:
     """The broken promise that has made two leaders possible, if one was seen."""
-    signs = (one for one in found if one.symptom and one.symptom.leads_to is TWO_LEADERS)
-    return next((one for one in signs if one.end <= two_leaders.end), None)
+    signs = (finding for finding in found if finding.symptom and finding.symptom.leads_to is TWO_LEADERS)
+    return next((finding for finding in signs if finding.end <= two_leaders.end), None)
 
 
 def _is_shared(finding: Finding, world: DirectedNetwork, continuation: DirectedNetwork) -> bool:
@@ -173,7 +174,7 @@ def _after_crashes(world: DirectedNetwork) -> Iterator[tuple[DirectedNetwork, Fi
                 continue
             judged.add(case)
             if wrong_answer(after.calls):
-                for verb in ("APPEND", "GET"):  # Their answers tell a lost write from a stale read.
+                for verb in ("APPEND", "GET"):  # Their answers distinguish a lost write from a stale read.
                     after.request(read.answered_by, verb)
                 wrong = wrong_answer(after.calls)
                 assert wrong is not None

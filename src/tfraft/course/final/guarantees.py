@@ -4,7 +4,7 @@ Every node shows its role and term, which is enough for Election Safety. The oth
 entry is known by its index and term. The entries in a snapshot are taken to be the committed ones.
 
 A wrong commit shows only later, on another server. So each commit is kept with what was doubtful about it, and a
-violation then points to the server and the role that have erred.
+violation then points to the server and the role that have made the mistake.
 """
 
 from collections.abc import Iterator, Sequence
@@ -37,9 +37,9 @@ class _Commit:
     doubt: str
 
     def violation(self, symptom: Symptom, facts: str, advice: str = "") -> SeenSymptom:
-        return (
-            SeenSymptom(symptom, facts, self.doubt, self.moment) if self.doubt else SeenSymptom(symptom, facts, advice)
-        )
+        if self.doubt:
+            return SeenSymptom(symptom, facts, advice=self.doubt, origin=self.moment)
+        return SeenSymptom(symptom, facts, advice)
 
 
 class NodeGuarantees:
@@ -98,10 +98,12 @@ class NodeGuarantees:
 
     def _of_log(self, name: str, terms: list[int], current_term: int, keeps_leading: bool) -> Iterator[SeenSymptom]:
         old = self._logs.get(name, [])
-        self._logs[name] = self._last_logs[name] = terms
+        self._logs[name] = terms
+        self._last_logs[name] = terms
         same = len(old)
         if terms[:same] != old:
-            same = next((at for at, pair in enumerate(zip(old, terms, strict=False)) if pair[0] != pair[1]), len(terms))
+            pairs = enumerate(zip(old, terms, strict=False))
+            same = next((place for place, (old_term, new_term) in pairs if old_term != new_term), len(terms))
             removal = f"has removed its entry {same + 1} of term {old[same]}"
             if keeps_leading:
                 yield SeenSymptom(LEADER_DELETES, f"{name} leads, and {removal}")
@@ -139,10 +141,12 @@ class NodeGuarantees:
         return OLD_TERM_COMMIT if terms[-1] != turn.term else ""
 
     def _of_leaders(self) -> Iterator[SeenSymptom]:
-        for name, leads in self._leading.items():
-            if (log := self._logs.get(name)) is not None and log[: len(self._committed)] != self._committed:
-                for index, (term, commit) in enumerate(zip(self._committed, self._commits, strict=True), 1):
-                    if commit.term < leads and (index > len(log) or log[index - 1] != term):
-                        facts = f"{name} leads term {leads} without entry {index} of term {term}"
-                        yield commit.violation(LEADER_LACKS_ENTRY, f"{facts}, which {commit.server} has committed")
-                        break
+        for name, leader_term in self._leading.items():
+            log = self._logs.get(name)
+            if log is None or log[: len(self._committed)] == self._committed:
+                continue
+            for index, (term, commit) in enumerate(zip(self._committed, self._commits, strict=True), 1):
+                if commit.term < leader_term and (index > len(log) or log[index - 1] != term):
+                    facts = f"{name} leads term {leader_term} without entry {index} of term {term}"
+                    yield commit.violation(LEADER_LACKS_ENTRY, f"{facts}, which {commit.server} has committed")
+                    break

@@ -15,7 +15,7 @@ from tfraft.course.final.picture import WORDS, MessageLabels, show
 from tfraft.course.final.program import CLIENTS, FileProgram, NodeProgram, NodeTurn
 from tfraft.course.final.scenarios.moves import RETRY_MS
 from tfraft.course.observers import StepMaker
-from tfraft.course.server import LEADER
+from tfraft.course.server import LEADER, Entry
 from tfraft.course.student import Broken, Mistake
 from tfraft.course.world import Sent
 from tfraft.errors import OutcomeUnknown, SettingError
@@ -63,14 +63,16 @@ class WholeNodeCluster(StudentCluster):
         status = await super().status(server_id)
         if status is None or status.role != LEADER:
             return status
-        return replace(status, peers=[self._peer(server_id, one) for one in self._founders if one != server_id])
+        return replace(status, peers=[self._peer(server_id, peer) for peer in self._founders if peer != server_id])
 
     def _peer(self, leader_id: ServerId, peer_id: ServerId) -> PeerStatus:
-        """The leader's own variables are unknown, so this is what has arrived there, and what the shown logs share."""
+        """Estimate a follower's status from the shown logs and its last message: the leader's variables are unknown."""
         leader = self._nodes[leader_id].server
         peer = self._nodes[peer_id].server
         indexes = range(min(leader.last_index, peer.last_index), peer.commit_index, -1)
-        match_index = next((one for one in indexes if leader.term_at(one) == peer.term_at(one)), peer.commit_index)
+        match_index = next(
+            (index for index in indexes if leader.term_at(index) == peer.term_at(index)), peer.commit_index
+        )
         at_s = self._arrived_at_s.get((peer_id, leader_id))
         return PeerStatus(peer_id, match_index, match_index + 1, 0, None if at_s is None else self._now_s - at_s)
 
@@ -105,16 +107,18 @@ class WholeNodeCluster(StudentCluster):
         server = node.server
         change = show(server, turn)
         leader = self._leading()
-        is_heard = function == "on_message" and leader is self._nodes[arguments[0]]
+        is_from_leader = function == "on_message" and leader is self._nodes[arguments[0]]
         if turn.role == LEADER:
             node.leader_id = server_id
-        elif leader is not None and is_heard and leader.server.current_term == turn.term:
+        elif leader is not None and is_from_leader and leader.server.current_term == turn.term:
             node.leader_id = leader.server.server_id
         elif change or function == "on_start":
             node.leader_id = None
         self._shows_logs |= turn.shown is not None
-        if change or turn.shown:
-            node.report_action(*change or ("Look", ""))
+        if change:
+            node.report_action(*change)
+        elif turn.shown:
+            node.report_action("Look", "")
         self._labels.on_turn(server_id, turn)
         for kind, subject, value in turn.effects:
             if kind == "send":
@@ -122,8 +126,9 @@ class WholeNodeCluster(StudentCluster):
                 self._values[self._messages] = value
                 self._values.pop(self._messages - 10_000, None)
             elif kind == "answer":
-                if future := self._answers.pop((subject, value[0]), None):
-                    future.set_result(value[1])
+                number, result = value
+                if future := self._answers.pop((subject, number), None):
+                    future.set_result(result)
             elif kind == "save":
                 server.disk = value
             elif value is None:
@@ -144,13 +149,8 @@ class WholeNodeCluster(StudentCluster):
         if not self._shows_logs:
             raise SettingError("your node does not show its log: add on_inspect(), or `log` to its answers")
         server = self._nodes[server_id].server
-        return [
-            LogEntry(index, entry.term, "no-op", b"")
-            if entry.command == "no-op"
-            else LogEntry(index, entry.term, "command", codec.encode(entry.command.encode().split(b" ", 2)))
-            for index, entry in enumerate(server.log, server.base_index + 1)
-            if first <= index <= last
-        ]
+        entries = enumerate(server.log, server.base_index + 1)
+        return [_log_entry(index, entry) for index, entry in entries if first <= index <= last]
 
     async def execute(
         self,
@@ -164,8 +164,10 @@ class WholeNodeCluster(StudentCluster):
         if WORDS.get(verb.upper()) != len(args):
             return b"-ERR your node has only GET key, SET key value and APPEND key text\r\n"
         client = await self._idle.get()
-        self._numbers[client] = number = self._numbers[client] + 1
-        future = self._answers[client, number] = asyncio.get_running_loop().create_future()
+        self._numbers[client] += 1
+        number = self._numbers[client]
+        future = asyncio.get_running_loop().create_future()
+        self._answers[client, number] = future
         try:
             async with asyncio.timeout(timeout_s):
                 while not future.done():
@@ -190,3 +192,10 @@ class WholeNodeCluster(StudentCluster):
 
     async def _change(self, change: Callable[[set[ServerId]], set[ServerId]], timeout_s: float) -> Answer:
         return Answer(AnswerStatus.REFUSED, reason="the final step has no membership changes")
+
+
+def _log_entry(index: int, entry: Entry) -> LogEntry:
+    if entry.command == "no-op":
+        return LogEntry(index, entry.term, "no-op", b"")
+    words = entry.command.encode().split(b" ", 2)
+    return LogEntry(index, entry.term, "command", codec.encode(words))

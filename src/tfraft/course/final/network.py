@@ -51,8 +51,8 @@ class NodeHost:
     term: int = 0
     disk: Any = None
     """Scenes may use only its size, because grading plays them again without the contents."""
-    promised: Any = None
-    """The disk when it last sent something. Other servers cannot tell whether it has crashed at that moment."""
+    disk_at_last_send: Any = None
+    """A crash right after that send would leave this disk, and other servers could not notice the difference."""
     has_late_save: bool = False
     """Whether it has saved since then."""
     clock_ms: int = 0
@@ -65,8 +65,9 @@ class NodeHost:
     is_fragile: bool = False
     """Whether it crashes when it is about to save after it has sent something in the same call."""
     saves: int = 0
-    knows: int = 0
-    trials: int = 0
+    knowledge: int = 0
+    """The bits that witnesses.py explains."""
+    pre_votes: int = 0
     """How often a timer has made it send something as a follower, as for a pre-vote (§9.6)."""
 
     def set_timer(self, name: Any, ms: float | None) -> None:
@@ -97,6 +98,21 @@ class ClientCall:
     """Whether one of them has answered after it had stepped down."""
 
     @property
+    def verb(self) -> str:
+        """GET, SET or APPEND."""
+        return self.command[0]
+
+    @property
+    def key(self) -> str:
+        """The key of the command."""
+        return self.command[1]
+
+    @property
+    def text(self) -> str:
+        """The text of a SET or an APPEND, usually one letter. A GET has none."""
+        return self.command[2]
+
+    @property
     def is_answered(self) -> bool:
         """Whether the client has received an answer."""
         return self.answered_at < inf
@@ -115,7 +131,7 @@ class ClientCall:
         return call
 
     def __str__(self) -> str:
-        return " ".join(word[:20] + "…" * (len(word) > 20) or '""' for word in self.command)
+        return " ".join(_shortened(word) for word in self.command)
 
 
 @dataclass(slots=True)
@@ -184,6 +200,11 @@ class NodeNetwork:
         """The rest of this tick is these messages, then these timers."""
         program.begin(self.names, seed)
 
+    @property
+    def has_raised(self) -> bool:
+        """Whether the student's code has failed in this run. That is the finding without a symptom."""
+        return None in self.findings
+
     def start(self) -> None:
         """Connect all servers, and start them."""
         self.connect(self.names)
@@ -194,11 +215,11 @@ class NodeNetwork:
 
     def connect(self, *groups: Iterable[str], one_way: Iterable[tuple[str, str]] = ()) -> None:
         """From now on, only servers of the same group reach each other, and the first of a pair reaches the second."""
-        links = {(one, other) for group in map(list, groups) for one in group for other in group}
+        links = {(source, target) for group in map(list, groups) for source in group for target in group}
         links.update(one_way, zip(self.names, self.names, strict=True))
         if links != self.links:
             self.links = links
-            cuts = [(one, other) for one in self.names for other in self.names if (one, other) not in links]
+            cuts = [(source, target) for source in self.names for target in self.names if (source, target) not in links]
             self.events.append(Step(self.now_ms / 1000, "Fault" if cuts else "Heal", network=Network(cuts=cuts)))
             self._observe(self.events[-1])
 
@@ -215,7 +236,7 @@ class NodeNetwork:
         host.role = "down"
         host.timers.clear()
         self._guarantees.forget(name)
-        self.tell("Crash", name, text and f"{name} {text}", DOWN)
+        self.narrate("Crash", name, f"{name} {text}" if text else "", DOWN)
 
     def restart(self, name: str) -> None:
         """Start a server from its disk, after a crash if it is running."""
@@ -224,7 +245,7 @@ class NodeNetwork:
         self.crash(name, "")
         self.boot(name)
         if host.role != "down":
-            self.tell("Restart", name, f"{name} {verb} in term {host.term}" if self.now_ms else "")
+            self.narrate("Restart", name, f"{name} {verb} in term {host.term}" if self.now_ms else "")
 
     def boot(self, name: str) -> None:
         """Start a server that is down."""
@@ -234,11 +255,11 @@ class NodeNetwork:
     def repeat(self, packets: Iterable[Packet]) -> None:
         """Deliver messages that were sent earlier, whatever has happened to them and to their links."""
         for packet in list(packets):
-            self._call(packet[1], packet, "on_message", packet[0], packet[2])
+            self._call(packet.target, packet, "on_message", packet.source, packet.message)
 
     def between(self, source: str, target: str) -> list[Packet]:
         """All messages that `source` has sent to `target` so far."""
-        return [packet for packet in self.sent if packet[0] == source and packet[1] == target]
+        return [packet for packet in self.sent if packet.source == source and packet.target == target]
 
     def in_flight(self) -> Iterator[Packet]:
         """The messages that are on their way, in the order of their arrival."""
@@ -266,7 +287,9 @@ class NodeNetwork:
 
     def ask(self, name: str, verb: str = "APPEND", key: str = "x", text: str = "") -> ClientCall:
         """Send a new request to a server, from a client that waits for no other. `text` replaces the write's letter."""
-        return self.send_request(name, (verb, key) if verb == "GET" else (verb, key, text or self._new_letter(key)))
+        if verb == "GET":
+            return self.send_request(name, (verb, key))
+        return self.send_request(name, (verb, key, text or self._new_letter(key)))
 
     def _new_letter(self, key: str) -> str:
         letters = (2 * _LETTERS)[self._writes % len(_LETTERS) :]
@@ -274,11 +297,15 @@ class NodeNetwork:
 
     def send_request(self, name: str, command: tuple[str, ...]) -> ClientCall:
         """Like `ask`, with exactly this command."""
-        client = next((one for one in CLIENTS if one not in self.waiting and one not in self.retired), None)
+        client = next(
+            (candidate for candidate in CLIENTS if candidate not in self.waiting and candidate not in self.retired),
+            None,
+        )
         if client is None:
             raise self.stalled(NO_ANSWER, f"all {len(CLIENTS)} clients wait for an answer")
         number = 1 + self._last_calls[client].number if client in self._last_calls else 1
-        call = self.waiting[client] = ClientCall(len(self.calls), client, number, command, [])
+        call = ClientCall(len(self.calls), client, number, command, sent_at=[])
+        self.waiting[client] = call
         self._add_call(call)
         self.ask_again(name, call)
         return call
@@ -286,22 +313,24 @@ class NodeNetwork:
     def _add_call(self, call: ClientCall) -> None:
         self.calls.append(call)
         self._last_calls[call.client] = call
-        self._writes += call.command[0] != "GET"
+        if call.verb != "GET":
+            self._writes += 1
         self._letters.add(call.command[1:])
 
     @property
     def repeatable_writes(self) -> list[ClientCall]:
         """The answered writes that are the last requests of their clients."""
-        return [call for call in self._last_calls.values() if call.is_answered and call.command[0] != "GET"]
+        return [call for call in self._last_calls.values() if call.is_answered and call.verb != "GET"]
 
-    def ask_again(self, name: str, call: ClientCall, *, is_told: bool = True) -> None:
+    def ask_again(self, name: str, call: ClientCall, *, in_story: bool = True) -> None:
         """Deliver a request to a server."""
         text = f"{call.client} sends {call} to {name}{' again' if call.sent_at else ''}{self._reach(name)}"
-        self.tell("ClientRequest", name, text if is_told else "")
+        self.narrate("ClientRequest", name, text if in_story else "")
         call.sent_at.append(len(self.events))
         if self.hosts[name].is_up:
-            self.hosts[name].knows |= self._witnesses.of_request(call.place)
-            call.leaders += (name,) * (self.hosts[name].role == LEADER)
+            self.hosts[name].knowledge |= self._witnesses.of_request(call.place)
+            if self.hosts[name].role == LEADER:
+                call.leaders += (name,)
             self._call(name, None, "on_request", call.client, call.number, call.command)
 
     def _on_answer(self, name: str, role: str, client: str, number: int, result: int | str | None) -> None:
@@ -315,17 +344,17 @@ class NodeNetwork:
             return
         del self.waiting[client]
         self._echoes.clear()
-        self.tell("Reply", name, f"{name} answers {call} of {client} with {result!r:.60}")
+        self.narrate("Reply", name, f"{name} answers {call} of {client} with {result!r:.60}")
         call.answered_at = len(self.events)
         call.answered_by = name
         call.result = result
         call.has_outlived_leader = name in call.leaders and role != LEADER
-        if violation := self._witnesses.violation(name, call.place, self.hosts[name].knows, call.command[0] == "GET"):
+        if violation := self._witnesses.violation(name, call.place, self.hosts[name].knowledge, call.verb == "GET"):
             self._found(replace(violation, facts=f"{name} answers {call}, although {violation.facts}"), call.place)
 
     def _on_second_answer(self, name: str, call: ClientCall, result: int | str | None) -> None:
         """The client would have believed this answer if the first had been lost."""
-        if result != call.result and call.command[0] != "GET" and len(call.sent_at) > 1:
+        if result != call.result and call.verb != "GET" and len(call.sent_at) > 1:
             first = f"{call.answered_by} has answered {call} of {call.client} with {call.result!r:.60}"
             self._found(SeenSymptom(RESULT_CHANGES, f"{first}. Now {name} answers it with {result!r:.60}"), call.place)
 
@@ -341,8 +370,8 @@ class NodeNetwork:
                 self._tick(end_ms)
             if self._arriving:
                 packet = self._arriving.popleft()
-                if packet[:2] in self.links:
-                    self._call(packet[1], packet, "on_message", packet[0], packet[2])
+                if packet.link in self.links:
+                    self._call(packet.target, packet, "on_message", packet.source, packet.message)
             else:
                 name, timer = self._elapsed.popleft()
                 host = self.hosts[name]
@@ -355,12 +384,13 @@ class NodeNetwork:
     def _tick(self, end_ms: int) -> None:
         """Go on to the next tick in which anything happens."""
         running = [
-            (name, one) for name, one in self.hosts.items() if one.clock_runs or one.clock_ms < one.runs_until_ms
+            (name, host) for name, host in self.hosts.items() if host.clock_runs or host.clock_ms < host.runs_until_ms
         ]
         passed = TICK_MS
         if self.now_ms + TICK_MS not in self._in_flight:
             timers = [at_ms - host.clock_ms for _, host in running for at_ms in host.timers.values()]
-            wait_ms = min([min([end_ms, *self._in_flight]) - self.now_ms, *timers])
+            next_arrival_ms = min([end_ms, *self._in_flight])
+            wait_ms = min([next_arrival_ms - self.now_ms, *timers])
             passed *= max(ceil(wait_ms / TICK_MS), 1)
         self.now_ms += passed
         self._arriving.extend(self._in_flight.pop(self.now_ms, ()))
@@ -405,7 +435,9 @@ class NodeNetwork:
             if PRINTED.tell():
                 event.printed = PRINTED.take()
         if function != "on_timer":
-            host.knows = self._witnesses.after_hearing(name, host.knows | (packet[3] if packet else 0))
+            if packet:
+                host.knowledge |= packet.knowledge
+            host.knowledge = self._witnesses.after_receiving(name, host.knowledge)
         disk = host.disk
         crash = self._carry_out(turn, event)
         if taken_back := self._promises.after_call(name, turn, packet, event.sent):
@@ -426,15 +458,15 @@ class NodeNetwork:
             host.role = turn.role
             host.term = turn.term
             if host.role == LEADER:
-                self.tell("BecomeLeader", name, f"{name} becomes the leader of term {host.term}{self._reach(name)}")
+                self.narrate("BecomeLeader", name, f"{name} becomes the leader of term {host.term}{self._reach(name)}")
         elif function == "on_timer" and event.sent and host.role not in (LEADER, CANDIDATE):
-            host.trials += 1
+            host.pre_votes += 1
         if is_new or turn.shown is not None:
             for violation in self._guarantees.violations(name, turn, len(self.events)):
                 self._found(violation)
 
     def _carry_out(self, turn: NodeTurn, event: Handled) -> str:
-        """If the server crashes before the end, returns the words that tell so."""
+        """Carry out the effects of a call. Returns the description of a crash that interrupts them, or else ""."""
         name = event.server
         has_sent = False
         host = self.hosts[name]
@@ -455,26 +487,30 @@ class NodeNetwork:
                 host.disk = value
                 host.has_late_save = True
                 host.saves += 1
-                host.knows = self._witnesses.after_saving(name, host.knows)
+                host.knowledge = self._witnesses.after_saving(name, host.knowledge)
             else:
                 has_sent = True
-                host.promised = host.disk
+                host.disk_at_last_send = host.disk
                 host.has_late_save = False
                 if kind == "send":
-                    event.sent.append(self._post((name, subject, value, host.knows, len(self.sent))))
+                    packet = Packet(name, subject, value, host.knowledge, number=len(self.sent))
+                    self._post(packet)
+                    event.sent.append(packet)
                 else:
                     self._on_answer(name, turn.role, subject, *value)
         event.done = len(turn.effects)
         return ""
 
-    def _post(self, packet: Packet) -> Packet:
+    def _post(self, packet: Packet) -> None:
         self.sent.append(packet)
         ticks: Iterable[int] = (1,)
         if (rng := self.noise) is not None and rng.random() < 0.3:
-            ticks = rng.choice(((), (), (2,), (3,), (5,), (1, 4), (rng.randrange(2, 80),), (1, rng.randrange(2, 80))))
+            # Each choice has the delay of each copy, in ticks. So () loses the message, and (1, 4) repeats it.
+            long_delay = rng.randrange(2, 80)
+            long_delay_of_copy = rng.randrange(2, 80)
+            ticks = rng.choice(((), (), (2,), (3,), (5,), (1, 4), (long_delay,), (1, long_delay_of_copy)))
         for tick in ticks:
             self._in_flight[self.now_ms + tick * TICK_MS].append(packet)
-        return packet
 
     # --- The story ---
 
@@ -483,7 +519,7 @@ class NodeNetwork:
         steps = [event.action for event in self.events[:end] if isinstance(event, Step)]
         return sum(action in ("BecomeLeader", "Crash", "Fault", "Tell") for action in steps) <= 1
 
-    def tell(self, action: str, name: str | None, text: str, state: Changes | None = None) -> None:
+    def narrate(self, action: str, name: str | None, text: str, state: Changes | None = None) -> None:
         """Add a step to the trace, and its text to the story."""
         self.events.append(Step(self.now_ms / 1000, action, name, state or {}, text=text))
         if action == "Tell":
@@ -507,14 +543,28 @@ class NodeNetwork:
     def _found(self, violation: SeenSymptom, *calls: int) -> None:
         if (symptom := violation.symptom) not in self.findings:
             now = len(self.events)
-            advice = violation.advice
-            self.findings[symptom] = Finding(symptom, violation.facts, now, now, calls, advice, origin=violation.origin)
+            self.findings[symptom] = Finding(
+                symptom,
+                violation.facts,
+                moment=now,
+                end=now,
+                calls=calls,
+                advice=violation.advice,
+                origin=violation.origin,
+            )
 
     def _reach(self, name: str) -> str:
+        """A remark for the story if some links of this server are cut."""
         others = [other for other in self.names if other != name and (name, other) in self.links]
         if len(others) == len(self.names) - 1:
             return ""
         return f" ({name} reaches only {' '.join(others)})" if others else f" ({name} is cut off)"
+
+
+def _shortened(word: str) -> str:
+    if not word:
+        return '""'
+    return f"{word[:20]}…" if len(word) > 20 else word
 
 
 def _last_action(kinds: Sequence[str]) -> str:

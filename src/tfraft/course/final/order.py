@@ -16,8 +16,8 @@ from tfraft.course.final.network import ClientCall
 def first_impossible(calls: Sequence[ClientCall]) -> ClientCall | None:
     """The first request whose answer no order explains, together with the answers before it."""
     found = []
-    for key in dict.fromkeys(call.command[1] for call in calls):
-        related = [call for call in calls if call.command[1] == key]
+    for key in dict.fromkeys(call.key for call in calls):
+        related = [call for call in calls if call.key == key]
         if not _is_possible(related):
             found.append(_first_of_key(related))
     return min(found, key=lambda call: call.answered_at, default=None)
@@ -33,21 +33,24 @@ def _first_of_key(calls: Sequence[ClientCall]) -> ClientCall:
 
 
 def _is_possible(calls: Sequence[ClientCall]) -> bool:
-    seen = "".join(str(call.result or "") for call in calls if call.command[0] == "GET" and call.answered_at < inf)
+    seen = "".join(str(call.result or "") for call in calls if call.verb == "GET" and call.answered_at < inf)
     tried = set()
 
     def explains(value: str, left: list[ClientCall]) -> bool:
+        """Whether some order of the requests that are left explains their answers, starting from this value."""
         deadline = min([call.answered_at for call in left], default=inf)
         if deadline == inf:
             return True
-        if (state := (value, *[call.place for call in left])) in tried or not _can_grow(value, left):
+        state = (value, *[call.place for call in left])
+        if state in tried or not _can_grow(value, left):
             return False
         tried.add(state)
         ready = [call for call in left if call.sent_at[0] < deadline]
-        if read := next((call for call in ready if call.command[0] == "GET" and (call.result or "") == value), None):
+        matching_reads = (call for call in ready if call.verb == "GET" and (call.result or "") == value)
+        if read := next(matching_reads, None):
             return explains(value, [call for call in left if call is not read])
         unseen = set()
-        for write in (call for call in ready if call.command[0] != "GET"):
+        for write in (call for call in ready if call.verb != "GET"):
             verb, _, letter = write.command
             after = value + letter if verb == "APPEND" else letter
             if write.answered_at == inf and letter not in seen:
@@ -60,14 +63,14 @@ def _is_possible(calls: Sequence[ClientCall]) -> bool:
                 return True
         return False
 
-    return explains("", [call for call in calls if call.command[0] != "GET" or call.answered_at < inf])
+    return explains("", [call for call in calls if call.verb != "GET" or call.answered_at < inf])
 
 
 def _can_grow(value: str, left: Sequence[ClientCall]) -> bool:
     """Whether the remaining answers can follow this value. Anything can if a SET is left."""
     is_possible = True
     for call in left:
-        if call.command[0] == "SET":
+        if call.verb == "SET":
             return True
         if is_possible and call.answered_at < inf:
             result = call.result or ""

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
-from tfraft.course.final.program import NodeTurn
+from tfraft.course.final.program import NodeTurn, ShownLog
 from tfraft.course.final.values import json_of
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, Entry, OwnMessage, Server
 
@@ -20,7 +20,7 @@ _MAX_ITEMS: Final = 20
 
 
 class MessageLabels:
-    """Labels the messages of a cluster. One is routine if it tells the target nothing new, as far as that shows."""
+    """Labels the messages of a cluster. A message is routine if it differs from the previous one only in numbers."""
 
     def __init__(self) -> None:
         self._last: dict[str, dict[str, tuple[int, str]]] = {}
@@ -51,10 +51,12 @@ def _type_and_fields(message: Any) -> tuple[str, dict[str, Any]]:
     match value:
         case dict():
             keys = {key.lower(): key for key, item in value.items() if isinstance(item, str)}
-            if key := next((keys[one] for one in _TYPE_KEYS if one in keys), None):
+            if key := next((keys[name] for name in _TYPE_KEYS if name in keys), None):
                 return value.pop(key), value
-            if own_name == "message" and len(value) == 1 and isinstance(inner := next(iter(value.values())), dict):
-                return next(iter(value)), inner
+            if own_name == "message" and len(value) == 1:  # Such as {"Vote": {"term": 1}}.
+                [(kind, inner)] = value.items()
+                if isinstance(inner, dict):
+                    return kind, inner
             return own_name, value
         case [str(kind), dict(inner)]:
             return kind, inner
@@ -83,7 +85,10 @@ def _shortened(value: Any, depth: int) -> Any:
         return "…"
     if isinstance(value, dict):
         return {key: _shortened(item, depth - 1) for key, item in islice(value.items(), _MAX_ITEMS)}
-    return [_shortened(item, depth - 1) for item in value[:_MAX_ITEMS]] + ["…"] * (len(value) > _MAX_ITEMS)
+    items = [_shortened(item, depth - 1) for item in value[:_MAX_ITEMS]]
+    if len(value) > _MAX_ITEMS:
+        items.append("…")
+    return items
 
 
 def message_text(message: OwnMessage) -> str:
@@ -116,25 +121,44 @@ def _texts_in(value: Any) -> Iterator[str]:
 
 def show(server: Server, turn: NodeTurn) -> tuple[str, str] | None:
     """Give a server the state after a turn. Returns the action and sentence for a new role, term or commit index."""
-    before = server.role, server.current_term, server.commit_index
-    role = turn.role if turn.role in (LEADER, CANDIDATE) else "pre-candidate" if "pre" in turn.role else FOLLOWER
+    role_before = server.role
+    term_before = server.current_term
+    commit_index_before = server.commit_index
+    role = _standard_role(turn.role)
     server.role = role
     server.current_term = turn.term
     if "votes" not in server.unknown:
         server.unknown = "leader", "votes", "log"
     if (shown := turn.shown) is not None:
         server.unknown = "leader", "votes"
-        discarded = shown.snapshot_index - server.base_index
-        server.base_index = shown.snapshot_index
-        del server.log[: discarded if discarded >= 0 else None]
-        pairs = zip(server.log, shown.terms, strict=False)
-        same = next((at for at, (old, term) in enumerate(pairs) if old.term != term), None)
-        same = min(len(server.log), len(shown.terms)) if same is None else same
-        server.log[same:] = map(Entry, shown.terms[same:], map(entry_text, shown.entries[same:]))
-        server.commit_index = shown.commit_index
-    if (role, turn.term) != before[:2]:
+        _show_log(server, shown)
+    if role != role_before or turn.term != term_before:
         action = {LEADER: "BecomeLeader", CANDIDATE: "Timeout"}.get(role, "UpdateTerm")
         return action, f"{server.server_id} is a {role} in term {turn.term}"
-    if role == LEADER and server.commit_index > before[2]:
+    if role == LEADER and server.commit_index > commit_index_before:
         return "AdvanceCommitIndex", f"{server.server_id} commits entry {server.commit_index}"
     return None
+
+
+def _standard_role(role: str) -> str:
+    if role in (LEADER, CANDIDATE):
+        return role
+    return "pre-candidate" if "pre" in role else FOLLOWER
+
+
+def _show_log(server: Server, shown: ShownLog) -> None:
+    """Update the log of a server. Only entries from the first changed term on get a new text."""
+    discarded = shown.snapshot_index - server.base_index
+    server.base_index = shown.snapshot_index
+    if discarded >= 0:
+        del server.log[:discarded]
+    else:
+        server.log.clear()
+    same = 0
+    for entry, term in zip(server.log, shown.terms, strict=False):
+        if entry.term != term:
+            break
+        same += 1
+    changed = zip(shown.terms[same:], shown.entries[same:], strict=False)
+    server.log[same:] = [Entry(term, entry_text(entry)) for term, entry in changed]
+    server.commit_index = shown.commit_index

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Final, Literal, NoReturn, Protocol
+from typing import Any, Final, Literal, NamedTuple, NoReturn, Protocol
 
 from tfraft.course.final.values import json_of
 from tfraft.course.own_modules import SaveCopier, copied, switch_to
@@ -19,9 +19,30 @@ CLIENTS: Final = tuple(f"c{number}" for number in range(1, 21))
 MAX_NUMBER: Final = 2**63
 
 NodeEffect = tuple[Literal["send", "answer", "timer", "save"], Any, Any]
-"""A server and a message; a client and (number, result); a timer and its duration, or None; None and a value."""
-Packet = tuple[str, str, Any, int, int]
-"""The sender, the target, a message, what it knows (see witnesses.py), and its number."""
+"""The kind of an effect, its subject and its value:
+
+    ("send", server, message)
+    ("answer", client, (number, result))
+    ("timer", name, milliseconds), with None to cancel the timer
+    ("save", None, value)
+"""
+
+
+class Packet(NamedTuple):
+    """A message between two servers. `knowledge` is that of the sender (see witnesses.py).
+
+    `number` is its position among all messages of the run."""
+
+    source: str
+    target: str
+    message: Any
+    knowledge: int
+    number: int
+
+    @property
+    def link(self) -> tuple[str, str]:
+        """The source and the target."""
+        return self.source, self.target
 
 
 @record
@@ -57,6 +78,7 @@ def shown_log(entries: Any, commit_index: Any, snapshot_index: Any = 0) -> Shown
     if not isinstance(entries, list | tuple) or type(commit_index) is not int or commit_index < 0:
         given = f"{entries!r:.40} and {commit_index!r:.20}"
         raise WrongUse(f"a shown log is a list, and its commit index the number of committed entries, not {given}")
+    # Most entries are tuples, which need no call.
     terms = [entry[0] if type(entry) is tuple and entry else _term_of(entry) for entry in entries]
     for entry, term in zip(entries, terms, strict=True):
         if type(term) is not int or not 1 <= term < MAX_NUMBER:
@@ -151,13 +173,12 @@ class BareNode:
     def _end_turn(self) -> NodeTurn:
         effects = self.__effects
         self.__effects = []
-        role = self.role.name if type(self.role) is not str and isinstance(self.role, Enum) else self.role
-        if (
-            type(role) is not str
-            or not role.isprintable()
-            or type(self.current_term) is not int
-            or abs(self.current_term) >= MAX_NUMBER
-        ):
+        role = self.role
+        if type(role) is not str and isinstance(role, Enum):
+            role = role.name
+        is_valid_role = type(role) is str and role.isprintable()
+        is_valid_term = type(self.current_term) is int and abs(self.current_term) < MAX_NUMBER
+        if not (is_valid_role and is_valid_term):
             given = f"{self.role!r:.40} and {self.current_term!r:.40}"
             raise WrongUse(f"me.role must be a string and me.current_term a whole number, not {given}")
         return NodeTurn(effects, role.lower(), self.current_term, self.__changed_log(), self.__shown_vote())
@@ -167,7 +188,9 @@ class BareNode:
         vote = vars(self).get("voted_for", False)
         if vote is None:
             return ""
-        return vote if type(vote) is str and (not vote or vote in self.__servers) else None
+        if type(vote) is not str:
+            return None
+        return vote if vote == "" or vote in self.__servers else None
 
     def __changed_log(self) -> ShownLog | None:
         on_inspect = vars(self.__module).get("on_inspect")
@@ -222,9 +245,11 @@ class FileProgram:
         switch_to(module)
         try:
             me.now = now_ms
-            getattr(module, function)(
-                me, *(map(me._timer_name, arguments) if function == "on_timer" else copied(arguments))
-            )
+            handler = getattr(module, function)
+            if function == "on_timer":
+                handler(me, me._timer_name(arguments[0]))
+            else:
+                handler(me, *copied(arguments))
             return me._end_turn()
         except KeyboardInterrupt:
             raise

@@ -3,9 +3,9 @@
 A broken promise does harm only with a second circumstance, such as a rival in the same term. These rules need none, so
 they find a mistake at the step or the save that makes it.
 
-Each rule leaves room for all correct designs. A server may save late, or in several parts, as long as it has told no
-other server. So a vote counts only once it has been sent, and a disk is compared with the disk before it, not with the
-memory. The check cannot read a disk. It starts the server from it on trial, and discards what that start does.
+Each rule leaves room for all correct designs. A server may save late, or in several parts, as long as it has sent
+nothing yet. So a vote counts only once it has been sent, and a disk is compared with the disk before it, not with the
+memory. The check cannot read a disk. It does a trial start of the server from the disk, and discards its effects.
 """
 
 from collections.abc import Iterator, Sequence
@@ -49,7 +49,7 @@ class _Promised:
         self.last_turn: NodeTurn | None = None
         self.log: ShownLog | None = None
         self.unsent: _Vote | None = None
-        """A vote that no other server knows of yet."""
+        """A vote that has not been sent yet."""
         self.given: _Vote | None = None
         self.last_save: _Save | None = None
 
@@ -95,11 +95,11 @@ class NodePromises:
         if given is None or given.term != turn.term or self._has_entry_of(name, turn.term):
             return None
         if turn.role == LEADER and given.candidate != name:
-            return SeenSymptom(VOTE_CHANGES, f"{_told(name, given)}, and now leads that term")
+            return SeenSymptom(VOTE_CHANGES, f"{_vote_text(name, given)}, and now leads that term")
         if turn.voted_for == before.voted_for or turn.voted_for in self._harmless_votes(name, given):
             return None
         change = f"now votes for {turn.voted_for}" if turn.voted_for else "has now cleared that vote"
-        return SeenSymptom(VOTE_CHANGES, f"{_told(name, given)}, and {change}")
+        return SeenSymptom(VOTE_CHANGES, f"{_vote_text(name, given)}, and {change}")
 
     def _has_entry_of(self, name: str, term: int) -> bool:
         """A server with an entry of a term refuses all other candidates of that term anyway, because of its log."""
@@ -107,7 +107,7 @@ class NodePromises:
         return log is not None and log.terms[-1:] == [term]
 
     def _harmless_votes(self, name: str, given: _Vote) -> tuple[str | None, ...]:
-        """No rival can count a vote for the winner, or one of a follower for itself."""
+        """The values of `voted_for` that cannot help a rival: not shown, unchanged, the server itself, the winner."""
         return None, given.candidate, name, self._winners.get(given.term)
 
     def _note_change(self, name: str, before: NodeTurn, turn: NodeTurn, received: Packet | None) -> None:
@@ -116,8 +116,8 @@ class NodePromises:
             self._winners.setdefault(turn.term, name)
         if turn.voted_for == name and turn.role == CANDIDATE and turn.term != before.term:
             server.unsent = _Vote(turn.term, name, None)
-        elif received and turn.voted_for == received[0] and turn.voted_for != before.voted_for:
-            server.unsent = _Vote(turn.term, received[0], (received[0], received[2]))
+        elif received and turn.voted_for == received.source and turn.voted_for != before.voted_for:
+            server.unsent = _Vote(turn.term, received.source, (received.source, received.message))
 
     def _note_sends(self, name: str, vote: _Vote, turn: NodeTurn, sent: Sequence[Packet]) -> None:
         server = self._servers[name]
@@ -125,14 +125,14 @@ class NodePromises:
             server.unsent = None
         elif vote.candidate != name:
             # Once the term is won, no candidate needs this vote.
-            if vote.term not in self._winners and any(packet[1] == vote.candidate for packet in sent):
+            if vote.term not in self._winners and any(packet.target == vote.candidate for packet in sent):
                 server.given = vote
                 server.unsent = None
         elif turn.role == LEADER:  # Until then, only the candidate itself counts this vote, in its memory.
             server.given = vote
             server.unsent = None
         elif vote.request is None:
-            server.unsent = _Vote(vote.term, name, (sent[-1][1], sent[-1][2]))
+            server.unsent = _Vote(vote.term, name, (sent[-1].target, sent[-1].message))
 
     # --- A server that is about to start ---
 
@@ -141,24 +141,28 @@ class NodePromises:
         server = self._servers[name]
         save = server.last_save
         server.last_save = None
-        server.last_turn = server.log = server.unsent = None
+        server.last_turn = None
+        server.log = None
+        server.unsent = None
         found: list[SeenSymptom] = []
         if save is None and server.given is None:
             return found
         with suppress(Broken):  # The real start reports its own error.
-            earlier = save and self._program.call(name, clock_ms, "on_start", save.disk_before)
+            earlier = self._program.call(name, clock_ms, "on_start", save.disk_before) if save else None
             started = self._program.call(name, clock_ms, "on_start", disk)
             if save and earlier:
                 found += _lost_by_save(name, save, earlier, started, committed)
             if server.given and self._would_vote_again(name, clock_ms, server.given, started):
-                facts = f"{_told(name, server.given)}. After a restart, it could vote for another server in that term"
+                facts = (
+                    f"{_vote_text(name, server.given)}. After a restart, it could vote for another server in that term"
+                )
                 found.append(SeenSymptom(VOTE_IS_LOST, facts, origin=save.moment if save else 0))
                 server.given = None  # A second vote would be no further mistake.
         PRINTED.take()
         return found
 
     def _would_vote_again(self, name: str, clock_ms: int, given: _Vote, started: NodeTurn) -> bool:
-        """A design may forget its vote, if it then refuses all. So the server gets the old request on trial."""
+        """A design may forget its vote if it then refuses all candidates. So test that with the old request."""
         if started.term > given.term or given.request is None:
             return False
         if started.term == given.term and started.voted_for != "":
@@ -167,7 +171,7 @@ class NodePromises:
         return asked.term == given.term and bool(asked.voted_for)
 
 
-def _told(name: str, vote: _Vote) -> str:
+def _vote_text(name: str, vote: _Vote) -> str:
     return f"{name} has voted for {'itself' if vote.candidate == name else vote.candidate} in term {vote.term}"
 
 

@@ -23,9 +23,13 @@ def compile_in(folder: str, words: Sequence[str]) -> int:
 
 def _readable(word: str, copies: Path) -> str:
     path = Path(word)
-    if path.suffix != ".java" or not path.is_file() or in_utf8(data := path.read_bytes()) == data:
+    if path.suffix != ".java" or not path.is_file():
         return word
-    (copies / path.name).write_bytes(in_utf8(data))
+    data = path.read_bytes()
+    converted = in_utf8(data)
+    if converted == data:
+        return word
+    (copies / path.name).write_bytes(converted)
     return str(copies / path.name)
 
 

@@ -1,11 +1,11 @@
 """Finds where the progress of a stalled run has ended, and what has been missing since then.
 
 A stall is proved only after thousands of events that repeat each other, so its last event says nothing about its cause.
-The search goes back to the last event that was new, and asks of the events from there on what progress needs: each
+The search goes back to the last event that was new, and checks the later events for what progress needs: each
 server has a timer, a leader keeps sending, requests get replies, followers store entries, and the leader acts on that.
 
-It runs only for a failure that is explained. It uses who has sent to whom, but never the contents of messages or of
-saves, which grading does not have.
+It runs only for a failure that is explained. It uses the senders and targets of messages, but never the contents of
+messages or saves, which grading does not have.
 """
 
 from collections import defaultdict
@@ -57,7 +57,7 @@ class Stall:
 
 
 @record
-class _Act:
+class _CallSummary:
     """A call of the student's code. `has_stored` is true if its shown log, or else the size of its save, says so."""
 
     moment: int
@@ -71,6 +71,9 @@ class _Act:
     sets_timer: bool
     timers: int
 
+    def becomes(self, role: str) -> bool:
+        return self.role == role and self.role_before != role
+
     @property
     def time(self) -> str:
         return f"{self.now_ms / 1000:.2f} s"
@@ -81,7 +84,7 @@ def stall_of(world: NodeNetwork, finding: Finding) -> Stall | None:
     if finding.symptom not in _STALLS:
         return None
     run = _StalledRun(world, finding)
-    if finding.advice not in ("", NO_ELECTION):  # The finding knows what is missing.
+    if finding.advice not in ("", NO_ELECTION):  # The finding already says what is missing.
         found = None
     elif finding.symptom is UNSTABLE or run.has_many_leaders():
         found = run.unseated_leader()
@@ -100,7 +103,7 @@ class _StalledRun:
     def __init__(self, world: NodeNetwork, finding: Finding) -> None:
         events = world.events[: finding.end]
         self._acts = _acts_of(events)
-        self._lives: dict[str, list[_Act]] = defaultdict(list)
+        self._lives: dict[str, list[_CallSummary]] = defaultdict(list)
         """The calls of each running server since its start."""
         self._cuts: set[tuple[str, str]] = set()
         self._calm_from = 0
@@ -126,11 +129,11 @@ class _StalledRun:
 
     def has_many_leaders(self) -> bool:
         """Whether elections are won again and again. Then the symptom depends on when the check happens to look."""
-        return sum(act.role == LEADER != act.role_before for act in self._calm) >= _OFTEN
+        return sum(act.becomes(LEADER) for act in self._calm) >= _OFTEN
 
     def last_news(self) -> Stall | None:
         """The last change of a role that is the first of its kind since the last fault, or else the first call."""
-        firsts: dict[tuple[str, str], _Act] = {}
+        firsts: dict[tuple[str, str], _CallSummary] = {}
         for act in self._calm:
             if act.role != act.role_before:
                 firsts.setdefault((act.role_before, act.role), act)
@@ -140,11 +143,11 @@ class _StalledRun:
         return Stall(self._calm[0].moment, f"Progress ends at {self._calm[0].time}") if self._calm else None
 
     def without_timer(self, names: Sequence[str]) -> Stall | None:
-        """One of these servers has no timer. It has erred when it took its role, or else when the last one ended."""
+        """One of these servers has no timer. The mistake is at its last change of role, or else at its last timer."""
         lives = [life for name, life in self._lives.items() if name in names and not life[-1].timers]
         if not lives:
             return None
-        life = max(lives, key=lambda one: one[-1].moment)  # Not a server that the scene has cut off.
+        life = max(lives, key=lambda calls: calls[-1].moment)  # Not a server that the scene has cut off.
         name = life[0].server
         with_timer = [place for place, act in enumerate(life) if act.timers]
         if not with_timer:
@@ -164,7 +167,9 @@ class _StalledRun:
 
     def without_reply(self) -> Stall | None:
         """A server keeps getting the requests of a leader or a candidate, and sends nothing back."""
-        asking = {(act.server, one) for act in self._late if act.role in (LEADER, CANDIDATE) for one in act.targets}
+        asking = {
+            (act.server, target) for act in self._late if act.role in (LEADER, CANDIDATE) for target in act.targets
+        }
         for sender, name in sorted(asking):
             life = self._lives.get(name, [])
             replies = [act.moment for act in life if sender in act.targets and act.role not in (LEADER, CANDIDATE)]
@@ -195,9 +200,9 @@ class _StalledRun:
 
     def unseated_leader(self) -> Stall | None:
         """The first election that begins although there is a leader."""
-        leader: _Act | None = None
+        leader: _CallSummary | None = None
         for act in self._acts.values():
-            is_election = act.role == CANDIDATE != act.role_before and act.moment > self._calm_from
+            is_election = act.becomes(CANDIDATE) and act.moment > self._calm_from
             stall = self._cause_of_election(act, leader.server) if leader and is_election else None
             if stall is not None:
                 return stall
@@ -207,7 +212,7 @@ class _StalledRun:
                 leader = None
         return None
 
-    def _cause_of_election(self, election: _Act, leader: str) -> Stall | None:
+    def _cause_of_election(self, election: _CallSummary, leader: str) -> Stall | None:
         name = election.server
         if name == leader:
             return Stall(election.moment, f"{name} leads, and starts an election at {election.time}", LEADER_TIMES_OUT)
@@ -220,14 +225,18 @@ class _StalledRun:
         if election.now_ms - last.now_ms > _HEARTBEAT_MS:
             facts = f"{leader} leads, but sends nothing to {name} between {last.time} and {election.time}"
             return Stall(last.moment, f"{facts}, when {name} starts an election", NO_HEARTBEAT)
-        heard = [act for act in earlier if (act.server, act.sender) == (name, leader) and act.moment > led[-1].moment]
-        if not heard:
-            return None  # It has timed out before it could hear of this leader.
-        facts = f"{name} hears from the leader {leader} at {heard[-1].time}, yet starts an election at {election.time}"
-        return Stall(heard[-1].moment, facts, FOLLOWER_TIMES_OUT)
+        received = [
+            act for act in earlier if (act.server, act.sender) == (name, leader) and act.moment > led[-1].moment
+        ]
+        if not received:
+            return None  # It has timed out before any message of this leader arrived.
+        facts = (
+            f"{name} hears from the leader {leader} at {received[-1].time}, yet starts an election at {election.time}"
+        )
+        return Stall(received[-1].moment, facts, FOLLOWER_TIMES_OUT)
 
     def without_commit(self) -> Stall | None:
-        """The way of the latest request ends at the leader, at a follower, or when that has stored it."""
+        """The leader does not send the latest request, a follower does not store it, or it is never committed."""
         for leader in self.leaders():
             after = [act for act in self._acts.values() if act.moment > max(self._asked_at, self._calm_from)]
             own = [act for act in after if act.server == leader and act.role == LEADER]
@@ -243,7 +252,7 @@ class _StalledRun:
                 if name not in stored_at and len(replies) >= _OFTEN:
                     facts = f"From {replies[0].time} on, {leader} hears {len(replies):,} times from {name}"
                     return Stall(replies[0].moment, f"{facts}, which never stores the request", NO_REPAIR)
-            confirmed: dict[str, _Act] = {}
+            confirmed: dict[str, _CallSummary] = {}
             for act in own:
                 if act.sender in stored_at and act.moment > stored_at[act.sender]:
                     confirmed.setdefault(act.sender, act)
@@ -254,13 +263,13 @@ class _StalledRun:
         return None
 
 
-def _is_alike(one: _Act, other: _Act) -> bool:
+def _is_alike(one: _CallSummary, other: _CallSummary) -> bool:
     return (one.server, one.sender) == (other.server, other.sender)
 
 
-def _acts_of(events: Sequence[Step | Handled]) -> dict[int, _Act]:
+def _acts_of(events: Sequence[Step | Handled]) -> dict[int, _CallSummary]:
     """The calls that have returned, by their moments."""
-    acts: dict[int, _Act] = {}
+    acts: dict[int, _CallSummary] = {}
     roles: dict[str, str] = {}
     sizes: dict[str, int] = {}
     log_ends: dict[str, tuple[int, list[int]]] = {}
@@ -279,12 +288,12 @@ def _acts_of(events: Sequence[Step | Handled]) -> dict[int, _Act]:
             size = size_of(saves[-1])
             has_stored = abs(size - sizes.get(name, size)) >= MIN_ENTRY_BYTES
             sizes[name] = size
-        acts[moment] = _Act(
+        acts[moment] = _CallSummary(
             moment=moment,
             now_ms=event.now_ms,
             server=name,
-            sender=event.received[0] if event.received else None,
-            targets=frozenset(packet[1] for packet in event.sent),
+            sender=event.received.source if event.received else None,
+            targets=frozenset(packet.target for packet in event.sent),
             role_before=roles.get(name, turn.role),
             role=turn.role,
             has_stored=has_stored,

@@ -1,9 +1,9 @@
-"""Tells a failed run: the few sentences that matter, the messages and prints of the moment, and a trace."""
+"""Describes a failed run: the few sentences that matter, the messages and prints of the moment, and a trace."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from tfraft.course.final.network import Handled
+from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.picture import MessageLabels, message_text, show
 from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.symptoms import Finding
@@ -35,44 +35,52 @@ class RunStory:
                 if event.turn is not None:
                     terms[event.server] = event.turn.term
                     labels.on_turn(event.server, event.turn)
-                for source, target, message, _, number in event.sent if self._is_near(place) else ():
-                    self._labels[number] = labels.labelled(source, target, terms[source], message)
+                if self._is_near(place):
+                    for packet in event.sent:
+                        label = labels.labelled(packet.source, packet.target, terms[packet.source], packet.message)
+                        self._labels[packet.number] = label
 
     def _is_near(self, place: int) -> bool:
-        return 0 <= self._finding.moment + _NEAR // 5 - place < _NEAR or self._finding.end - place < _NEAR
+        last_near_mistake = self._finding.moment + _NEAR // 5
+        is_near_mistake = last_near_mistake - _NEAR < place <= last_near_mistake
+        is_near_proof = place > self._finding.end - _NEAR
+        return is_near_mistake or is_near_proof
 
     def _label(self, number: int) -> OwnMessage:
         if number not in self._labels:
-            source, target, message, *_ = self._world.sent[number]
-            self._labels[number] = MessageLabels().labelled(source, target, 0, message)
+            packet = self._world.sent[number]
+            self._labels[number] = MessageLabels().labelled(packet.source, packet.target, 0, packet.message)
         return self._labels[number]
 
     def sentences(self) -> list[str]:
         """The requests that take part, and the elections and faults that are closest to them."""
         calls = [self._world.calls[place] for place in self._finding.calls]
         own = {int(at) - 1 for call in calls for at in (*call.sent_at[:2], call.answered_at) if at <= len(self._events)}
-        told = {place: event for place, event in enumerate(self._events) if isinstance(event, Step) and event.text}
-        own &= told.keys()  # Many copies of a request are told in one sentence.
-        others = [place for place, step in told.items() if step.action not in ("ClientRequest", "Reply")]
+        with_text = {place: event for place, event in enumerate(self._events) if isinstance(event, Step) and event.text}
+        own &= with_text.keys()  # Many copies of a request share one sentence.
+        others = [place for place, step in with_text.items() if step.action not in ("ClientRequest", "Reply")]
         is_about_entries = not calls and self._finding.symptom is not None and self._finding.symptom.leads_to
         if is_about_entries or (calls and self._world.is_calm(self._finding.end)):
-            others = list(told)  # The entries come from these requests.
+            others = list(with_text)  # The entries come from these requests.
         others.sort(key=lambda place: min(abs(place - at) for at in (self._finding.moment, self._finding.end)))
         chosen = sorted({*own, *others[: MAX_SENTENCES - len(own)]})
         left_out = [place for place in others if place not in chosen]
         lines = []
         for before, place in zip([-1, *chosen], chosen, strict=False):
-            lines += ["…"] * any(before < one < place for one in left_out) + [told[place].text]
+            if any(before < skipped < place for skipped in left_out):
+                lines.append("…")
+            lines.append(with_text[place].text)
         return lines
 
     def messages(self) -> list[str]:
         """The last messages that have arrived before the mistake, without repeated heartbeats."""
         arrived = [(event, event.received) for event in self._calls_before_moment() if event.received]
-        lines = [
-            f"{event.now_ms / 1000:.2f} s  {packet[0]} → {packet[1]}  {message_text(self._label(packet[4]))}"
-            for event, packet in arrived
-            if not self._label(packet[4]).is_routine or event in (one for one, _ in arrived[-2:])
-        ]
+        last_two = [event for event, _ in arrived[-2:]]
+        lines = []
+        for event, packet in arrived:
+            label = self._label(packet.number)
+            if not label.is_routine or event in last_two:
+                lines.append(f"{event.now_ms / 1000:.2f} s  {packet.source} → {packet.target}  {message_text(label)}")
         return list(dict.fromkeys(lines))[-MAX_MESSAGES:]
 
     def printed(self) -> str:
@@ -89,7 +97,7 @@ class RunStory:
         """The run as a trace that opens at the mistake, with `sign` as its caption, and ends with `text`."""
         servers = {name: Server(name, self._world.names, [], 0) for name in self._world.names}
         maker = StepMaker()
-        steps = list[Step]()
+        steps: list[Step] = []
         opens_at = 0
         for place, event in enumerate(self._events):
             if isinstance(event, Handled):
@@ -109,11 +117,19 @@ class RunStory:
 
     def _steps_of(self, event: Handled, server: Server, maker: StepMaker, has_messages: bool) -> Iterator[Step]:
         t = event.now_ms / 1000
-        action, text = (event.turn and show(server, event.turn)) or ("Receive" if event.received else "Look", "")
-        packet = event.received if has_messages else None
-        received = packet and Sent(packet[4], packet[0], packet[1], self._label(packet[4]))
+        change = show(server, event.turn) if event.turn else None
+        if change:
+            action, text = change
+        else:
+            action = "Receive" if event.received else "Look"
+            text = ""
+        received = self._as_sent(event.received) if has_messages and event.received else None
         step = maker.step(t, action, server, text, "", received)
         if step.state or step.log or step.message:
             yield step
-        for source, target, _, _, number in event.sent if has_messages else ():
-            yield maker.step(t, "Send", server, "", "", Sent(number, source, target, self._label(number)))
+        if has_messages:
+            for packet in event.sent:
+                yield maker.step(t, "Send", server, "", "", self._as_sent(packet))
+
+    def _as_sent(self, packet: Packet) -> Sent:
+        return Sent(packet.number, packet.source, packet.target, self._label(packet.number))

@@ -255,7 +255,7 @@ RESULT_CHANGES: Final = Symptom(
     EXECUTED_TWICE,
 )
 
-# --- Advice if it is known which role has erred ---
+# --- Advice if it is known which role has made the mistake ---
 
 FOLLOWER_COMMITS: Final = (
     "A follower has committed an entry that no leader has committed. Does a follower commit only up to the last entry "

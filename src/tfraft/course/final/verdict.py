@@ -1,6 +1,6 @@
 """Checks a whole node: the scenes, then random runs, then the search for failures.
 
-A failure never ends the hunt for a violation of safety, because an unsafe node must not outscore a safe one. A scene
+A failure never ends the search for a violation of safety, because an unsafe node must not outscore a safe one. A scene
 does not fail for a symptom of a later milestone, such as a missing save in a scene about the log. That counts against
 the first scene of the later milestone which is about this symptom.
 """
@@ -76,12 +76,13 @@ class NodeCheck:
         self._scenes = scenes
         self._failures: dict[str, list[RunFailure]] = {}
         self._failed: list[str] = []
-        self._seeds = self._passed_seeds = 0
+        self._seeds = 0
+        self._passed_seeds = 0
         self._searched = 0
         self._prepared: dict[Play, DirectedNetwork] = {}
         self._errors = 0
         """The number of runs after the scenes in which the code has raised."""
-        self._is_mute = True
+        self._has_never_answered = True
         """Whether no client has received an answer yet."""
         self._fatal: RunFailure | None = None
         """The failure after which the program could not be called any more."""
@@ -112,7 +113,8 @@ class NodeCheck:
             scene = random_play(number + 1, first_seed + number)
             has_failed = bool(self._failures)
             self._errors += self._play(scene, first_seed + number, has_failed=has_failed)
-            self._passed_seeds += not self._failures
+            if not self._failures:
+                self._passed_seeds += 1
             if not has_failed:
                 on_result(scene.title, not self._failures)
         if not self._failed and all(scene in self._scenes for scene in SCENES):
@@ -122,9 +124,12 @@ class NodeCheck:
 
     def _has_seen_enough(self, stops_early: bool) -> bool:
         """Whether further runs cannot change the grade, or would take too long."""
-        if self._is_mute or self._errors > 2 * _MAX_ERRORS:
+        if self._has_never_answered or self._errors > 2 * _MAX_ERRORS:
             return True
-        return any(stops_early or one.finding.rule.is_safety for some in self._failures.values() for one in some)
+        failures = [failure for of_scene in self._failures.values() for failure in of_scene]
+        if stops_early:
+            return bool(failures)
+        return any(failure.finding.rule.is_safety for failure in failures)
 
     def _search(self, search: FailureSearch, stops_early: bool, on_progress: OnProgress) -> None:
         for scene in search.scenes():
@@ -140,13 +145,15 @@ class NodeCheck:
             self._failures[scene.title] = []  # Each would take a thousand writes to find the same.
         else:
             self._play(scene, seed)
-        self._failed = [one.title for one in self._scenes if one.title in self._failures]
+        self._failed = [other.title for other in self._scenes if other.title in self._failures]
 
     @property
     def first(self) -> RunFailure | None:
         """The failure to explain."""
         failures = self._in_order()
-        return self._fatal or (_clearest(failures) if failures else None)
+        if self._fatal:
+            return self._fatal
+        return _clearest(failures) if failures else None
 
     def report(self) -> Report:
         """The result so far. It takes a few more runs."""
@@ -155,24 +162,43 @@ class NodeCheck:
         failures = self._in_order()
         cost = None if self._fatal else write_cost(self._program)
         not_shown = tuple(sorted(what for what, is_shown in self._shows.items() if not is_shown))
+        passing = Report(
+            passed=titles,
+            failed=[],
+            seeds=self._seeds,
+            wanted_seeds=self._seeds,
+            failure=None,
+            cost=cost,
+            searched=self._searched,
+            not_shown=not_shown,
+        )
         if first is None:
-            return Report(titles, [], self._seeds, self._seeds, None, (), None, cost, self._searched, not_shown)
+            return passing
         failed = titles if self._fatal else self._failed
         failure = self._explained(first)
-        rules = tuple(dict.fromkeys((failure.mistake.rule, *(one.finding.rule for one in (first, *failures)))))
-        unsafe = [one for one in failures if one.finding.rule.is_safety and not first.finding.rule.is_safety]
-        hidden = explained(_clearest(unsafe)) if unsafe and failure.mistake.rule is not DISCARDS_MEMORY else None
-        passed = [title for title in titles if title not in failed]
-        seeds = self._passed_seeds
-        return Report(passed, failed, seeds, self._seeds, failure, rules, hidden, cost, self._searched, not_shown)
+        rules = [failure.mistake.rule, first.finding.rule]
+        rules += [other.finding.rule for other in failures]
+        unsafe = [other for other in failures if other.finding.rule.is_safety]
+        unsafe_failure = None
+        if unsafe and not first.finding.rule.is_safety and failure.mistake.rule is not DISCARDS_MEMORY:
+            unsafe_failure = explained(_clearest(unsafe))
+        return replace(
+            passing,
+            passed=[title for title in titles if title not in failed],
+            failed=failed,
+            seeds=self._passed_seeds,
+            failure=failure,
+            broken_rules=tuple(dict.fromkeys(rules)),
+            unsafe_failure=unsafe_failure,
+        )
 
     def _in_order(self) -> list[RunFailure]:
         # In the order of the scenes, because one can be charged with a failure before it is played.
         titles = dict.fromkeys([*self._failed, *self._failures])
-        return [one for title in titles for one in sorted(self._failures[title], key=partial(_rank, title))]
+        return [failure for title in titles for failure in sorted(self._failures[title], key=partial(_rank, title))]
 
     def _explained(self, failure: RunFailure) -> FailedRun:
-        """The run is played again in new processes, to tell a mistake in Raft from variables that a process keeps."""
+        """Plays the run again in new processes, to distinguish a mistake in Raft from leftover global variables."""
         if failure is self._fatal or failure.finding.symptom is UNBOUNDED:
             return explained(failure)
         remark = ""
@@ -192,7 +218,9 @@ class NodeCheck:
         self._program.use_new_processes(True)
         try:
             world = failure.run.played(self._program)
-            alike = (one for one in failures_of(failure.scene, world) if one.finding.symptom is failure.finding.symptom)
+            alike = (
+                other for other in failures_of(failure.scene, world) if other.finding.symptom is failure.finding.symptom
+            )
             timers = [list(host.timers.values()) for host in world.hosts.values()]
             return (world.now_ms, len(world.events), timers), next(alike, None)
         finally:
@@ -202,20 +230,25 @@ class NodeCheck:
         """Returns the number of runs in which the code has raised."""
         errors = 0
         for play in scene.plays:
-            own = [one for one in self._failures.get(scene.title, []) if _rank(scene.title, one) == (False, False)]
+            charged = self._failures.get(scene.title, [])
+            own = [found for found in charged if found.scene.title == scene.title and not found.is_of_later_milestone]
             is_decided = has_failed or bool(own)
-            if any(one.is_harm or one.finding.symptom is UNBOUNDED for one in own):
+            if any(found.is_harm or found.finding.symptom is UNBOUNDED for found in own):
                 break
-            if errors >= _MAX_ERRORS or (is_decided and self._is_mute):
+            if errors >= _MAX_ERRORS or (is_decided and self._has_never_answered):
                 break
             run = NodeRun(scene, play, seed, _IMPATIENCE_MS if is_decided else PATIENCE_MS, self._has_flooded)
             world = run.played(self._program, prepared=self._prepared)
-            self._has_flooded |= FLOOD in world.findings
-            self._never_compacts |= UNBOUNDED in world.findings and not world.findings[UNBOUNDED].advice
-            self._is_mute &= not any(call.is_answered for call in world.calls)
+            if FLOOD in world.findings:
+                self._has_flooded = True
+            if UNBOUNDED in world.findings and not world.findings[UNBOUNDED].advice:
+                self._never_compacts = True
+            if any(call.is_answered for call in world.calls):
+                self._has_never_answered = False
             self._note_shown(world)
-            errors += None in world.findings
-            for failure in (replace(one, run=run) for one in failures_of(scene, world)):
+            if world.has_raised:
+                errors += 1
+            for failure in (replace(found, run=run) for found in failures_of(scene, world)):
                 if self._fatal is None and failure.finding.error and failure.finding.error.is_fatal:
                     self._fatal = failure
                 if failure.finding.rule.is_safety or not is_decided:
@@ -238,14 +271,16 @@ class NodeCheck:
                     self._shows["log"] = True
 
     def _charge(self, failure: RunFailure) -> None:
+        """Count a failure against its scene or, if it belongs to a later milestone, against a scene of that."""
         scene = failure.scene
         symptom = failure.finding.symptom
-        later = [one for one in self._scenes if one.milestone is failure.milestone > scene.milestone]
-        if later:
-            scene = next((one for one in later if symptom and one.symptom in (symptom, symptom.leads_to)), later[0])
+        later = [other for other in self._scenes if other.milestone is failure.milestone]
+        if later and failure.is_of_later_milestone:
+            about_symptom = (other for other in later if symptom and other.symptom in (symptom, symptom.leads_to))
+            scene = next(about_symptom, later[0])
         known = self._failures.setdefault(scene.title, [])
         kind = symptom, failure.scene.title, failure.milestone
-        if not any((one.finding.symptom, one.scene.title, one.milestone) == kind for one in known):
+        if not any((earlier.finding.symptom, earlier.scene.title, earlier.milestone) == kind for earlier in known):
             known.append(failure)
 
 
@@ -255,12 +290,16 @@ def _rank(title: str, failure: RunFailure) -> tuple[bool, bool]:
 
 
 def _clearest(failures: Sequence[RunFailure]) -> RunFailure:
-    """The first failure, or a later one that shows the harm to which it leads, or is unsafe instead of a stall."""
+    """The failure to explain, usually the first one.
+
+    A violation of safety in the same milestone replaces a stall. A failure that shows harm replaces a sign of it."""
     first = failures[0]
     if first.finding.rule.guarantee is Guarantee.PROGRESS:
-        unsafe = [one for one in failures if one.finding.rule.is_safety and one.milestone is first.milestone]
-        first = max(unsafe, key=lambda one: one.is_harm, default=first)
+        unsafe = [
+            failure for failure in failures if failure.finding.rule.is_safety and failure.milestone is first.milestone
+        ]
+        first = max(unsafe, key=lambda failure: failure.is_harm, default=first)
     harm = first.finding.symptom.leads_to if first.finding.symptom else None
-    alike = [one for one in failures if harm is not None and one.finding.symptom in (harm, TWO_LEADERS)]
-    same_cause = (one for one in alike if one.cause and one.cause.symptom is first.finding.symptom)
+    alike = [failure for failure in failures if harm is not None and failure.finding.symptom in (harm, TWO_LEADERS)]
+    same_cause = (failure for failure in alike if failure.cause and failure.cause.symptom is first.finding.symptom)
     return next(same_cause, alike[0] if alike else first)

@@ -1,13 +1,14 @@
-"""Which servers had a part in an answer. This needs no knowledge of the design of the messages.
+"""Finds the servers that took part in an answer. This works for any design of the messages.
 
-A server has heard of a request if a chain of messages leads from the request to it. An answer can depend only on
-servers from which such a chain leads back to the one that answers. If the others are a majority, they could have gone
-on without noticing anything: a write could be lost, and a read could be stale. The same holds for the servers that have
-saved something since they heard of a write, because all servers can crash at once. So this is a necessary condition for
-any correct design, and it shows a mistake at the first answer, without the faults that would turn it into harm.
+A request has reached a server if a chain of messages leads from the request to that server. An answer can depend only
+on servers from which such a chain leads back to the server that answers. If the other servers are a majority, they
+could have continued on their own: a write could be lost, and a read could be stale. The same holds for the servers that
+have saved something since a write reached them, because all servers can crash at once. So this is a necessary condition
+for any correct design, and it shows a mistake at the first answer, without the faults that would turn it into harm.
 
-What a server or a message knows is a set of bits in an integer. Each request has one bit that says that it exists, one
-for each server that has heard of it, and one for each that has saved since.
+The knowledge of a server is a set of bits in an integer, and each message carries that of its sender, like a vector
+clock. Each request has one bit that says that it exists, one for each server that it has reached, and one for each
+server that has saved since then.
 """
 
 from collections.abc import Sequence
@@ -29,34 +30,40 @@ class Witnesses:
     def __init__(self, names: Sequence[str]) -> None:
         self._names = names
         self._width = 1 + 2 * len(names)
-        self._heard = {name: 1 + place for place, name in enumerate(names)}
+        self._reached = {name: 1 + place for place, name in enumerate(names)}
         self._saved = {name: 1 + len(names) + place for place, name in enumerate(names)}
         self._requests = 0
 
     def of_request(self, place: int) -> int:
-        """What the request with this place in the history knows."""
+        """The knowledge that the request with this place in the history exists."""
         bit = 1 << (self._width * place)
         self._requests |= bit
         return bit
 
-    def after_hearing(self, name: str, knows: int) -> int:
-        """What a server knows that has just learned this."""
-        return knows | (knows & self._requests) << self._heard[name]
+    def after_receiving(self, name: str, knowledge: int) -> int:
+        """Add that all requests in this knowledge have reached this server."""
+        return knowledge | ((knowledge & self._requests) << self._reached[name])
 
-    def after_saving(self, name: str, knows: int) -> int:
-        """What a server knows after a save."""
-        return knows | (knows & self._requests) << self._saved[name]
+    def after_saving(self, name: str, knowledge: int) -> int:
+        """Add that this server has saved since the requests in this knowledge reached it."""
+        return knowledge | ((knowledge & self._requests) << self._saved[name])
 
-    def violation(self, server: str, place: int, knows: int, is_read: bool) -> SeenSymptom | None:
+    def violation(self, server: str, place: int, knowledge: int, is_read: bool) -> SeenSymptom | None:
         """What is wrong if a server with this knowledge answers a request."""
-        bits = knows >> (self._width * place)
-        heard, saved = ([name for name, bit in ones.items() if bits >> bit & 1] for ones in (self._heard, self._saved))
+        bits = knowledge >> (self._width * place)
+        reached = [name for name, bit in self._reached.items() if (bits >> bit) & 1]
+        saved = [name for name, bit in self._saved.items() if (bits >> bit) & 1]
         # Exactly half is enough here, because the other half cannot elect a leader.
-        if 2 * len(heard) < len(self._names):
-            facts = f"as far as it can know, {_only(heard)} has heard of it"
+        if 2 * len(reached) < len(self._names):
+            facts = f"as far as it can know, {_only(reached)} has heard of it"
             return SeenSymptom(EARLY_READ if is_read else EARLY_WRITE, facts)
         if not is_read and 2 * len(saved) < len(self._names):
-            advice = FOLLOWER_DOES_NOT_SAVE if server in saved else LEADER_DOES_NOT_SAVE if saved else ""
+            if server in saved:
+                advice = FOLLOWER_DOES_NOT_SAVE
+            elif saved:
+                advice = LEADER_DOES_NOT_SAVE
+            else:
+                advice = ""
             return SeenSymptom(UNSAVED_WRITE, f"as far as it can know, {_only(saved)} has saved it", advice)
         return None
 

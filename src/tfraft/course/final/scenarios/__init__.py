@@ -1,1 +1,12 @@
-"""The scenes of the final step, their runs, and the moves of which the runs are made."""
+"""The scenes of the final step, their runs, and the moves of which the runs are made.
+
+moves           what scenes are made of, the audit at the end of each run, and its continuations after crashes
+plays           the runs of the scenes about elections, the log and crashes
+past_plays      the runs in which a server has state left from an earlier term or role
+repair_plays    the runs in which a log is repaired in several messages
+client_plays    the runs about reads and repeated requests
+scenes          the scenes by milestone, and random runs
+long_logs       moves that write until a node takes a snapshot
+snapshot_scenes the scenes about snapshots
+cost            messages and bytes per write, and the scenes about waste
+"""

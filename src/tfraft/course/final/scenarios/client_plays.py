@@ -110,11 +110,12 @@ def repeated_request(world: DirectedNetwork, verb: str, leader: str, restarts: b
     world.loses_answers = True
     second = world.request("s1", verb, RETRY_MS)
     world.loses_answers = False
-    world.tell("Tell", "s1", f"the answer to {second} is lost")
+    world.narrate("Tell", "s1", f"the answer to {second} is lost")
     world.request("s1", "GET")
     world.request("s1")
-    for name in world.names if restarts else ():
-        world.restart(name)
+    if restarts:
+        for name in world.names:
+            world.restart(name)
     world.elect(leader, *world.names)
     for call in (second, second, first):
         world.ask_again(leader, call)

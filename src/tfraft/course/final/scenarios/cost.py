@@ -37,12 +37,13 @@ def _cost_of_writes(world: DirectedNetwork, size_bytes: int) -> WriteCost:
     before = len(world.sent)
     for _ in range(_WRITES):
         _write(world, size_bytes)
-    sizes = [size_of(packet[2]) for packet in world.sent[before:]]
+    sizes = [size_of(packet.message) for packet in world.sent[before:]]
     return WriteCost(round(len(sizes) / _WRITES, 1), sum(sizes) // _WRITES)
 
 
 def _write(world: DirectedNetwork, size_bytes: int) -> None:
-    world.serve(verb="SET", key="data", text=random.Random(len(world.calls)).randbytes(size_bytes // 2).hex())
+    rng = random.Random(len(world.calls))
+    world.serve(verb="SET", key="data", text=rng.randbytes(size_bytes // 2).hex())
 
 
 def _large_writes(world: DirectedNetwork) -> None:
@@ -58,13 +59,13 @@ def _idle(world: DirectedNetwork) -> None:
     """Several times, because the log can be empty right after a snapshot."""
 
     def is_large() -> bool:
-        return any(size_of(packet[2]) > MAX_IDLE_MESSAGE_BYTES for packet in world.sent[-2:])
+        return any(size_of(packet.message) > MAX_IDLE_MESSAGE_BYTES for packet in world.sent[-2:])
 
     for _ in range(3):
         _write(world, LARGE_BYTES)
         world.run(ATTEMPT_MS // 3)
         if world.run(ATTEMPT_MS // 3, is_large):
-            size, source, target = max((size_of(packet[2]), *packet[:2]) for packet in world.sent[-2:])
+            size, source, target = max((size_of(packet.message), *packet.link) for packet in world.sent[-2:])
             facts = f"a second after the last write, {source} still sends {size:,} bytes to {target} in one message"
             raise world.stalled(WASTE, f"{facts}; the limit is {MAX_IDLE_MESSAGE_BYTES:,}")
 

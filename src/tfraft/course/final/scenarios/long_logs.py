@@ -32,10 +32,11 @@ class SavedSizes:
         self.has_compacted = False
         """Whether the last write has caused a snapshot."""
         self.has_discarded = False
-        """Whether all entries are gone that it had at first."""
+        """Whether it has discarded all entries that it had at first."""
         self._world = world
         self._saves = world.hosts[name].saves
-        self._writes = self._compacted_at = 0
+        self._writes = 0
+        self._compacted_at = 0
         self._growths: list[int] = []
 
     def update(self) -> None:
@@ -43,7 +44,7 @@ class SavedSizes:
         host = self._world.hosts[self.name]
         before = self.size
         self.size = size_of(host.disk)
-        self._writes = self._writes + 1
+        self._writes += 1
         has_grown = self.size - before >= MIN_ENTRY_BYTES
         self.has_compacted = not has_grown and (host.saves > self._saves or not host.saves)
         self._saves = host.saves
@@ -51,8 +52,9 @@ class SavedSizes:
             self._growths.append(self.size - before)
         elif self.has_compacted:
             self._compacted_at = self._writes
-        usual = sorted(self._growths[-20:]) or [MIN_ENTRY_BYTES]
-        if self._compacted_at and self.size < 0.8 * usual[len(usual) // 4] * self._writes:
+        growths = sorted(self._growths[-20:]) or [MIN_ENTRY_BYTES]
+        entry_bytes = growths[len(growths) // 4]  # The lower quartile, as a cautious estimate.
+        if self._compacted_at and self.size < 0.8 * entry_bytes * self._writes:
             self.has_discarded = True
         if self._writes - self._compacted_at > _PATIENCE or self._writes > 3 * _PATIENCE:
             facts = f"what {self.name} saves has grown to {self.size:,} bytes in {self._writes:,} writes"
@@ -88,17 +90,17 @@ def fill(
     """Write until these servers have discarded all entries that they have now, and the first has just taken a snapshot.
 
     Returns the smallest size that each has saved without those entries."""
-    world.tell("Tell", None, f"clients write until {' and '.join(names)} have replaced their entries by snapshots")
+    world.narrate("Tell", None, f"clients write until {' and '.join(names)} have replaced their entries by snapshots")
     servers = [SavedSizes(world, name) for name in names]
-    smallest = dict[str, int]()
+    smallest: dict[str, int] = {}
     while not (servers[0].has_compacted and servers[0].has_discarded and len(smallest) == len(names)):
         write(world, names, send)
         if size_of(world.hosts[names[0]].disk) < servers[0].size:
             world.run(RETRY_MS // 2)  # The followers learn of the commit, and may do the same.
-        for one in servers:
-            one.update()
-            if one.has_discarded:
-                smallest[one.name] = min(one.size, smallest.get(one.name, one.size))
+        for server in servers:
+            server.update()
+            if server.has_discarded:
+                smallest[server.name] = min(server.size, smallest.get(server.name, server.size))
     world.run(RETRY_MS // 2)
     return smallest
 
@@ -117,7 +119,7 @@ def until_snapshot(world: DirectedNetwork, *names: str) -> int:
 def approach_snapshot(world: DirectedNetwork, writes_left: int) -> None:
     """Elect s1 in a new cluster, and write until its second snapshot is about this many writes away."""
     world.elect("s1", *world.names)
-    world.tell("Tell", None, "clients write until shortly before the second snapshot")
+    world.narrate("Tell", None, "clients write until shortly before the second snapshot")
     for _ in range(until_snapshot(world, *world.names) - writes_left):
         write(world, world.names)
     world.run(RETRY_MS // 2)
@@ -126,5 +128,5 @@ def approach_snapshot(world: DirectedNetwork, writes_left: int) -> None:
 def read_all(world: DirectedNetwork, leader: str, *voters: str) -> None:
     """Try to elect a server, and read all keys there."""
     world.elect(leader, *voters)
-    for key in dict.fromkeys(call.command[1] for call in world.calls):
+    for key in dict.fromkeys(call.key for call in world.calls):
         write(world, (leader, *voters), lambda world, name, key=key: world.ask(name, "GET", key))  # type: ignore[misc]

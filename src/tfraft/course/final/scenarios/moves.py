@@ -70,24 +70,28 @@ class DirectedNetwork(NodeNetwork):
             host.clock_runs = name in names
 
     def elect(self, name: str, *voters: str, role: str = LEADER) -> None:
-        """Try to give a server this role in the latest term, and stop before others hear of it.
+        """Try to give a server this role in the latest term, and stop before its next messages arrive.
 
         It reaches only the voters, and only its own clock runs."""
         host = self.hosts[name]
-        others = [self.hosts[one] for one in voters if one != name]
-        least = host.term + (role == CANDIDATE)
+        others = [self.hosts[voter] for voter in voters if voter != name]
+        min_term = host.term + 1 if role == CANDIDATE else host.term
 
         def has_role() -> bool:
-            return host.role == role and host.term >= least and all(host.term >= one.term for one in others)
+            return host.role == role and host.term >= min_term and all(host.term >= other.term for other in others)
 
         def attempt() -> bool:
             """Returns False if the voters have ignored it."""
             self.connect([name, *voters])
             self.run_clocks([name])
-            term = max(one.term for one in (host, *others))
-            trials = host.trials
-            self.run(ATTEMPT_MS, lambda: has_role() or max(host.term - term, host.trials - trials) >= _ROUNDS)
-            return has_role() or all(one.term > term for one in others if one.is_up)
+            term = max(server.term for server in (host, *others))
+            pre_votes = host.pre_votes
+
+            def has_tried_enough() -> bool:
+                return host.term - term >= _ROUNDS or host.pre_votes - pre_votes >= _ROUNDS
+
+            self.run(ATTEMPT_MS, lambda: has_role() or has_tried_enough())
+            return has_role() or all(other.term > term for other in others if other.is_up)
 
         if host.is_up and not attempt():
             # In some designs, a server refuses its vote until its own election timeout has elapsed (§4.2.3).
@@ -97,11 +101,11 @@ class DirectedNetwork(NodeNetwork):
             attempt()
 
     def _time_out(self, name: str) -> None:
-        """Let the election timer of a server elapse that is cut off. What it sends is lost, or it would win itself."""
+        """Let the election timer of a cut-off server elapse. Its messages are lost, or it would win the election."""
         host = self.hosts[name]
-        before = host.term, host.trials
+        before = host.term, host.pre_votes
         self.run_clocks([name])
-        self.run(ATTEMPT_MS // 2, lambda: (host.term, host.trials) != before)
+        self.run(ATTEMPT_MS // 2, lambda: (host.term, host.pre_votes) != before)
         self.settle()
 
     def settle(self) -> None:
@@ -113,7 +117,7 @@ class DirectedNetwork(NodeNetwork):
         """Let only the leader's clock run, and stop it when it has sent something to a server that it reaches."""
         before = len(self.sent)
         self.run_clocks([leader])
-        self.run(ATTEMPT_MS, lambda: any(packet[:2] in self.links for packet in self.sent[before:]))
+        self.run(ATTEMPT_MS, lambda: any(packet.link in self.links for packet in self.sent[before:]))
         self.run_clocks([])
 
     def delay_timers(self, *names: str) -> None:
@@ -129,7 +133,8 @@ class DirectedNetwork(NodeNetwork):
         requests = [self.between(candidate, voter) for voter in voters]
         self.connect([candidate, *voters])
         for is_later in (False, True):
-            self.delay_timers(*voters * is_later)
+            if is_later:
+                self.delay_timers(*voters)
             for packets in requests:
                 self.delayed(packets)
             self.settle()
@@ -150,8 +155,10 @@ class DirectedNetwork(NodeNetwork):
         host = self.hosts[name]
         saves = host.saves
         call = self.ask(name, verb, key)
-        ms = ms if host.role == LEADER else 3 * TICK_MS
-        if not self.run(min(ms, RETRY_MS), lambda: call.answered_by) and ms > RETRY_MS:
+        if host.role != LEADER:
+            ms = 3 * TICK_MS
+        is_answered = self.run(min(ms, RETRY_MS), lambda: call.answered_by)
+        if not is_answered and ms > RETRY_MS:
             if host.saves == saves:  # A leader may ignore requests until it has committed its no-op.
                 self.ask_again(name, call)
             self.run(ms - RETRY_MS, lambda: call.answered_by)
@@ -170,15 +177,17 @@ class DirectedNetwork(NodeNetwork):
 
     def pile_up(self, name: str, call: ClientCall) -> None:
         """Give a leader that is cut off more copies of a request than most designs put into one message."""
-        self.tell("Tell", name, f"{call.client} sends {call} to {name} {_PILE} more times, to make its log long")
+        self.narrate("Tell", name, f"{call.client} sends {call} to {name} {_PILE} more times, to make its log long")
         for _ in range(_PILE):
-            self.ask_again(name, call, is_told=False)
+            self.ask_again(name, call, in_story=False)
         self.run(TICK_MS)
 
     def delayed(self, packets: Sequence[Packet]) -> None:
         """Deliver old messages of one link."""
         if packets:
-            self.tell("Tell", packets[0][1], f"old messages of {packets[0][0]} arrive at {packets[0][1]}")
+            self.narrate(
+                "Tell", packets[0].target, f"old messages of {packets[0].source} arrive at {packets[0].target}"
+            )
             self.repeat(packets)
 
     def serve(self, *names: str, verb: str = "APPEND", key: str = "x", text: str = "") -> None:
@@ -195,7 +204,7 @@ class DirectedNetwork(NodeNetwork):
 
         def leaders() -> list[str]:
             found = [(host.term, name) for name, host in zip(names, hosts, strict=True) if host.role == LEADER]
-            return [name for term, name in sorted(found) if 2 * sum(one.term <= term for one in hosts) > len(hosts)]
+            return [name for term, name in sorted(found) if 2 * sum(other.term <= term for other in hosts) > len(hosts)]
 
         self.run(self.patience_ms // 2, leaders)
         term = max(host.term for host in hosts)
@@ -208,7 +217,8 @@ class DirectedNetwork(NodeNetwork):
         """Send requests to the leaders among these servers until all are answered. Raises Stalled if time runs out."""
         # A slow design needs two heartbeats to repair each entry, and each copy of a request can be one.
         copies = sum(len(call.sent_at) for call in self.calls)
-        end_ms = self.now_ms + self.patience_ms * (1 + (copies >= 20) + copies // 40)
+        factor = 1 if copies < 20 else 2 + copies // 40
+        end_ms = self.now_ms + self.patience_ms * factor
         pause_ms = RETRY_MS
         leader = self.require_leader(names)
         again = list(self.waiting.values())
@@ -231,14 +241,19 @@ class DirectedNetwork(NodeNetwork):
         """`terms` are those of the leaders in the second half of the time."""
         call = next(iter(self.waiting.values()))
         facts = f"{call.client} has sent {call} for at least {self.patience_ms // 1000} s in vain; {self._roles(names)}"
-        symptom = NO_LEADER if set(terms) == {None} else UNSTABLE if len(set(terms)) > 2 else NO_ANSWER
+        if set(terms) == {None}:
+            symptom = NO_LEADER
+        elif len(set(terms)) > 2:
+            symptom = UNSTABLE
+        else:
+            symptom = NO_ANSWER
         finding = replace(self.stalled(symptom, facts).finding, calls=[call.place])
         if symptom is NO_ANSWER and new.is_answered:
             finding = replace(finding, advice=NO_SECOND_ANSWER, milestone=Milestone.CLIENTS)
         return Stalled(finding)
 
     def _roles(self, names: Sequence[str]) -> str:
-        return ", ".join(f"{one} is a {self.hosts[one].role} in term {self.hosts[one].term}" for one in names)
+        return ", ".join(f"{name} is a {self.hosts[name].role} in term {self.hosts[name].term}" for name in names)
 
     # --- The end of a run ---
 
@@ -253,7 +268,7 @@ class DirectedNetwork(NodeNetwork):
                 self.restart(name)
         names = [name for name, host in self.hosts.items() if host.is_up] or self.names
         if len(self.links) < len(self.names) ** 2:
-            self.tell("Tell", None, "all links work again")
+            self.narrate("Tell", None, "all links work again")
         self.connect(self.names)
         self.run_clocks(names)
         if milestone is Milestone.ELECTIONS:
@@ -268,14 +283,16 @@ class DirectedNetwork(NodeNetwork):
     def checkpoint(self, *majorities: Sequence[str]) -> None:
         """Remember this moment for `after_crashes`. By default, one bare majority begins with each server."""
         size = len(self.names)
-        majorities = majorities or tuple((self.names * 2)[first : first + size // 2 + 1] for first in range(size))
+        if not majorities:
+            ring = self.names * 2
+            majorities = tuple(ring[first : first + size // 2 + 1] for first in range(size))
         hosts = {
             name: NodeHost(
-                disk=host.promised,
-                promised=host.promised,
+                disk=host.disk_at_last_send,
+                disk_at_last_send=host.disk_at_last_send,
                 has_late_save=host.has_late_save,
                 clock_ms=host.clock_ms,
-                knows=host.knows,
+                knowledge=host.knowledge,
             )
             for name, host in self.hosts.items()
         }
@@ -308,13 +325,15 @@ class DirectedNetwork(NodeNetwork):
 
     def _crashed_at(self, point: Checkpoint, group: Sequence[str], observer: Observer | None) -> "DirectedNetwork":
         world = DirectedNetwork(self._program, len(self.names), self._seed)
-        world.now_ms, world.events, world.sent = point.now_ms, self.events[: point.events], self.sent[: point.messages]
+        world.now_ms = point.now_ms
+        world.events = self.events[: point.events]
+        world.sent = self.sent[: point.messages]
         world.hosts = {name: replace(host, is_up=True, timers={}) for name, host in point.hosts.items()}
         for call in self.calls:
             if call.sent_at[0] <= point.events:
                 world._add_call(call.as_of(point.events))
         world.waiting = {call.client: call for call in world.calls if not call.is_answered}
-        world.tell("Tell", None, "all servers crash")
+        world.narrate("Tell", None, "all servers crash")
         for name, host in world.hosts.items():
             is_late = host.has_late_save and name in group
             world.crash(name, "has crashed right after its last send, before it saved again" if is_late else "")

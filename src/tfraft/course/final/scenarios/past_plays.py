@@ -85,7 +85,7 @@ def tenth_term(world: DirectedNetwork) -> None:
 
 
 def interrupted_repair(world: DirectedNetwork, restarts: bool) -> None:
-    """s1 refuses entries of s2, and hears no more. Only these two have the confirmed write before the conflict."""
+    """s1 refuses entries of s2, and gets no more. Only these two have the confirmed write before the conflict."""
     world.lead("s1", "s2")
     world.strand("s1", 3)  # Even with no-ops, its log is not refused for being too short.
     world.settle()

@@ -41,7 +41,7 @@ def quiet(world: DirectedNetwork) -> None:
 
 
 def leader_crashes(world: DirectedNetwork) -> None:
-    """The followers have heard heartbeats before."""
+    """The followers have received heartbeats before."""
     world.elect("s1", "s2", "s3")
     world.run(RETRY_MS)
     world.crash("s1")
@@ -50,7 +50,7 @@ def leader_crashes(world: DirectedNetwork) -> None:
 def failed_elections(world: DirectedNetwork) -> None:
     """All servers are candidates."""
     world.connect()
-    world.tell("Tell", None, "all messages are lost for a while")
+    world.narrate("Tell", None, "all messages are lost for a while")
     world.run(ATTEMPT_MS)
 
 
@@ -63,7 +63,7 @@ def old_heartbeats(world: DirectedNetwork) -> None:
     world.crash("s2")
     rest = ["s3", "s4", "s5"]
     world.connect(rest, one_way=product(["s1"], rest))
-    world.tell("Tell", "s1", "the messages of s1 arrive again, but it receives none")
+    world.narrate("Tell", "s1", "the messages of s1 arrive again, but it receives none")
     world.run_clocks(world.names)
     if all(world.hosts[name].term > world.hosts["s1"].term for name in rest):
         world.require_leader(rest)
@@ -147,7 +147,8 @@ def vote_in_a_known_term(world: DirectedNetwork) -> None:
     world.delayed(world.between("s2", "s3"))
     world.settle()
     world.connect(["s1", "s2"])
-    world.hosts["s2"].is_fragile, before = True, len(world.between("s2", "s1"))
+    world.hosts["s2"].is_fragile = True
+    before = len(world.between("s2", "s1"))
     world.delayed(world.between("s1", "s2")[-1:])
     world.run(RETRY_MS, lambda: len(world.between("s2", "s1")) > before)
     world.restart("s2")
@@ -157,7 +158,7 @@ def vote_in_a_known_term(world: DirectedNetwork) -> None:
 
 
 def rival_gives_up(world: DirectedNetwork) -> None:
-    """The votes for s3 are still on their way when it has heard of the winner of the next term."""
+    """The votes for s3 are still on their way when it has become a follower of the next term's winner."""
     world.elect("s3", *world.names, role=CANDIDATE)
     world.connect(one_way=product(["s3"], world.names))
     world.settle()
@@ -222,7 +223,7 @@ def only_one_can_win(world: DirectedNetwork, winner: str) -> None:
     world.run(ATTEMPT_MS)
     world.connect([winner, "s3"])
     world.run_clocks([winner])
-    world.tell("Tell", winner, f"s3 reaches {winner} again, and its last request for a vote keeps arriving")
+    world.narrate("Tell", winner, f"s3 reaches {winner} again, and its last request for a vote keeps arriving")
     host = world.hosts[winner]
     term = world.hosts["s3"].term
     request = world.between("s3", winner)[-1:]
@@ -358,9 +359,12 @@ def voter_lags_behind(world: DirectedNetwork, catches_up: bool) -> None:
     world.delay_timers("s1", "s2", "s3", "s4")
     world.elect("s3", "s2", "s4", role=CANDIDATE)
     world.elect("s1", "s2", "s4")
-    world.connect(one_way=[("s1", "s2"), ("s2", "s1")][: 1 + catches_up])
+    links = [("s1", "s2")]
+    if catches_up:
+        links.append(("s2", "s1"))
+    world.connect(one_way=links)
     voter = world.hosts["s2"]
-    before = world.hosts["s2"].saves
+    before = voter.saves
     world.run(RETRY_MS, lambda: catches_up and voter.saves > before)
     world.ask_for_votes("s3", "s2", "s5")
 
@@ -378,7 +382,7 @@ def figure_8(world: DirectedNetwork, stranded: int, saves: int, writes: int, is_
     world.strand("s3", 1)
     world.elect("s1", "s2")
     follower = world.hosts["s2"]
-    before = world.hosts["s2"].saves
+    before = follower.saves
     ms = PATIENCE_MS if is_long else ATTEMPT_MS // 2  # The leader may go back by one entry with each heartbeat.
     world.run(ms, lambda: calls[0].answered_by or follower.saves >= before + saves)
     if calls[0].is_answered:
@@ -481,7 +485,7 @@ def repeated_confirmation(world: DirectedNetwork) -> None:
 
 
 def entry_on_a_minority(world: DirectedNetwork) -> None:
-    """s2 has entries that are not committed, and then hears of commits at their indexes from another leader."""
+    """s2 has entries that are not committed, and another leader then commits others at their indexes."""
     world.lead("s1", *world.names)
     world.connect(["s1", "s2"])
     world.request("s1", ms=6 * TICK_MS)

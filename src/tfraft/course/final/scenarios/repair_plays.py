@@ -142,9 +142,9 @@ def _append_copies(world: DirectedNetwork, count: int) -> bool:
     call = _filler(world)
     world.run(SHORT_MS)
     saves = world.hosts["s1"].saves
-    world.tell("Tell", "s1", f"{call.client} sends {call} to s1 {count} more times, to make its log long")
+    world.narrate("Tell", "s1", f"{call.client} sends {call} to s1 {count} more times, to make its log long")
     for _ in range(count):
-        world.ask_again("s1", call, is_told=False)
+        world.ask_again("s1", call, in_story=False)
     world.run(SHORT_MS + TICK_MS)
     return world.hosts["s1"].saves > saves
 
@@ -194,23 +194,25 @@ def _repair_slowly(world: DirectedNetwork, copies: int, loss: Loss) -> None:
     rest = ["s3", *world.names[4:]]
     call = world.strand("s3", 1)[0]
     world.connect(rest)
-    world.tell("Tell", "s1", "some messages between s3 and s1 arrive again")
+    world.narrate("Tell", "s1", "some messages between s3 and s1 arrive again")
     start = len(world.sent)  # Earlier requests have arrived, or are lost.
     for number in range(_SLOW_ROUNDS):
         request = _next_request(world, start)
         replies = _reaction(world, request)
-        start = request[0][4] + 1 if request and number else len(world.sent)
-        for _ in range(1 if number else copies):
+        is_first_round = number == 0
+        start = request[0].number + 1 if request and not is_first_round else len(world.sent)
+        for _ in range(copies if is_first_round else 1):
             before = len(world.sent)
             world.repeat(replies)
-            if not number and len(world.sent) > before:
+            if is_first_round and len(world.sent) > before:
                 start = before
         world.run_clocks(["s3"])
         if world.run(SHORT_MS, lambda: call.answered_by):
             break
-        if loss == "outage" and number == 1:
+        has_outage = loss == "outage" and number == 1
+        if has_outage:
             world.run(2 * ATTEMPT_MS // 3)
-        if loss == "reactions" or (loss == "outage" and number == 1):
+        if has_outage or loss == "reactions":
             start = len(world.sent)
     else:
         world.connect(["s1", *rest])
@@ -239,4 +241,4 @@ def _reaction(world: DirectedNetwork, requests: Sequence[Packet]) -> list[Packet
 
 
 def _sent_since(world: DirectedNetwork, before: int, source: str, target: str) -> list[Packet]:
-    return [packet for packet in world.sent[before:] if packet[:2] == (source, target)]
+    return [packet for packet in world.sent[before:] if packet.link == (source, target)]

@@ -46,6 +46,8 @@ class NodeScene:
 
 
 def _variants(play: Callable[..., None], arguments: Iterable[tuple[object, ...]]) -> list[Play]:
+    """One run of `play` for each tuple of arguments."""
+
     def with_arguments(values: tuple[object, ...]) -> Play:
         return lambda world: play(world, *values)
 
@@ -62,7 +64,7 @@ def _random_run(world: DirectedNetwork, seed: int) -> None:
     """Random faults and requests. Many moves follow each other so closely that the cluster cannot recover between."""
     rng = random.Random(seed)
     if rng.random() < 0.6:
-        world.tell("Tell", None, "messages are lost, repeated and delayed")
+        world.narrate("Tell", None, "messages are lost, repeated and delayed")
         world.noise = rng
     # A SET hides what was lost before it, so it has a key of its own.
     commands = [("APPEND", "x")] * 4 + [("GET", "x")] * 2 + [(rng.choice(("SET", "APPEND")), "y"), ("GET", "y")]
@@ -73,7 +75,8 @@ def _random_run(world: DirectedNetwork, seed: int) -> None:
             if len(world.waiting) < _MAX_WAITING and (rng.random() < 0.8 or not world.calls):
                 call = world.ask(name, *rng.choice(commands))
             else:
-                world.ask_again(name, call := rng.choice([*world.waiting.values(), *world.calls[-3:]]))
+                call = rng.choice([*world.waiting.values(), *world.calls[-3:]])
+                world.ask_again(name, call)
             world.run(rng.choice((0, 10, 20, 200)), lambda call=call: call.answered_by)  # type: ignore[misc]
         if number == _ROUNDS // 2:
             world.checkpoint()
@@ -88,7 +91,7 @@ def _random_fault(world: DirectedNetwork, rng: random.Random) -> None:
         if not host.is_up and rng.random() < 0.7:
             world.restart(other)
     world.run_clocks(world.names)
-    leader = max(world.leaders, key=lambda one: world.hosts[one].term, default=name)
+    leader = max(world.leaders, key=lambda server: world.hosts[server].term, default=name)
     match rng.choice(("elect",) * 4 + ("strand", "pair", "pair", "run", "split", "heal", "crash", "restart", "repeat")):
         case "elect":
             world.elect(*names[: half + 1])
@@ -99,10 +102,13 @@ def _random_fault(world: DirectedNetwork, rng: random.Random) -> None:
         case "strand":
             world.strand(leader, min(rng.choice((1, 2, 4)), _MAX_WAITING - len(world.waiting)))
         case "pair":
-            world.connect([leader, *[one for one in names if one != leader][: rng.choice((1, half))]])
+            followers = [other for other in names if other != leader]
+            count = rng.choice((1, half))
+            world.connect([leader, *followers[:count]])
             world.run_clocks([leader])
         case "split":
-            world.connect(names[:half], names[half:], one_way=[(names[-1], name)][: rng.randrange(2)])
+            one_way = [(names[-1], name)] if rng.randrange(2) == 1 else []
+            world.connect(names[:half], names[half:], one_way=one_way)
         case "heal":
             world.connect(names)
         case "crash":

@@ -50,7 +50,7 @@ def _lose_answers(world: DirectedNetwork, leader: str) -> list[ClientCall]:
     world.loses_answers = True
     calls = [world.request(leader, verb, RETRY_MS, key) for verb, key in (("APPEND", "x"), ("SET", "y"))]
     world.loses_answers = False
-    world.tell("Tell", leader, f"the answers to {calls[0]} and {calls[1]} are lost")
+    world.narrate("Tell", leader, f"the answers to {calls[0]} and {calls[1]} are lost")
     for key in "xy":
         world.request(leader, key=key)
     return calls
@@ -58,7 +58,7 @@ def _lose_answers(world: DirectedNetwork, leader: str) -> list[ClientCall]:
 
 def _catch_up(world: DirectedNetwork, leader: str, *followers: str) -> None:
     """Require a write that depends on these followers."""
-    world.tell("Tell", leader, f"{leader} reaches only {' and '.join(followers)}")
+    world.narrate("Tell", leader, f"{leader} reaches only {' and '.join(followers)}")
     write(world, (leader, *followers))
 
 
@@ -104,8 +104,9 @@ def _repeated_request(world: DirectedNetwork, leader: str, restarts: bool) -> No
     calls = _lose_answers(world, "s1")
     fill(world, "s1", "s2")
     _catch_up(world, "s1", "s3")
-    for name in world.names if restarts else ():
-        world.restart(name)
+    if restarts:
+        for name in world.names:
+            world.restart(name)
     world.lead(leader, *world.names)
     for call in calls:
         world.ask_again(leader, call)
@@ -134,12 +135,12 @@ def _old_snapshot(world: DirectedNetwork, has_newer: bool) -> None:
     world.request("s1")
     world.run(RETRY_MS // 2)
     world.connect()
-    world.delayed([*old[:-20:-1], *old[8::-1]])
+    world.delayed([*reversed(old[-19:]), *reversed(old[:9])])
     _take_over(world)
 
 
 class _SlowLink:
-    """A link that is cut, and whose messages arrive when the scene wants them to."""
+    """A link that is cut, and whose messages the scene delivers explicitly."""
 
     def __init__(self, world: DirectedNetwork, source: str, target: str) -> None:
         self._world = world
@@ -150,7 +151,7 @@ class _SlowLink:
         """The messages since the last call."""
         packets = self._world.sent[self._taken :]
         self._taken = len(self._world.sent)
-        return [packet for packet in packets if packet[:2] == self._ends]
+        return [packet for packet in packets if packet.link == self._ends]
 
     def deliver(self) -> None:
         """Let these messages arrive."""
@@ -165,11 +166,15 @@ def _snapshot_behind_the_log(world: DirectedNetwork) -> list[Packet]:
     world.run(RETRY_MS // 2)
     world.settle()
     world.connect()
-    world.tell("Tell", None, "clients write until s1 takes a snapshot; s3 gets each entry first, and confirms it last")
-    to_s2, to_s3 = (_SlowLink(world, "s1", name) for name in ("s2", "s3"))
-    from_s2, from_s3 = (_SlowLink(world, name, "s1") for name in ("s2", "s3"))
+    world.narrate(
+        "Tell", None, "clients write until s1 takes a snapshot; s3 gets each entry first, and confirms it last"
+    )
+    to_s2 = _SlowLink(world, "s1", "s2")
+    to_s3 = _SlowLink(world, "s1", "s3")
+    from_s2 = _SlowLink(world, "s2", "s1")
+    from_s3 = _SlowLink(world, "s3", "s1")
     sizes = SavedSizes(world, "s1")
-    replies = list[Packet]()
+    replies: list[Packet] = []
     while not sizes.has_compacted and len(world.waiting) < 8:
         world.repeat(replies)
         to_s2.deliver()
@@ -248,7 +253,7 @@ def _in_a_later_term(world: DirectedNetwork, is_behind: bool) -> None:
 
     If the snapshot has that later term, s3 wins although it is behind, or s2 refuses its entries for ever."""
     world.elect("s1", *world.names)
-    period = until_snapshot(world, *world.names)  # The followers have not heard of this commit yet.
+    period = until_snapshot(world, *world.names)  # The followers do not have this commit index yet.
     world.connect(["s1", "s2"])
     world.run_clocks(["s1", "s2"])
     for _ in range(min(period - 2, 140) if is_behind else 0):
@@ -259,7 +264,7 @@ def _in_a_later_term(world: DirectedNetwork, is_behind: bool) -> None:
     world.settle()
     world.elect("s1", "s3")
     host = world.hosts["s3"]
-    size = size_of(world.hosts["s3"].disk)
+    size = size_of(host.disk)
     world.run(ATTEMPT_MS, lambda: abs(size_of(host.disk) - size) >= MIN_ENTRY_BYTES)
     world.crash("s1")
     world.lead("s3", "s2")
@@ -293,24 +298,30 @@ SNAPSHOT_SCENES: Final = (
     _scene("servers restart from their snapshots", partial(_restarts)),
     _scene(
         "a follower needs a snapshot",
-        *(partial(_far_behind, more_writes=writes) for writes in (0, 2)),
+        partial(_far_behind, more_writes=0),
+        partial(_far_behind, more_writes=2),
         partial(_restart_after_an_install),
     ),
     _scene(
         "a request is sent again after a snapshot",
         partial(_repeated_request, leader="s1", restarts=True),
-        *(partial(_repeated_request, leader="s3", restarts=restarts) for restarts in (False, True)),
+        partial(_repeated_request, leader="s3", restarts=False),
+        partial(_repeated_request, leader="s3", restarts=True),
     ),
     _scene(
         "an old snapshot arrives late",
-        *(partial(_old_snapshot, has_newer=has_newer) for has_newer in (False, True)),
+        partial(_old_snapshot, has_newer=False),
+        partial(_old_snapshot, has_newer=True),
         partial(_overtaken_snapshot),
     ),
     _scene("a snapshot ends before the log does", partial(_entries_after_the_snapshot), partial(_conflict)),
-    _scene("an election follows a snapshot", *(partial(_stale_candidate, voter=voter) for voter in ("s1", "s2"))),
+    _scene(
+        "an election follows a snapshot", partial(_stale_candidate, voter="s1"), partial(_stale_candidate, voter="s2")
+    ),
     _scene(
         "a snapshot is taken in a later term",
-        *(partial(_in_a_later_term, is_behind=is_behind) for is_behind in (True, False)),
+        partial(_in_a_later_term, is_behind=True),
+        partial(_in_a_later_term, is_behind=False),
     ),
     _scene("a follower passes a snapshot on", partial(_passed_on), size=5),
     _scene("many faults surround a snapshot", *(partial(_random_faults, seed=seed) for seed in range(2001, 2005))),

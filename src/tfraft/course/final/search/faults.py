@@ -46,18 +46,19 @@ def with_fault(world: DirectedNetwork, history: Play, call: int, fault: str) -> 
     if event is None:  # The node has been changed since the search, or does not repeat itself.
         return
     name = event.server
-    sender = event.received[0] if event.received else None
-    others = [one for one in world.names if one != name]
-    partner, third = sorted(others, key=lambda one: (one != sender, one not in world.leaders))
+    sender = event.received.source if event.received else None
+    others = [other for other in world.names if other != name]
+    # The partner is the sender of the message, or else a leader.
+    partner, third = sorted(others, key=lambda other: (other != sender, other not in world.leaders))
     if fault == OLD_MESSAGES:
         _deliver_old_messages(world, name)
         world.checkpoint()
     elif fault == LOSS:
         for packet in event.sent:
             world.drop(packet)
-        world.tell("Tell", name, f"what {name} has just sent is lost")
+        world.narrate("Tell", name, f"what {name} has just sent is lost")
     else:
-        for packet in [packet for packet in world.in_flight() if packet[1] == name]:
+        for packet in [packet for packet in world.in_flight() if packet.target == name]:
             world.drop(packet)
         world.restart(name)
         world.checkpoint((name, third))  # The partner could make up for what the crash has lost.
@@ -88,7 +89,8 @@ def _played_until(world: DirectedNetwork, history: Play, call: int, fault: str) 
     except _Reached as reached:
         return reached.event
     finally:
-        world.after_call = world.crash_after = None
+        world.after_call = None
+        world.crash_after = None
         world.loses_answers = False
     return None
 
@@ -103,7 +105,7 @@ def _audit(world: DirectedNetwork, name: str, partner: str, third: str) -> None:
     world.elect(name, partner)
     for call in answered:
         world.ask_again(name, call)
-    keys = dict.fromkeys(call.command[1] for call in reversed(world.calls))
+    keys = dict.fromkeys(call.key for call in reversed(world.calls))
     for key in list(keys)[:_READ_KEYS]:
         write(world, (name, third), partial(_read, key=key))
 
@@ -113,7 +115,7 @@ def _ending_at_an_error(world: DirectedNetwork) -> Iterator[None]:
     """A server whose code has failed stays down, and its only partner could do nothing but wait for it."""
 
     def end(event: Handled) -> None:
-        if None in world.findings:
+        if world.has_raised:
             raise world.stalled(NO_ANSWER, f"{event.server} has stopped")
 
     world.after_call = end
@@ -139,8 +141,8 @@ def _let_rivals_ask(world: DirectedNetwork, name: str, sender: str | None) -> No
 
 def _deliver_old_messages(world: DirectedNetwork, name: str) -> None:
     """They include those that were lost so far."""
-    world.tell("Tell", name, f"old messages arrive at {name}")
-    world.repeat(_some_of(packet for packet in world.sent if packet[1] == name))
+    world.narrate("Tell", name, f"old messages arrive at {name}")
+    world.repeat(_some_of(packet for packet in world.sent if packet.target == name))
 
 
 def _some_of(packets: Iterable[Packet]) -> list[Packet]:
@@ -148,10 +150,10 @@ def _some_of(packets: Iterable[Packet]) -> list[Packet]:
     first: dict[tuple[str, int], Packet] = {}
     last: dict[tuple[str, int], Packet] = {}
     for packet in packets:
-        key = packet[0], (size_of(packet[2]) ** 2).bit_length()
+        key = packet.source, (size_of(packet.message) ** 2).bit_length()
         first.setdefault(key, packet)
         last[key] = packet
-    chosen = {packet[4]: packet for packet in (*first.values(), *last.values())}
+    chosen = {packet.number: packet for packet in (*first.values(), *last.values())}
     return [chosen[number] for number in sorted(chosen, reverse=True)]
 
 

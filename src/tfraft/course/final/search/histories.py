@@ -85,7 +85,7 @@ def _rival(world: DirectedNetwork, writes: int, successor: str) -> None:
 
 
 def _depose_after(world: DirectedNetwork, writes: int, rival: str) -> None:
-    """s1 commits these writes with s2, and loses its term before it tells s2 so."""
+    """s1 commits these writes with s2, and loses its term before it sends the new commit index."""
     _commit(world, "s1", "s2", writes=writes)
     for _ in range(2):  # Its second election has a term that ends that of s1.
         world.elect(rival, role=CANDIDATE)
@@ -94,7 +94,7 @@ def _depose_after(world: DirectedNetwork, writes: int, rival: str) -> None:
 
 
 def _handover(world: DirectedNetwork, writes: int, successor: str) -> None:
-    """s2 hears of the last commit of s1 only in the next term, together with a new entry. s3 hears of nothing."""
+    """s2 gets the last commit index of s1 only in the next term, together with a new entry. s3 gets nothing."""
     _depose_after(world, writes, rival="s3")
     world.elect(successor, "s1", "s2")
     world.connect()
@@ -124,7 +124,8 @@ def _random(world: DirectedNetwork, seed: int) -> None:
         if rng.random() < 0.3:
             world.restart(rng.choice(others))
         if rng.random() < 0.6:
-            _reach(world, leader, *others[-rng.choice((1, 1, 2)) :])
+            reached = rng.choice((1, 1, 2))
+            _reach(world, leader, *others[-reached:])
 
 
 def _ask(world: DirectedNetwork, rng: random.Random, leader: str, requests: int, ms: int) -> None:
@@ -156,7 +157,7 @@ def _catch_up(world: DirectedNetwork, writes: int, successor: str) -> None:
 
 
 def _commit_unannounced(world: DirectedNetwork, unconfirmed: int) -> None:
-    """s1 commits enough for a snapshot, and tells no follower. s3 has these and more entries, unknown to s1."""
+    """s1 commits enough for a snapshot, and sends no commit index. s3 has more entries, but has not confirmed them."""
     _commit(world, *world.names, writes=0)
     _reach(world, *world.names)
     sent_before = len(world.between("s2", "s1"))
@@ -194,7 +195,7 @@ def _stale_tail(world: DirectedNetwork, stale: int, newer: int) -> None:
 
 
 def _idle_successor(world: DirectedNetwork, writes: int) -> None:
-    """s2 hears of the last commit of s1 only in the next term, which has no entry unless s1 adds a no-op."""
+    """s2 gets the last commit index of s1 only in the next term, which has no entry unless s1 adds a no-op."""
     _depose_after(world, writes, rival="s2")
     world.elect("s1", "s2")
     _reach(world, "s1", "s2")

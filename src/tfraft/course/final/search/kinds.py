@@ -41,7 +41,7 @@ class _Before(NamedTuple):
 
 
 class EventSorter:
-    """Tells the kind of each event of a run. It must see all of them, from its creation on."""
+    """Determines the kind of each event of a run. It must see all of them, from its creation on."""
 
     def __init__(self, world: DirectedNetwork) -> None:
         self.actions: list[str] = []
@@ -58,15 +58,20 @@ class EventSorter:
         saved_bytes = self._note_actions(event, before.saved_bytes)
         self._before[event.server] = _Before(event.turn.role, event.turn.term, saved_bytes)
         for packet in event.sent:
-            self._terms[packet[4]] = event.turn.term
+            self._terms[packet.number] = event.turn.term
         message = None
         involved = [event.server]
         if (received := event.received) is not None:
-            term = self._terms.get(received[4], before.term)
-            message = size_of(received[2]).bit_length(), _sign(term - before.term)
-            involved.append(received[0])
+            term = self._terms.get(received.number, before.term)
+            message = size_of(received.message).bit_length(), _sign(term - before.term)
+            involved.append(received.source)
         others = [host for name, host in self._world.hosts.items() if name not in involved]
-        most_counted = 2 if _SHRINKING_SAVE in self.actions else int(before.role == LEADER)
+        if _SHRINKING_SAVE in self.actions:
+            most_counted = 2
+        elif before.role == LEADER:
+            most_counted = 1
+        else:
+            most_counted = 0
         return SearchEventKind(
             message=message,
             role_before=before.role,
@@ -87,7 +92,7 @@ class EventSorter:
                 entries = int((size - saved_bytes) / MIN_ENTRY_BYTES)
                 self.actions.append(f"save {_sign(entries)}")
                 saved_bytes = size
-            elif event.received and subject == event.received[0] and action == "send":
+            elif event.received and subject == event.received.source and action == "send":
                 self.actions.append("send back")
             elif action != "timer":
                 self.actions.append(action)
@@ -95,4 +100,6 @@ class EventSorter:
 
 
 def _sign(number: int) -> int:
-    return (number > 0) - (number < 0)
+    if number == 0:
+        return 0
+    return 1 if number > 0 else -1
