@@ -27,7 +27,7 @@ from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
 from tfraft.errors import CorruptState, DataError, DataLocked, SettingError, StorageFailed, TfRaftError, Unavailable
 from tfraft.server.health.survey import Survey
-from tfraft.server.node_host import HostSettings, start_node
+from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile
 from tfraft.store import codec
@@ -239,7 +239,7 @@ def test_restored_server_has_the_data_and_is_the_only_member(place: LocalFile, t
             home.close()
 
             state, snapshots = create_storage(StateKind.WAL, "m1", directory, made.cluster_id, MemoryDisk())
-            node = await start_node(
+            node = await start_hosted_node(
                 HostSettings("m1", made.cluster_id, address, config=IN_PROCESS),
                 state,
                 snapshots,
@@ -282,7 +282,7 @@ def test_request_answered_before_the_backup_is_not_executed_again_after_the_rest
             made = await restore(place, tmp_path / "m1", "m1", address)
             state, snapshots = create_storage(StateKind.WAL, "m1", tmp_path / "m1", made.cluster_id, MemoryDisk())
             where = HostSettings("m1", made.cluster_id, address, config=IN_PROCESS)
-            async with await start_node(where, state, snapshots, None, hosted.events.append):
+            async with await start_hosted_node(where, state, snapshots, None, hosted.events.append):
                 async with RemoteCluster([address]) as cluster:
                     await cluster.sdel("s", "x")
                 peer = connector(made.cluster_id, "")("m1", address)

@@ -27,7 +27,7 @@ from tfraft.core.effects import Save
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.requests import AnswerStatus, RegisterClient
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
-from tfraft.server.node_host import HostSettings, start_node
+from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile
 
@@ -101,7 +101,7 @@ def test_recovered_server_serves_all_its_data_and_refuses_former_members(tmp_pat
             cluster_id = (await asyncio.to_thread(recovered, tmp_path, address)).cluster_id
             state, snapshots = create_storage(StateKind.WAL, "n1", tmp_path, cluster_id, MemoryDisk())
             where = HostSettings("n1", cluster_id, address, config=IN_PROCESS)
-            async with await start_node(where, state, snapshots, None, hosted.events.append):
+            async with await start_hosted_node(where, state, snapshots, None, hosted.events.append):
                 async with RemoteCluster([address]) as cluster:
                     assert await cluster.get("greeting") == b"hello"
                 old = connector(OLD, "n2")("n1", address)

@@ -28,7 +28,7 @@ from tfraft.security.authority import Authority
 from tfraft.security.login import Login
 from tfraft.security.tls import Tls
 from tfraft.server.access import NO_GUARDS
-from tfraft.server.node_host import HostSettings, start_node
+from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.system.sockets import hold_port
 
 pytestmark = pytest.mark.ci
@@ -56,7 +56,7 @@ def tls_of(directory, pair, trusted=OURS):
 
 def start(name, members, state, guard=NO_GUARDS.servers):
     host = HostSettings(name, "c", members[name], guards=replace(NO_GUARDS, servers=guard), owns_process=False)
-    return start_node(host, state, None, Configuration.of(members), lambda event: None)
+    return start_hosted_node(host, state, None, Configuration.of(members), lambda event: None)
 
 
 async def seen(members, credentials):

@@ -11,7 +11,7 @@ from tests.support.systems import needs_linux
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.core.config import IN_PROCESS
 from tfraft.core.configuration import Configuration
-from tfraft.server.node_host import HostSettings, _leader_info, start_node
+from tfraft.server.node_host import HostSettings, _leader_info, start_hosted_node
 
 
 async def cluster_hosts(listen, advertise, redis):
@@ -19,7 +19,7 @@ async def cluster_hosts(listen, advertise, redis):
     ports = []
     place = HostSettings("n1", CLUSTER, listen, advertise, redis, config=IN_PROCESS)
     founders = Configuration.of({"n1": advertise})
-    node = await start_node(
+    node = await start_hosted_node(
         place, MemoryStateManager(MemoryDisk()), None, founders, lambda event: None, on_redis_port=ports.append
     )
 

@@ -18,7 +18,7 @@ from tfraft.node.reporting.status import Event
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.settings import NodeSettings
 from tfraft.server.access import NO_GUARDS, Guards
-from tfraft.server.node_host import HostSettings, start_node
+from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.system.sockets import hold_port
 
 CLUSTER = "c" * 32
@@ -98,7 +98,7 @@ class Hosted:
             guards=self._guards,
             equipment=self._equipment_of(name),
         )
-        node = self.nodes[name] = await start_node(
+        node = self.nodes[name] = await start_hosted_node(
             place, MemoryStateManager(disk), MemorySnapshotStore(disk), founders, self.events.append
         )
         node.busy.count_all_delays()

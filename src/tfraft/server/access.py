@@ -76,8 +76,8 @@ class Guards:
 
 def _names_of(settings: ServeSettings) -> list[str]:
     """The names under which others connect to this server, starting with its id."""
-    addresses = filter(None, (settings.address, settings.resp_advertise))
-    return [settings.id, *map(host_of, addresses)]
+    hosts = [host_of(address) for address in (settings.address, settings.resp_advertise) if address]
+    return [settings.id, *hosts]
 
 
 NO_GUARDS: Final = Guards()

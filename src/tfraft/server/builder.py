@@ -1,6 +1,8 @@
-"""Builds the node of every kind of cluster: in memory, in the processes of `tf-raft start`, served, or embedded.
+"""Builds a node for a cluster in memory, a process of `tf-raft start`, `tf-raft serve`, or an embedded node.
 
-The callers choose a network and a disk. All else that a node can do comes from here, so it is the same for all kinds.
+The caller chooses a network and a disk. The metrics, the port for Redis clients and the support for scripts are added
+here, so they are the same in all four cases. `tfraft.start_node` (durable_node.py) needs none of them, and calls
+`RaftNode.create` directly.
 """
 
 import asyncio

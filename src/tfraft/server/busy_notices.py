@@ -3,7 +3,7 @@
 The connections are opened in advance: while the node is busy, the thread seldom gets the global interpreter lock. They
 always carry frames over TCP, which every server accepts, because gRPC would need the lock several times per message.
 
-The thread also reminds a running script of its time limit (see `store/scripting/interrupts.py`).
+The thread also interrupts a running script to check its time limit (see `store/scripting/interrupts.py`).
 """
 
 import asyncio
@@ -29,7 +29,7 @@ Peer = tuple[ServerId, str]
 """The id and the current address of a server."""
 
 _THREADS: Final[WeakKeyDictionary[threading.Thread, BusyWatch]] = WeakKeyDictionary()
-"""An entry goes with its thread, so that it does not keep the data of a stopped node in memory."""
+"""The keys are weak references, so that an entry does not keep the data of a stopped node in memory."""
 
 
 def _end_threads() -> None:
@@ -41,7 +41,7 @@ def _end_threads() -> None:
 
 
 class NoticeSender:
-    """Tells the other members when `node` is busy, unless the faults of `links` prevent it.
+    """Notifies the other members when `node` is busy, unless a fault injected into `links` prevents it.
 
     `locate` returns the current address of a server, given its id and its address in the configuration."""
 
@@ -68,8 +68,10 @@ class NoticeSender:
         watch = self._node.busy
         raft = self._node.raft.state
         while not watch.is_stopped:
-            await self._connect_to(self._peers_in(raft.configuration) if watch.may_notify else set())
-            if (notice := watch.notice()) is not None:
+            peers = self._peers_in(raft.configuration) if watch.may_notify else set()
+            await self._connect_to(peers)
+            notice = watch.notice()
+            if notice is not None:
                 for (server, _), connection in self._connections.items():
                     if self._links.delivers_to(server):
                         connection.send(notice)

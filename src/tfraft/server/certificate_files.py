@@ -60,7 +60,9 @@ class CertificateFiles:
                 raise SettingError(f"{host[:200]!r} is not a host: use a name or an address without a port")
         previous_hosts = self._previous_hosts(server_id)
         written = self._write(server_id, self._authority.server(server_id, (*LOCAL_NAMES, *hosts), self._days))
-        if dropped := [host for host in previous_hosts if host not in (written.hosts or ())]:
+        current_hosts = written.hosts or []
+        dropped = [host for host in previous_hosts if host not in current_hosts]
+        if dropped:
             self.warnings.append(f"{written.certificate} is no longer valid for {', '.join(dropped)}")
         return written
 
@@ -95,7 +97,7 @@ class CertificateFiles:
             return []
 
     def _read_authority(self) -> KeyPair | None:
-        """The files of the authority; None if there are none. One file alone is never replaced."""
+        """The files of the authority; None if neither exists. Raises SettingError if only one of them does."""
         certificate, key = self._files_of(AUTHORITY)
         if not certificate.exists() and not key.exists():
             return None

@@ -66,14 +66,16 @@ def refuse_foreign_files(directory: Path, name: str) -> None:
     if name not in names:
         # A crash before the file was first written can leave these.
         others = [other for other in names if other not in (LOCK_NAME, temporary_of(directory / name).name)]
-        if any(next(directory.glob(logs), None) for logs in ("*/*.wal", "*.wal")):
+        if any(directory.glob("*/*.wal")) or any(directory.glob("*.wal")):
             raise ForeignData(
                 f"{directory} has a log, but no {name}: nothing was changed. Keep the directory: restore {name} from "
                 "a copy, or check that this is the right directory for this command"
             )
         if others:
+            examples = ", ".join(others[:3])
+            if len(others) > 3:
+                examples += ", …"
             raise ForeignData(
-                f"{directory} has no {name}, but other files "
-                f"({', '.join(others[:3])}{', …' * (len(others) > 3)}): "
+                f"{directory} has no {name}, but other files ({examples}): "
                 "nothing was changed; choose an empty or a new directory"
             )

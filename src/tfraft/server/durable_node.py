@@ -60,17 +60,20 @@ async def start_node(
             f"{listen} accepts other machines, and anyone who can connect to the port controls the cluster. "
             "In a network that you trust, pass insecure=True"
         )
+    founders = None if join else Configuration.of(members)
+    if observe is None:
+        observe = _log
     node = await RaftNode.create(
         server_id,
         TcpServer(host_of(listen), port_of(listen), advertise=members[server_id], server_id=server_id),
         WalStateManager(server_id, data),
         connector("", server_id),
         snapshots=FileSnapshotStore(data),
-        configuration=None if join else Configuration.of(members),
+        configuration=founders,
         machine=machine,
         config=config,
         settings=settings,
-        observe=_log if observe is None else observe,
+        observe=observe,
         repair=repair,
     )
     node.raft.skip_first_timeout()
@@ -86,7 +89,8 @@ def _check_members(server_id: object, members: object) -> None:
         raise SettingError(f'members must be a dict such as {{"n1": "127.0.0.1:7001"}}, not {described(members)}')
     if not isinstance(server_id, str) or server_id not in members:
         raise SettingError(f"server_id must be one of the members {list(members)}, not {described(server_id)}")
-    if len(set(map(_checked_address, members.values()))) < len(members):
+    addresses = {_checked_address(address) for address in members.values()}
+    if len(addresses) < len(members):
         raise SettingError(f"each member needs an address of its own: {dict(members)}")
 
 

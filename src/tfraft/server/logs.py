@@ -91,7 +91,7 @@ def timestamp(at_s: float) -> str:
 
 def printable(text: str) -> str:
     """`text` with unprintable characters escaped, so that it can neither move the cursor nor forge a line."""
-    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
+    return "".join(character if character.isprintable() else ascii(character)[1:-1] for character in text)
 
 
 def truncate(text: str) -> str:

@@ -1,7 +1,7 @@
 """Finds members that have moved, so that their addresses in the configuration are out of date.
 
 If all servers get new addresses at once, no leader can be elected, and without a leader the configuration cannot be
-corrected. So a server that misses others queries the addresses in its `join` and `founders` settings. If a member of
+corrected. So a server that cannot reach others queries the addresses in its `join` and `founders`. If a member of
 its cluster answers there, and not at its known address, messages go there until the configuration is updated.
 """
 
@@ -178,7 +178,8 @@ async def _record_move(
 ) -> None:
     """Reach this member at `new_address`, unless it still answers at its old one: then the new one is just an alias."""
     address_before = moved_members.current_address(server, address)
-    if (await _identify_all([address_before], credentials)).get(address_before) != (cluster_id, server):
+    identified = await _identify_all([address_before], credentials)
+    if identified.get(address_before) != (cluster_id, server):
         moved_members.record(server, address, new_address)
         logger.warning(
             "the address of %s is now %s, not %s: use UPDATE %s %s to change it in the cluster",

@@ -50,13 +50,15 @@ GC_THRESHOLDS: Final = (10_000, 50, 100)
 
 @record
 class HostSettings:
-    """Where a node runs and how it behaves. Other servers reach it at `advertise`, by default at `listen`.
+    """Where a node runs and how it behaves.
 
-    `redis` is the address for Redis clients, with port 0 for any free port; empty for none. `known_addresses` has the
-    current addresses of servers and overrides those in the configuration; `moved_members` collects changes at run time.
-    `faults` are the initial faults of its links and its disk; None disables fault injection. The node sends over
-    `transport` and accepts all transports, subject to the `guards`. Only if it `owns_process` does it change the limit
-    of open files and the garbage collector."""
+    listen, advertise   Other servers reach the node at `advertise`, by default at `listen`.
+    redis               The address for Redis clients, with port 0 for any free port; empty for none.
+    known_addresses     The current addresses of servers, which override those in the configuration.
+    moved_members       Collects changes of addresses at run time.
+    faults              The initial faults of the links and the disk; None disables fault injection.
+    transport           The protocol for sending. The node accepts all protocols, subject to `guards`.
+    owns_process        Whether the node may change the limit of open files and the garbage collector."""
 
     server_id: ServerId
     cluster_id: str
@@ -80,7 +82,7 @@ class HostSettings:
     """Collects the addresses of servers whose cluster takes this node for its member (see other_clusters.py)."""
 
 
-async def start_node(
+async def start_hosted_node(
     host: HostSettings,
     state: StateManager,
     snapshots: SnapshotStore | None,
@@ -90,8 +92,9 @@ async def start_node(
     repair: bool = True,
     on_redis_port: Callable[[int], None] = lambda port: None,
 ) -> RaftNode:
-    """Start the node; afterwards it accepts connections. Without a state it starts with the configuration `founders`,
-    or waits to be contacted.
+    """Start the node, and return once it accepts connections.
+
+    A node without stored state starts with the configuration `founders`. If that is None, it waits to be contacted.
 
     `on_redis_port` is called with the port for Redis clients, if there is one.
 
@@ -102,7 +105,8 @@ async def start_node(
     durable = is_durable(state)
     admin: AdminServer = ReadOnlyAdmin(links, host.moved_members)
     if host.faults is not None:
-        state = disk = SlowDisk(state)
+        disk = SlowDisk(state)
+        state = disk
         admin = FaultInjectingAdmin(links, disk)
         admin.break_links(host.faults)
 
@@ -113,7 +117,8 @@ async def start_node(
     connect = connector_of(host.transport, host.cluster_id, host.server_id, host.guards.credentials)
     budget = RequestBudget()
     server = _create_server(host, admin, budget)
-    peers = links.wrap(host.moved_members.wrap(partial(_connect_to_known_address, host, connect)))
+    connect_to_known_address = partial(_connect_to_known_address, host, connect)
+    peers = links.wrap(host.moved_members.wrap(connect_to_known_address))
     async with _announced_start(host, server):
         node, redis_listener = await build_node(
             host.server_id,
@@ -131,7 +136,8 @@ async def start_node(
     NoticeSender(node, connect_for_notices, partial(_current_address, host), links).start()
     ReplayPauses(node).start()
     node.raft.skip_first_timeout()
-    server.show(partial(_leader_info, host, node, "" if redis_listener is None else redis_listener.redis_address))
+    redis_address = "" if redis_listener is None else redis_listener.redis_address
+    server.show(partial(_leader_info, host, node, redis_address))
     server.report_rivals(host.rivals.add)
     admin.attach(node)
     if redis_listener is not None:
@@ -144,7 +150,7 @@ async def start_node(
 
 @asynccontextmanager
 async def _announced_start(host: HostSettings, server: TcpServer) -> AsyncIterator[None]:
-    """Tell operators that the node is starting, until `server` takes over the port or the block ends."""
+    """Answer status requests with "starting", until `server` takes over the port or the block ends."""
     starting = StartingServer(
         host_of(host.listen),
         port_of(host.listen),
@@ -164,9 +170,10 @@ async def _announced_start(host: HostSettings, server: TcpServer) -> AsyncIterat
 
 
 def _leader_info(host: HostSettings, node: RaftNode, redis: str) -> LeaderInfo:
-    """A server that does not keep up has no address for Redis clients, so that the others send none there."""
+    """A server that lags behind reports no address for Redis clients, so that no clients are redirected to it."""
     raft = node.raft.state
-    redis = "" if node.lag.is_behind else redis
+    if node.lag.is_behind:
+        redis = ""
     return LeaderInfo(raft.leader_id or "", host.moved_members.with_current_addresses(raft.configuration), redis)
 
 
@@ -229,8 +236,11 @@ async def _find_redis_address(host: HostSettings, server_id: ServerId, address: 
         redis = (await identify(address, 0.5, host.guards.credentials)).redis
     except Unavailable:
         return ""
-    # A server that listens on all addresses of its machine is reached at the host that other servers use.
-    return f"{address.rpartition(':')[0]}:{port_of(redis)}" if redis and is_everywhere(host_of(redis)) else redis
+    if redis and is_everywhere(host_of(redis)):
+        # A server that listens on all addresses of its machine is reached at the host that other servers use.
+        peer_host, _, _ = address.rpartition(":")
+        return f"{peer_host}:{port_of(redis)}"
+    return redis
 
 
 def _create_server(host: HostSettings, admin: AdminServer, budget: RequestBudget) -> TcpServer:

@@ -34,20 +34,27 @@ def show_command(data: bytes) -> dict[str, Any]:
     entry = CommandEnvelope.decode(data)
     fields: dict[str, Any] = {"time_ms": entry.time_ms}
     if entry.client_id:
-        fields |= {"client_id": entry.client_id, "sequence_num": entry.sequence_num}
-        fields |= {"lowest_unanswered": entry.lowest_unanswered}
+        fields["client_id"] = entry.client_id
+        fields["sequence_num"] = entry.sequence_num
+        fields["lowest_unanswered"] = entry.lowest_unanswered
     if entry.in_order:
         fields["in_order"] = True
     commands = [[word.decode() for word in codec.decode(command)] for command in apart(entry.command)]
-    return fields | ({"command": commands[0]} if len(commands) == 1 else {"commands": commands})
+    if len(commands) == 1:
+        fields["command"] = commands[0]
+    else:
+        fields["commands"] = commands
+    return fields
 
 
 def read_command(fields: dict[str, Any]) -> bytes:
     """The inverse of `show_command`."""
     numbers = {name: value for name, value in fields.items() if name not in ("command", "commands")}
     if "command" in fields:
-        return CommandEnvelope(command=_encode(fields["command"]), **numbers).encode()
-    return CommandEnvelope(command=together([_encode(words) for words in fields["commands"]]), **numbers).encode()
+        command = _encode(fields["command"])
+    else:
+        command = together([_encode(words) for words in fields["commands"]])
+    return CommandEnvelope(command=command, **numbers).encode()
 
 
 def _encode(words: list[str]) -> bytes:

@@ -34,11 +34,10 @@ def _check_file(file: Path) -> None:
         raise SettingError(f"{file} cannot be loaded: there is no such file")
     if "." in file.stem:
         raise SettingError(f"{file} cannot be loaded: the name of a module has no dots. Rename the file")
-    if (
-        file.stem in sys.modules
-        and Path(getattr(sys.modules[file.stem], "__file__", "") or "").resolve() != file.resolve()
-    ):
-        raise SettingError(f"{file} cannot be loaded: another module is called {file.stem}. Rename the file")
+    if file.stem in sys.modules:
+        loaded_from = getattr(sys.modules[file.stem], "__file__", None) or ""
+        if Path(loaded_from).resolve() != file.resolve():
+            raise SettingError(f"{file} cannot be loaded: another module is called {file.stem}. Rename the file")
 
 
 def import_class(name: str) -> type[ReplicatedBase]:
@@ -65,12 +64,16 @@ def name_for_import(cls: type[ReplicatedBase]) -> str:
     module = cls.__module__
     loaded = sys.modules.get(cls.__module__)
     file = getattr(loaded, "__file__", None) or ""
-    is_in_program = module == "__main__" and not (file.endswith(".py") and "." not in Path(file).stem)
-    if is_in_program or getattr(loaded, cls.__qualname__.partition(".")[0], None) is None or "<" in cls.__qualname__:
+    has_module_name = file.endswith(".py") and "." not in Path(file).stem
+    is_in_unimportable_program = module == "__main__" and not has_module_name
+    outermost_name, _, _ = cls.__qualname__.partition(".")
+    is_local = "<" in cls.__qualname__  # As in `function.<locals>.Class`.
+    if is_in_unimportable_program or getattr(loaded, outermost_name, None) is None or is_local:
         advice = "define it at the top level of a module with a plain name, such as ledger.py"
         raise SettingError(f"other processes cannot import {cls.__name__}: {advice}")
     if module == "__main__":
-        module = getattr(getattr(loaded, "__spec__", None), "name", Path(file).stem)
+        spec = getattr(loaded, "__spec__", None)  # Set if the program was started with `python -m`.
+        module = getattr(spec, "name", Path(file).stem)
     return f"{module}:{cls.__qualname__}"
 
 

@@ -32,7 +32,7 @@ class RedisPort:
     """A port for Redis clients at `listen`; port 0 means any free port.
 
     CLUSTER reports the addresses of other nodes for Redis clients, which `ask` queries. `guard` authenticates clients.
-    `advertised` is what they are told about this server. The `budget` is shared with the port for servers.
+    `advertised` is how this server describes itself. The `budget` is shared with the port for servers.
     `RespLimits` describes the other fields."""
 
     listen: str
@@ -75,7 +75,10 @@ class RedisListener:
     @property
     def redis_port(self) -> int:
         """The port for Redis clients; before `start`, the configured one, which may be 0."""
-        return self._open[0].port if self._open else port_of(self._port.listen)
+        if self._open is None:
+            return port_of(self._port.listen)
+        redis, _ = self._open
+        return redis.port
 
     @property
     def redis_address(self) -> str:
@@ -116,7 +119,9 @@ class RedisListener:
         if self._open is None:
             return
         redis, gateway = self._open
-        await redis.drain(max(patience_s, SLOW_PIPELINE_S) if gateway.has_slow_pipeline else patience_s)
+        if gateway.has_slow_pipeline:
+            patience_s = max(patience_s, SLOW_PIPELINE_S)
+        await redis.drain(patience_s)
         if redis.connections:
             gateway.abort_requests()
             await redis.wait_disconnected(FLUSH_S)

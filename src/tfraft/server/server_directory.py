@@ -117,22 +117,22 @@ class ServerDirectory:
 
     def record_started(self) -> None:
         """Record durably that the server has run: it must not start without its state."""
-        self._write(replace(self._require_file, started=True))
+        self._write(replace(self._existing_file, started=True))
 
     def record_joined(self) -> None:
         """Record durably that the server votes, so it need not ask to join again."""
-        self._write(replace(self._require_file, join=()))
+        self._write(replace(self._existing_file, join=()))
 
     def record_removed(self) -> None:
         """Record durably that the server was removed from the cluster."""
-        self._write(replace(self._require_file, removed=True))
+        self._write(replace(self._existing_file, removed=True))
 
     def close(self) -> None:
         """Release the directory. May be called more than once."""
         self._lock.release()
 
     @property
-    def _require_file(self) -> ServerFile:
+    def _existing_file(self) -> ServerFile:
         assert self._file is not None, "the server must be recorded first"
         return self._file
 

@@ -54,7 +54,7 @@ class RootIdGenerator(RandomIdGenerator):
 
 
 @record
-class _FollowedEntry:
+class _TracedEntry:
     """An entry that has been traced since `began_ns`. `write` is the root span, which exists only at the leader."""
 
     term: int
@@ -75,7 +75,7 @@ class Spans:
         self._tracer = provider.get_tracer("tfraft")
         self._cluster_id = cluster_id
         self._last_seen = raft.log.last_index
-        self._traced: dict[int, _FollowedEntry] = {}
+        self._traced: dict[int, _TracedEntry] = {}
 
     def on_turn(self, raft: RaftState) -> None:
         """Process the changes of a turn."""
@@ -83,9 +83,10 @@ class Spans:
         if last == self._last_seen and not self._traced:
             return
         now_ns = time.time_ns()
-        for index in [
+        overwritten = [
             index for index, traced in self._traced.items() if raft.log.term_at(index) not in (0, traced.term)
-        ]:
+        ]
+        for index in overwritten:
             self._end_overwritten(self._traced.pop(index), now_ns)
         self._last_seen = min(self._last_seen, last)
         for index in range(max(self._last_seen, raft.log.base_index) + 1, last + 1):
@@ -98,17 +99,19 @@ class Spans:
     def _begin(self, raft: RaftState, index: int, now_ns: int) -> None:
         entry = raft.log.entry(index)
         root = self._root_of(entry.term, index)
-        if entry.kind is not EntryKind.COMMAND or not self._is_wanted(root.trace_id):
+        if entry.kind is not EntryKind.COMMAND or not self._is_sampled(root.trace_id):
             return
         is_leader = raft.role is Role.LEADER and entry.term == raft.current_term
-        write = self._write(raft, index, entry, root, now_ns) if is_leader else None
-        waits_for = {raft.server_id, *(raft.others if is_leader else ())}
-        self._traced[index] = _FollowedEntry(entry.term, root, now_ns, write, waits_for)
+        write = self._start_write_span(raft, index, entry, root, now_ns) if is_leader else None
+        waits_for = {raft.server_id}
+        if is_leader:
+            waits_for.update(raft.others)
+        self._traced[index] = _TracedEntry(entry.term, root, now_ns, write, waits_for)
 
-    def _is_wanted(self, trace_id: int) -> bool:
+    def _is_sampled(self, trace_id: int) -> bool:
         return self._sampler.should_sample(None, trace_id, "raft.write").decision is Decision.RECORD_AND_SAMPLE
 
-    def _write(self, raft: RaftState, index: int, entry: Entry, root: SpanContext, now_ns: int) -> Span:
+    def _start_write_span(self, raft: RaftState, index: int, entry: Entry, root: SpanContext, now_ns: int) -> Span:
         attributes: dict[str, str | int] = {
             "db.operation.name": " ".join(command_names(entry.data)),
             "raft.index": index,
@@ -121,9 +124,9 @@ class Spans:
         finally:
             self._ids.root = None
 
-    def _update(self, raft: RaftState, index: int, traced: _FollowedEntry, now_ns: int) -> None:
+    def _update(self, raft: RaftState, index: int, traced: _TracedEntry, now_ns: int) -> None:
         """Report which disks have stored the entry since the last turn, and whether it is applied."""
-        stored = {server for server, one in raft.progress.items() if one.match_index >= index}
+        stored = {server for server, progress in raft.progress.items() if progress.match_index >= index}
         if raft.durable_index >= index:
             stored.add(raft.server_id)
         for server in traced.waits_for & stored:
@@ -139,12 +142,12 @@ class Spans:
         if not traced.waits_for or now_ns - traced.began_ns > REPLICATION_TIMEOUT_NS:
             del self._traced[index]
 
-    def _report_span(self, name: str, traced: _FollowedEntry, attributes: dict[str, str | int], now_ns: int) -> None:
+    def _report_span(self, name: str, traced: _TracedEntry, attributes: dict[str, str | int], now_ns: int) -> None:
         context = set_span_in_context(NonRecordingSpan(traced.root))
         self._tracer.start_span(name, context, attributes=attributes, start_time=traced.began_ns).end(now_ns)
 
     @staticmethod
-    def _end_overwritten(traced: _FollowedEntry, now_ns: int) -> None:
+    def _end_overwritten(traced: _TracedEntry, now_ns: int) -> None:
         if traced.write is not None:
             traced.write.set_status(Status(StatusCode.ERROR, "another leader has replaced the entry (§3.5)"))
             traced.write.end(now_ns)

@@ -153,7 +153,8 @@ def _normalize(setting: Setting, text: str, *, is_text: bool) -> object:
         return items_in(text)
     if setting.about.form in ("DIR", "FILE"):
         return with_home(text)
-    if isinstance(setting.default, StrEnum) or (setting.about.form.endswith(f"|{OFF}") and text.lower() == OFF):
+    is_off = setting.about.form.endswith(f"|{OFF}") and text.lower() == OFF
+    if isinstance(setting.default, StrEnum) or is_off:
         return text.lower()
     if setting.is_switch and is_text:
         return _SWITCHES.get(text.lower(), text)
@@ -165,8 +166,10 @@ def _unusual_character_at(text: bytes, error: str) -> str:
     position = re.search(r"at line ([0-9]+), column ([0-9]+)", error)
     if position is None:
         return ""
-    line = text_of(text).split("\n")[int(position[1]) - 1]
-    character = line[int(position[2]) - 1 : int(position[2])]
+    line_number = int(position[1])
+    column = int(position[2])
+    line = text_of(text).split("\n")[line_number - 1]
+    character = line[column - 1 : column]  # Empty at the end of the line.
     return "" if character.isascii() else f": it contains {unicodedata.name(character, repr(character))}"
 
 

@@ -310,23 +310,24 @@ class ServeSettings:
         tls = (self.tls_cert, self.tls_key, self.tls_ca)
         if any(tls) and not all(tls):
             raise SettingError("tls_cert, tls_key and tls_ca must be given together")
-        self._refuse_open_port("listen", self.listen, speaks_tls=all(tls))
-        self._refuse_open_port("resp_listen", self.redis, speaks_tls=all(tls) and self.resp_tls)
-        self._refuse_open_port("http_listen", self.http, speaks_tls=all(tls))
+        self._refuse_open_port("listen", self.listen, uses_tls=all(tls))
+        self._refuse_open_port("resp_listen", self.redis, uses_tls=all(tls) and self.resp_tls)
+        self._refuse_open_port("http_listen", self.http, uses_tls=all(tls))
         ports = {"listen": self.listen, "resp_listen": self.redis, "http_listen": self.http}
-        for (one, at), (other, also_at) in combinations(ports.items(), 2):
-            if at and at == also_at and port_of(at):
-                raise SettingError(f"{one} and {other} are both {at}: use different ports")
-        if bool(self.bootstrap) + bool(self.join) + bool(self.founders) > 1:
+        for (key, address), (other_key, other_address) in combinations(ports.items(), 2):
+            if address and address == other_address and port_of(address):
+                raise SettingError(f"{key} and {other_key} are both {address}: use different ports")
+        ways_to_start = [way for way in (self.bootstrap, self.join, self.founders) if way]
+        if len(ways_to_start) > 1:
             raise SettingError(
                 "bootstrap creates a cluster of one server, founders one of several, and join joins an existing one: "
                 "use only one of them"
             )
-        self.raft_config()
+        self.raft_config()  # Raises SettingError for time limits that cannot work.
 
-    def _refuse_open_port(self, key: str, listen: str, *, speaks_tls: bool) -> None:
+    def _refuse_open_port(self, key: str, listen: str, *, uses_tls: bool) -> None:
         """Raise SettingError for a port that anyone could use, unless `insecure` allows it."""
-        if not listen or speaks_tls or self.insecure or is_loopback(host_of(listen)):
+        if not listen or uses_tls or self.insecure or is_loopback(host_of(listen)):
             return
         raise SettingError(
             f"{key} = {listen} accepts other machines, and anyone who can connect to the port controls the cluster. "
@@ -358,12 +359,16 @@ class ServeSettings:
     @property
     def redis(self) -> str:
         """The address for Redis clients, with port 0 for any free port; empty if there is none."""
-        return "" if self.resp_listen == OFF else self.resp_listen or "127.0.0.1:0"
+        if self.resp_listen == OFF:
+            return ""
+        return self.resp_listen or "127.0.0.1:0"
 
     @property
     def http(self) -> str:
         """The address of the dashboard, with port 0 for any free port; empty if there is none."""
-        return "" if self.http_listen == OFF else self.http_listen or "127.0.0.1:0"
+        if self.http_listen == OFF:
+            return ""
+        return self.http_listen or "127.0.0.1:0"
 
     @property
     def data_path(self) -> Path:
@@ -371,8 +376,9 @@ class ServeSettings:
         return Path(self.data_dir)
 
     def redis_advertised(self) -> Advertised:
-        """What Redis clients are told about this server."""
-        host, port = (host_of(self.resp_advertise), port_of(self.resp_advertise)) if self.resp_advertise else ("", 0)
+        """The address and the Sentinel name that this server advertises to Redis clients."""
+        host = host_of(self.resp_advertise) if self.resp_advertise else ""
+        port = port_of(self.resp_advertise) if self.resp_advertise else 0
         if self.sentinel_master is None:
             return Advertised(host, port)
         return Advertised(host, port, self.sentinel_master, answers_any_name=False)
@@ -453,8 +459,9 @@ def _settings() -> dict[str, Setting]:
     hints = get_type_hints(ServeSettings, include_extras=True)
     settings = {}
     for field in fields(ServeSettings):
-        (about,) = (extra for extra in hints[field.name].__metadata__ if isinstance(extra, About))
-        settings[field.name] = Setting(field.name, hints[field.name], field.default, about)
+        hint = hints[field.name]
+        about = next(extra for extra in hint.__metadata__ if isinstance(extra, About))
+        settings[field.name] = Setting(field.name, hint, field.default, about)
     return settings
 
 

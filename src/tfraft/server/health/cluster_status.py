@@ -21,16 +21,16 @@ class ClusterStatus:
     def leader(self) -> NodeStatus | None:
         """The leader of the highest term: a deposed leader may not have noticed yet."""
         leaders = [status for status in self.statuses.values() if status.role == "leader"]
-        return max(leaders, key=lambda one: one.current_term, default=None)
+        return max(leaders, key=lambda status: status.current_term, default=None)
 
     @property
     def followed(self) -> set[ServerId]:
-        """The leaders that the servers name. One that does not answer in time is probably only busy."""
+        """The leaders that the servers follow. If such a leader does not answer in time, it is probably busy."""
         return {status.leader_id for status in self.statuses.values() if status.leader_id}
 
     @property
     def busy(self) -> set[ServerId]:
-        """The members without a status that the leader has just heard from. They may answer with more time."""
+        """The members that gave no status, but recently replied to the leader. A longer timeout may help."""
         leader = self.leader
         if leader is None:
             return set()
@@ -41,8 +41,8 @@ class ClusterStatus:
     @property
     def latest(self) -> NodeStatus | None:
         """The most recent status: the leader's, otherwise the one with the highest term and index."""
-        rest = max(self.statuses.values(), key=lambda one: (one.current_term, one.last_index), default=None)
-        return self.leader or rest
+        newest = max(self.statuses.values(), key=lambda status: (status.current_term, status.last_index), default=None)
+        return self.leader or newest
 
 
 def members_of(status: NodeStatus) -> dict[ServerId, str]:
@@ -57,14 +57,21 @@ def awaits_first_contact(status: NodeStatus, leader: NodeStatus) -> bool:
 
 def shortage_of(status: NodeStatus) -> str:
     """The resource that a node lacks, so that the leader refuses writes: `disk` or `memory`; else empty."""
-    reasons = (labels.get("reason", "") for name, labels, value in status.metrics if name == "writes_refused" and value)
-    return next(reasons, "")
+    for name, labels, value in status.metrics:
+        if name == "writes_refused" and value:
+            return labels.get("reason", "")
+    return ""
 
 
 def shortages_among(statuses: Iterable[NodeStatus], leader: NodeStatus) -> dict[ServerId, str]:
-    """The resource that is short, for each voter because of which `leader` refuses writes; the leader comes first."""
-    voters = (one for one in (leader, *statuses) if one is leader or one.server_id in leader.voters)
-    return {one.server_id: missing for one in voters if (missing := shortage_of(one))}
+    """The resource that each voter lacks, if any, starting with `leader`. These shortages make it refuse writes."""
+    shortages = {}
+    for status in (leader, *statuses):
+        if status is leader or status.server_id in leader.voters:
+            resource = shortage_of(status)
+            if resource:
+                shortages[status.server_id] = resource
+    return shortages
 
 
 def cluster_version_of(statuses: Iterable[NodeStatus]) -> int:
@@ -73,12 +80,16 @@ def cluster_version_of(statuses: Iterable[NodeStatus]) -> int:
 
 
 def newest_version_of(status: NodeStatus, others: Iterable[NodeStatus]) -> int:
-    """The newest cluster version that a node supports; 0 if unknown. For tf-raft 0.1.0, only the `others` can tell."""
-    return status.newest_version or max((one.member_versions.get(status.server_id, 0) for one in others), default=0)
+    """The newest cluster version that a node supports; 0 if unknown.
+
+    tf-raft 0.1.0 does not report it, so it is then taken from the statuses of the `others`."""
+    if status.newest_version:
+        return status.newest_version
+    return max((other.member_versions.get(status.server_id, 0) for other in others), default=0)
 
 
 def describe_version(status: NodeStatus, others: Iterable[NodeStatus]) -> str:
-    """The tf-raft of a node with the newest cluster version that it supports: 0.2.0 (3). Empty if it reports none."""
+    """A node's release and the newest cluster version that it supports, such as "0.2.0 (3)"; empty if unknown."""
     newest = newest_version_of(status, others)
     return f"{status.version} ({newest})" if status.version and newest else status.version
 

@@ -11,10 +11,9 @@ from tfraft.record import record
 
 @record
 class Divergence:
-    """After the entry at `index`, the servers had different states. Each of `groups` shares a state; the largest is
-    first.
+    """The servers had different states after the entry at `index`. The difference may be older than that entry.
 
-    `index` is the first index at which this is known; the difference may be older."""
+    The servers in each of `groups` have the same state. The largest group is first."""
 
     index: int
     groups: tuple[tuple[ServerId, ...], ...]
@@ -34,6 +33,8 @@ def find_divergence(statuses: Mapping[ServerId, NodeStatus]) -> Divergence | Non
         for index, fingerprint in status.fingerprints.items():
             by_index[index][fingerprint].append(server)
     for index, groups in sorted(by_index.items()):
-        if len(groups) > 1 and len({fingerprint.partition(":")[0] for fingerprint in groups}) == 1:
-            return Divergence(index, tuple(sorted(map(tuple, groups.values()), key=len, reverse=True)))
+        fingerprint_versions = {fingerprint.partition(":")[0] for fingerprint in groups}
+        if len(groups) > 1 and len(fingerprint_versions) == 1:
+            largest_first = sorted(groups.values(), key=len, reverse=True)
+            return Divergence(index, tuple(tuple(servers) for servers in largest_first))
     return None

@@ -1,4 +1,4 @@
-"""What the statuses of all servers say about a deploy of replicated objects. `status` and `doctor` both use it."""
+"""Finds the problems of a deploy of replicated objects in the statuses of all servers, for `status` and `doctor`."""
 
 from collections.abc import Iterable
 from typing import Final
@@ -27,7 +27,7 @@ class ObjectProblem:
 
     @property
     def is_temporary(self) -> bool:
-        """Whether it ends without another class on the server."""
+        """Whether the problem can end without a deploy of another class."""
         return self.status.condition in (ObjectCondition.MIGRATING, ObjectCondition.UNKNOWN, ObjectCondition.PENDING)
 
 
@@ -39,21 +39,21 @@ def describe_object(status: ObjectStatus) -> str:
 def object_problems(statuses: Iterable[NodeStatus]) -> list[ObjectProblem]:
     """The reasons for which a deploy must stop or wait, starting with the most serious.
 
-    A pending migration is one, since it may still fail. An outdated class is none while another server has a newer
-    one: that is the usual state after a migration, until the deploy has ended."""
+    A pending migration counts, since it may still fail. An outdated class does not count while another server has a
+    newer class: that is the usual state after a migration, until the deploy has ended."""
     servers: dict[ObjectStatus, list[ServerId]] = {}
     maybe_newer: set[str] = set()
     for status in statuses:
-        for one in status.objects:
-            servers.setdefault(one, []).append(status.server_id)
-            if one.condition != ObjectCondition.OUTDATED:
-                maybe_newer.add(one.name)
+        for object_status in status.objects:
+            servers.setdefault(object_status, []).append(status.server_id)
+            if object_status.condition != ObjectCondition.OUTDATED:
+                maybe_newer.add(object_status.name)
         if not status.objects:  # Release 0.3 names its classes only in a metric.
             maybe_newer.update(labels["object"] for metric, labels, _ in status.metrics if metric == "object_schema")
     problems = []
-    for one, ids in servers.items():
-        if one.condition == ObjectCondition.OUTDATED and one.name in maybe_newer:
+    for object_status, ids in servers.items():
+        if object_status.condition == ObjectCondition.OUTDATED and object_status.name in maybe_newer:
             continue
-        if one.condition in _TEXTS:
-            problems.append(ObjectProblem(one, tuple(ids)))
+        if object_status.condition in _TEXTS:
+            problems.append(ObjectProblem(object_status, tuple(ids)))
     return sorted(problems, key=lambda problem: list(_TEXTS).index(problem.status.condition))

@@ -60,5 +60,5 @@ class SettingsFileCheck:
         if "id" in changed:
             raise SettingError(f"{self._file.path} now has the id {current.id}")
         if changed:
-            Guards.of(current)
+            Guards.of(current)  # Raises SettingError if the certificates or the users cannot be loaded.
         return changed

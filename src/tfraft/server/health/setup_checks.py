@@ -37,7 +37,7 @@ SHARED_REDIS_SETTINGS: Final = (
     "resp_tls",
     "sentinel_master",
 )
-"""The same, among the servers that have a port for Redis clients."""
+"""These must be equal on all servers that have a port for Redis clients."""
 _DIGEST_LENGTH: Final = 12
 
 
@@ -68,7 +68,9 @@ class SetupChecks:
 
     def shared_settings(self) -> dict[str, str]:
         """What this server has loaded for each setting that must be equal on all servers."""
-        keys = SHARED_SETTINGS + SHARED_REDIS_SETTINGS if self._settings.redis else SHARED_SETTINGS
+        keys = list(SHARED_SETTINGS)
+        if self._settings.redis:
+            keys.extend(SHARED_REDIS_SETTINGS)
         values = {key: _as_text(key, getattr(self._settings, key)) for key in keys}
         values["tls_ca"] = "" if self._tls is None else self._tls.authorities_digest()[:_DIGEST_LENGTH]
         values["users"] = "" if self._users is None else self._users.digest()[:_DIGEST_LENGTH]

@@ -16,7 +16,7 @@ CERTIFICATE_HOSTS: Final = "tls_cert"
 _START_MARGIN_S: Final = 1.0
 """Allows for the time between two statuses, and between the start of a node and the opening of its port."""
 _FILES: Final = {"users": "users, roles or passwords", "tls_ca": "certificate authorities"}
-"""The contents of the files that must be equal, by their settings. A status has only a digest of them."""
+"""For each setting whose file must be equal on all servers: what the file contains. A status has only its digest."""
 
 
 @record
@@ -57,7 +57,7 @@ def servers_by_problem(problems: Iterable[ServerProblem]) -> dict[SetupProblem, 
 
 
 def _broken_links(statuses: Sequence[NodeStatus]) -> Iterator[ServerProblem]:
-    """A problem for each server that cannot connect to a voter which was running then, and answers us."""
+    """A problem for each server whose last connection to a voter failed, although that voter was running."""
     for source, target in permutations(statuses, 2):
         failed_s = source.unreached_s.get(target.server_id)
         if failed_s is None or failed_s + _START_MARGIN_S > target.uptime_s:
@@ -75,7 +75,7 @@ def _broken_links(statuses: Sequence[NodeStatus]) -> Iterator[ServerProblem]:
 
 
 def _own_names(statuses: Iterable[NodeStatus]) -> set[str]:
-    """The ids and hosts of single servers. Several of them may share a machine."""
+    """The ids and hosts of all members. These names need not be in every certificate."""
     members = [member for status in statuses for member in members_of(status).items()]
     return {server for server, _ in members} | {host_of(address) for _, address in members}
 
@@ -83,7 +83,7 @@ def _own_names(statuses: Iterable[NodeStatus]) -> set[str]:
 def _may_name_removed_servers(hosts: Mapping[ServerId, list[str]], statuses: Sequence[NodeStatus]) -> bool:
     """Whether a server was removed, and a certificate lists the machines of other servers, so perhaps its machine too.
 
-    That host could not be told from the one of a load balancer."""
+    The host of a removed server would be indistinguishable from that of a load balancer."""
     for status in statuses:
         machines = {host_of(address) for address in members_of(status).values()}
         listed = [host for host in machines.intersection(hosts.get(status.server_id, ())) if not is_loopback(host)]
@@ -109,7 +109,8 @@ def _missing_hosts(hosts: Mapping[ServerId, list[str]], own_names: set[str]) -> 
 
 
 def _covers(names: Sequence[str], host: str) -> bool:
-    return host in names or f"*.{host.partition('.')[2]}" in names
+    _, _, domain = host.partition(".")
+    return host in names or f"*.{domain}" in names
 
 
 def _differences(key: str, values: Mapping[ServerId, str]) -> Iterator[ServerProblem]:

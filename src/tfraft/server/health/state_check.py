@@ -26,7 +26,7 @@ CHECK_INTERVAL_S: Final = 30.0
 class UncomparedEntries:
     """Measures how long the state of `node` has been due for a comparison with another voter.
 
-    It is due from the second mark after the latest comparison on; marks are multiples of `mark_every`."""
+    A comparison is due once the node has applied `2 * mark_every` entries since the last successful one."""
 
     def __init__(self, node: RaftNode, mark_every: int) -> None:
         self._node = node
@@ -37,24 +37,26 @@ class UncomparedEntries:
     def update(self, others: Iterable[NodeStatus], now: float) -> None:
         """Note a comparison with the fingerprints of these voters."""
         own = self._node.status()
-        common = [
+        matching_indexes = [
             index
             for other in others
             for index, fingerprint in own.fingerprints.items()
             if other.server_id != own.server_id and other.fingerprints.get(index) == fingerprint
         ]
-        if self._compared_index is None or own.voters.keys() <= {own.server_id}:
+        has_no_other_voter = own.voters.keys() <= {own.server_id}
+        if self._compared_index is None or has_no_other_voter:
             self._compared_index = own.last_applied
             self._due_since = None
-        if max(common, default=0) > self._compared_index:
-            self._compared_index = max(common)
+        if max(matching_indexes, default=0) > self._compared_index:
+            self._compared_index = max(matching_indexes)
             self._due_since = None
         if self._due_since is None and own.last_applied >= self._compared_index + 2 * self._mark_every:
             self._due_since = now
 
     def samples(self) -> Iterable[Sample]:
-        """The time for which it has been due, or 0."""
-        return [("state_uncompared_seconds", {}, 0 if self._due_since is None else time.monotonic() - self._due_since)]
+        """The seconds for which a comparison has been due, or 0."""
+        due_s = 0 if self._due_since is None else time.monotonic() - self._due_since
+        return [("state_uncompared_seconds", {}, due_s)]
 
 
 async def compare_states(
@@ -92,17 +94,15 @@ def raise_if_in_minority(server_id: ServerId, statuses: Mapping[ServerId, NodeSt
 
     Without a majority it is unknown which state is right, so all servers continue."""
     voters = statuses[server_id].voters
-    divergence = find_divergence(
-        {server: one for server, one in statuses.items() if server in voters or server == server_id}
-    )
+    compared = {server: status for server, status in statuses.items() if server in voters or server == server_id}
+    divergence = find_divergence(compared)
     if divergence is None:
         return
     groups = " / ".join(" ".join(group) for group in divergence.groups)
     if server_id in divergence.minority(len(voters)):
         raise Outvoted(
             f"the state of {server_id} after entry {divergence.index} differs from that of the majority ({groups}). "
-            "The server "
-            "stops, and its data is set aside. After a restart, it recovers from the others"
+            "The server stops, and its data is set aside. After a restart, it recovers from the others"
         )
     logger.error("ALARM: after entry %d the states of these servers differ: %s", divergence.index, groups)
 

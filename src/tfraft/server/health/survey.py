@@ -45,11 +45,14 @@ class Survey:
     @property
     def failure_reason(self) -> str:
         """The reason why no server has answered."""
-        return next(map(str, self.obstacles.values()), f"no server answers at {', '.join(self._seeds)}")
+        if self.obstacles:
+            first_obstacle = next(iter(self.obstacles.values()))
+            return str(first_obstacle)
+        return f"no server answers at {', '.join(self._seeds)}"
 
     @property
     def ambiguity(self) -> str:
-        """Says which seeds lead to another cluster that has a leader; empty if there are none."""
+        """A message that lists the seeds at which another cluster with a leader answers; empty if there are none."""
         if not self._rivals:
             return ""
         others = ", ".join(f"{cluster_id[:8]} at {seed}" for seed, cluster_id in self._rivals.items())
@@ -67,7 +70,7 @@ class Survey:
         return self._admins[address]
 
     async def first_query(self) -> ClusterStatus:
-        """Like `query`, but asks again with a longer timeout if no server answers, or one that the others hear from."""
+        """Like `query`, but retries with a longer timeout if no server answers, or if a member seems to be busy."""
         status = await self.query()
         is_complete = bool(status.statuses) and (status.leader is not None or not status.followed)
         is_any_busy = any(status.addresses[server] not in self.obstacles for server in status.busy)
@@ -84,9 +87,9 @@ class Survey:
             if address in by_address:
                 self._by_seed[by_address[address].server_id] = address
         self._update_members(by_address)
-        foreign_addresses = set(self._known.values()) - queried
-        if foreign_addresses:
-            by_address |= await self._request_statuses(foreign_addresses, timeout_s)
+        new_addresses = set(self._known.values()) - queried
+        if new_addresses:
+            by_address |= await self._request_statuses(new_addresses, timeout_s)
             self._update_members(by_address)
         return ClusterStatus(dict(self._known), {status.server_id: status for status in by_address.values()})
 
@@ -111,19 +114,19 @@ class Survey:
         """The status of each node that answers at these addresses."""
         ordered = sorted(addresses)
         answers = await asyncio.gather(*(self._status(address, timeout_s) for address in ordered))
-        return self._exclude_foreign(
-            {address: one for address, one in zip(ordered, answers, strict=True) if one is not None}
-        )
+        by_address = {address: status for address, status in zip(ordered, answers, strict=True) if status is not None}
+        return self._exclude_foreign(by_address)
 
     def _exclude_foreign(self, by_address: dict[str, NodeStatus]) -> dict[str, NodeStatus]:
-        """Filter out nodes of other clusters. Unless the cluster id is given, it is that of the first seed that
-        answers.
+        """Filter out nodes of other clusters. By default, our cluster is that of the first seed that answers.
 
         Servers of a restored or recovered cluster may use addresses of the old one."""
-        cluster_ids = (by_address[seed].cluster_id for seed in self._seeds if seed in by_address)
-        self._cluster_id = self._cluster_id or next(filter(None, cluster_ids), "")
-        ours = {address: one for address, one in by_address.items() if self.is_ours(one)}
-        self.foreign_addresses = self.foreign_addresses.difference(ours).union(by_address.keys() - ours.keys())
+        if not self._cluster_id:
+            cluster_ids = (by_address[seed].cluster_id for seed in self._seeds if seed in by_address)
+            self._cluster_id = next((cluster_id for cluster_id in cluster_ids if cluster_id), "")
+        ours = {address: status for address, status in by_address.items() if self.is_ours(status)}
+        foreign = by_address.keys() - ours.keys()
+        self.foreign_addresses = self.foreign_addresses.difference(ours).union(foreign)
         for seed in self._seeds:
             if seed in self.foreign_addresses and seed in by_address and by_address[seed].leader_id:
                 self._rivals[seed] = by_address[seed].cluster_id
@@ -169,12 +172,12 @@ class Presence:
         silent = {server_id for server_id in status.addresses if server_id not in status.statuses}
         term = status.latest.current_term if status.latest else 0
         lost = [
-            Event(at_s, one, EventKind.STOPPED, term, f"{one} does not answer at {status.addresses[one]}")
-            for one in sorted(silent - self._silent)
+            Event(at_s, server, EventKind.STOPPED, term, f"{server} does not answer at {status.addresses[server]}")
+            for server in sorted(silent - self._silent)
         ]
         back = [
-            Event(at_s, one, EventKind.RETURNED, status.statuses[one].current_term, f"{one} answers again")
-            for one in sorted(self._silent.intersection(status.statuses))
+            Event(at_s, server, EventKind.RETURNED, status.statuses[server].current_term, f"{server} answers again")
+            for server in sorted(self._silent.intersection(status.statuses))
         ]
         self._silent = silent
         return [*lost, *back]

@@ -45,7 +45,7 @@ async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_r
     async with report_not_joined(settings, guards.servers, on_ready):
         try:
             while True:
-                await rounds.run(lambda: others, lambda: any(rounds.answers.values()))
+                await rounds.run(addresses=lambda: others, is_enough=lambda: any(rounds.answers.values()))
                 if any(rounds.answers.values()):
                     return await find_cluster(others, settings.id, guards.credentials)
                 silent = [address for address in others if address not in rounds.answers]
@@ -120,7 +120,8 @@ async def find_cluster(seeds: Sequence[str], server_id: ServerId, credentials: C
                 continue
             refuse_existing_member(leader, server_id)
             address = status.addresses[leader.server_id]
-            if cluster_id := leader.cluster_id or await _cluster_id_at(address, credentials):
+            cluster_id = leader.cluster_id or await _cluster_id_at(address, credentials)
+            if cluster_id:
                 return cluster_id
             await retry_pauses.next(f"the node at {address} does not answer")
     finally:
@@ -204,11 +205,11 @@ class RetryPauses:
 
 
 def next_request(leader: NodeStatus, server_id: ServerId, address: str) -> AddServer | None:
-    """The next request to the leader on the way to a vote; None once the server votes.
+    """The next request that is needed to make the server a voter; None once it is a voter.
 
     Raises SettingError if another member has its address, or the cluster has another address for it."""
     members = members_of(leader)
-    others = [member for member, at in members.items() if at == address and member != server_id]
+    others = [member for member, used in members.items() if used == address and member != server_id]
     if others:
         raise SettingError(f"{address} is already the address of {others[0]} in the cluster: advertise another one")
     known = members.get(server_id)
@@ -239,7 +240,9 @@ def success_message(request: AddServer) -> str:
 
 def refusal_reason(answer: Answer) -> str:
     """The leader's reason for refusing a request."""
-    return answer.reason or ("there is no leader now" if answer.status is AnswerStatus.NOT_LEADER else "no answer")
+    if answer.reason:
+        return answer.reason
+    return "there is no leader now" if answer.status is AnswerStatus.NOT_LEADER else "no answer"
 
 
 ASK_AFTER_TIMEOUTS: Final = 5
@@ -262,7 +265,9 @@ async def removed_while_away(
     try:
         while raft.leader_id is None:
             await asyncio.sleep(ASK_AFTER_TIMEOUTS * raft.config.election_timeout_s)
-            status = await search.query() if others and raft.leader_id is None else ClusterStatus({}, {})
+            if not others or raft.leader_id is not None:
+                continue
+            status = await search.query()
             if status.leader is not None and excludes(status.leader, raft):
                 address = status.addresses.get(status.leader.server_id, "")
                 if address and await belongs_to_cluster(cluster_id, address, credentials):

@@ -1,4 +1,4 @@
-"""Asks servers while joining or founding a cluster, so that neither a busy server nor a dead one holds that up.
+"""Asks servers while joining or founding a cluster, without being blocked by a busy or a dead server.
 
 With one timeout, either a busy server never answers in time, or each attempt waits long for a dead one. So there are
 two: a round of requests waits only briefly, and a request that is still open then stays open for the next rounds.
@@ -81,7 +81,7 @@ class LeaderFinder:
         self._members: dict[ServerId, str] = {}
 
     async def query(self) -> ClusterStatus:
-        """The answers so far, after one more round. Once that has a leader, the next query gets only newer answers."""
+        """Run one more round, and return all answers so far. If they include a leader, the next query starts afresh."""
         await self._rounds.run(self._addresses, self._has_found_leader)
         status = self._status()
         self._members = status.addresses
@@ -97,7 +97,9 @@ class LeaderFinder:
         clusters = [f"{answers[seed].cluster_id[:8]} at {seed}" for seed in self._seeds if seed in answers]
         if clusters and not self._cluster_id:
             return f"there are several clusters, {', '.join(clusters)}: stop the servers of all but one"
-        return next(iter(self._refusals.values()), f"no server answers at {', '.join(self._seeds)}")
+        if self._refusals:
+            return next(iter(self._refusals.values()))
+        return f"no server answers at {', '.join(self._seeds)}"
 
     async def close(self) -> None:
         """Close all connections."""
@@ -117,12 +119,13 @@ class LeaderFinder:
         answers = self._rounds.answers
         at_seeds = {seed: answers[seed] for seed in self._seeds if seed in answers}
         cluster_id = self._cluster_id or choose_cluster(list(at_seeds.values()), self._server_id)
-        ours = {address: one for address, one in answers.items() if one.cluster_id in ("", cluster_id)}
-        statuses = {one.server_id: one for one in ours.values()}
+        ours = {address: status for address, status in answers.items() if status.cluster_id in ("", cluster_id)}
+        statuses = {status.server_id: status for status in ours.values()}
         latest = ClusterStatus({}, statuses).latest
         members = self._members if latest is None else members_of(latest)
-        seed_of = {one.server_id: seed for seed, one in at_seeds.items() if seed in ours}
-        return ClusterStatus({server: seed_of.get(server, address) for server, address in members.items()}, statuses)
+        seed_of = {status.server_id: seed for seed, status in at_seeds.items() if seed in ours}
+        addresses = {server: seed_of.get(server, address) for server, address in members.items()}
+        return ClusterStatus(addresses, statuses)
 
     async def _request_status(self, address: str) -> NodeStatus | None:
         if address not in self._admins:
@@ -143,7 +146,7 @@ def choose_cluster(statuses: Sequence[NodeStatus], server_id: ServerId) -> str:
 
     It is that of the first status, without servers that are left over from before a restore. Another cluster with a
     leader and as many voters makes the choice unclear: a wrong one would create a majority with the wrong data."""
-    current = [one for one in statuses if not any(_is_left_over(one, other, server_id) for other in statuses)]
+    current = [status for status in statuses if not any(_is_left_over(status, other, server_id) for other in statuses)]
     if not current:
         return ""
     first = current[0]
@@ -160,4 +163,5 @@ def _is_left_over(old: NodeStatus, new: NodeStatus, server_id: ServerId) -> bool
     new_members = members_of(new)
     if not are_related(old.cluster_id, new.cluster_id) or len(old_members) <= len(new_members):
         return False
-    return server_id in old_members or not set(old_members.values()).isdisjoint(new_members.values())
+    shared_addresses = set(old_members.values()) & set(new_members.values())
+    return server_id in old_members or bool(shared_addresses)

@@ -9,7 +9,7 @@ service, and of two clusters of equal size neither is ready. After the start, ea
 first request to it has ended. Servers listen before they ask, so of two that start together, one sees the other.
 
 A server that was started with `--bootstrap` after it has lost its data has no addresses to ask at. So the members of
-its former cluster tell it theirs when they find it.
+its former cluster send it their addresses when they find it.
 
 An address without an answer is no rival, since its machine may be gone for good.
 """
@@ -48,7 +48,7 @@ _REMEDY: Final = (
 
 
 class OtherClusters:
-    """What the server `server_id` at `own_address` has found at the `addresses` of its settings. No I/O here."""
+    """The other clusters that the server `server_id` has found at the `addresses` in its settings. Does no I/O."""
 
     def __init__(self, server_id: ServerId, cluster_id: str, own_address: str, addresses: Sequence[str]) -> None:
         self._server_id = server_id
@@ -80,7 +80,7 @@ class OtherClusters:
     def why_not_ready(self, configuration: Configuration) -> str:
         """Why clients must not use this server, which has this configuration; empty if they may."""
         rivals = len(self._foreign)
-        voters = sum(address not in self._foreign for _, address in configuration.voters)
+        voters = len([address for _, address in configuration.voters if address not in self._foreign])
         if rivals and rivals >= voters:
             return f"{self._describe()} {_REMEDY}"
         if self._unasked and rivals + len(self._unasked) >= voters:
@@ -136,7 +136,8 @@ class OtherClusterWatch:
         asked: set[str] = set()
         async with asyncio.TaskGroup() as tasks:
             while True:
-                reported = sorted(self._host.rivals - asked)[: max(0, MAX_ADDRESSES - len(asked))]
+                room = max(0, MAX_ADDRESSES - len(asked))
+                reported = sorted(self._host.rivals - asked)[:room]
                 self._host.rivals.clear()
                 for address in {*self._addresses, *reported} - asked:
                     asked.add(address)
