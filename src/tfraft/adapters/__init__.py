@@ -1,4 +1,4 @@
-"""Implementations of the ports in `tfraft.ports`. Only `clusters` refers to them.
+"""Implementations of the ports in `tfraft.ports`.
 
 `network` connects nodes, `state` stores persistent state.
 """

@@ -21,7 +21,7 @@ def extend_by_table(before: int, data: bytes | memoryview) -> int:
     table = _table()
     checksum = before ^ 0xFFFFFFFF
     for byte in data:
-        checksum = checksum >> 8 ^ table[(checksum ^ byte) & 0xFF]
+        checksum = (checksum >> 8) ^ table[(checksum ^ byte) & 0xFF]
     return checksum ^ 0xFFFFFFFF
 
 
@@ -33,7 +33,10 @@ def _table() -> list[int]:
 
 def _shifted(value: int) -> int:
     for _ in range(8):
-        value = value >> 1 ^ (_POLYNOMIAL if value & 1 else 0)
+        lowest_bit = value & 1
+        value >>= 1
+        if lowest_bit:
+            value ^= _POLYNOMIAL
     return value
 
 

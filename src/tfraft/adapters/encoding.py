@@ -42,8 +42,9 @@ def from_bytes(data: bytes | bytearray | memoryview) -> Any:
     """The value that `to_bytes` has encoded. Raises `MalformedMessage` if `data` are not valid."""
     if not data or data[0] not in _KINDS:
         raise MalformedMessage(f"expected a result of to_bytes, found {bytes(data[:20])!r}")
+    _, _, read = _KINDS[data[0]]
     try:
-        return _KINDS[data[0]][2](bytes(data[1:]))
+        return read(bytes(data[1:]))
     except (ValueError, DecodeError, StructError) as error:
         raise MalformedMessage(f"invalid value of kind {data[0]}: {error}") from None
 
@@ -81,7 +82,9 @@ def _write_snapshot(snapshot: Snapshot) -> bytes:
 
 
 def _read_snapshot(data: bytes) -> Snapshot:
-    return Snapshot(decode_base(data[_SIZE_AND_CHECKSUM.size :]), *_SIZE_AND_CHECKSUM.unpack_from(data))
+    base = decode_base(data[_SIZE_AND_CHECKSUM.size :])
+    size_bytes, checksum = _SIZE_AND_CHECKSUM.unpack_from(data)
+    return Snapshot(base, size_bytes, checksum)
 
 
 _KINDS: Final[dict[int, tuple[Any, Callable[[Any], bytes], Callable[[bytes], object]]]] = {
@@ -94,3 +97,4 @@ _KINDS: Final[dict[int, tuple[Any, Callable[[Any], bytes], Callable[[bytes], obj
     7: (Configuration, Configuration.encode, unpack_configuration),
     8: (Snapshot, _write_snapshot, _read_snapshot),
 }
+"""For each kind: the type of its values, its encoder, and its decoder."""

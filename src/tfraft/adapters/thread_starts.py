@@ -25,7 +25,7 @@ class _Started(threading.Event):
 def start_within_limit(thread: threading.Thread) -> None:
     """Like `Thread.start`, but raises RuntimeError if the thread does not begin."""
     if thread.ident is None:
-        vars(thread)["_started"] = _Started()
+        vars(thread)["_started"] = _Started()  # Replaces the private event that `Thread.start` waits for.
     _start(thread)
 
 

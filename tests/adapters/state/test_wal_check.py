@@ -10,12 +10,13 @@ from hypothesis import given, settings
 
 from tests.adapters.state.oracle import Step, as_told, histories
 from tests.adapters.state.snapshot_runs import base_at, made, snapshot_of
+from tests.support.logged_saves import read_saves
 from tests.support.state_runs import contents
 from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.segment import CorruptLog
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_check import LoggedEntry, read_log, read_saves, verify
+from tfraft.adapters.state.wal_check import LoggedEntry, read_log, verify
 from tfraft.adapters.state.wal_reader import LoggedSave
 from tfraft.adapters.state.wal_repair import RepairNote
 from tfraft.core.base import Base
@@ -79,7 +80,7 @@ def test_directory_without_a_log_is_refused_and_not_changed(tmp_path: Path, name
     with pytest.raises(DataError, match=r"has no metadata\.json: it is not a directory of a write-ahead log"):
         verify(tmp_path / name)
     with pytest.raises(DataError, match=r"has no metadata\.json"):
-        next(read_saves(tmp_path / name))
+        next(read_log(tmp_path / name))
     assert list(tmp_path.iterdir()) == []
 
 
@@ -95,12 +96,12 @@ def test_log_of_a_running_server_is_refused(directory: Path) -> None:
     with pytest.raises(DataLocked):
         verify(directory)
     lock.release()
-    saves = read_saves(directory)
-    next(saves)
+    entries = read_log(directory)
+    next(entries)
     manager = WalStateManager("n1", directory)
     with pytest.raises(DataLocked):
         manager.load()
-    saves.close()
+    entries.close()
     manager.load()
     manager.close()
 

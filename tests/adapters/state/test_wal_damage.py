@@ -30,6 +30,7 @@ from tests.adapters.state.damaged_log import (
     with_zeros,
 )
 from tests.adapters.state.framed import runs_of
+from tests.support.logged_saves import read_saves
 from tests.support.state_runs import entries
 from tfraft.adapters.state.metadata import decode
 from tfraft.adapters.state.saves import encode_save
@@ -41,7 +42,7 @@ from tfraft.adapters.state.segment import (
     decode_preamble,
     encode_record,
 )
-from tfraft.adapters.state.wal_check import read_saves, verify
+from tfraft.adapters.state.wal_check import verify
 from tfraft.core.effects import Save
 from tfraft.errors import CorruptState, DataError
 

@@ -8,12 +8,12 @@ from random import Random
 import pytest
 
 from tests.adapters.state.wal_disks import LOSSES, MARK, PowerCut, VirtualLogFiles
+from tests.support.logged_saves import read_saves
 from tests.support.systems import needs_unix
 from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.segment import CorruptLog
 from tfraft.adapters.state.segments_on_disk import METADATA_NAME
 from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_check import read_saves
 from tfraft.adapters.state.wal_repair import RepairNote
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration

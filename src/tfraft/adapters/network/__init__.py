@@ -1,7 +1,7 @@
 """Networks: how nodes exchange messages and requests.
 
 `memory` connects nodes within one process, `tcp` and `grpc` nodes in different processes. `links` simulates network
-faults on any of them. `wire` encodes and decodes messages, without I/O.
+faults on any of them. `wire` encodes and decodes messages, without I/O. `access` checks who may connect.
 """
 
 import os

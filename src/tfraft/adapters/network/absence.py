@@ -1,4 +1,4 @@
-"""The errors with which a request for a status says why a running server has none to give."""
+"""Errors that explain why a running server cannot report its status."""
 
 from typing import Final
 

@@ -24,8 +24,9 @@ class BaseServer:
             invalid_name_reason("a server id", server_id),
             address_fault(advertise) if advertise else "",
         ]
-        if any(errors):
-            raise SettingError(next(filter(None, errors)))
+        for error in errors:
+            if error:
+                raise SettingError(error)
         self._host = host
         self._port = port
         self._advertise = advertise

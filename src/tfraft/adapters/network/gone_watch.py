@@ -6,7 +6,7 @@ from math import inf
 from typing import Final
 
 SKIP_EVERY_S: Final = 0.1
-"""At most one pause is skipped in this time, or a server that closes every link would keep us busy."""
+"""At most one pause is skipped in this time, because a server that closes every link would cause a busy loop."""
 REPEAT_S: Final = 0.1
 """A report is repeated after this time: the last messages of the peer may arrive after the first, and cancel it."""
 

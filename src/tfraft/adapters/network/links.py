@@ -115,10 +115,12 @@ class _Link:
             self._release()
 
     def send(self, message: Message) -> None:
-        if self._is_healthy:  # All messages of permanent servers pass here, too.
+        if self._is_healthy:  # The fast path: production servers use this class, too.
             self._connection.send(message)
             return
-        self._delayed.extend([(asyncio.get_running_loop().time(), message)] * self._faults.copies(self._rng))
+        sent_at = asyncio.get_running_loop().time()
+        for _ in range(self._faults.copies(self._rng)):
+            self._delayed.append((sent_at, message))
         if self._timer is None:
             self._release()
 
@@ -145,10 +147,14 @@ class _Link:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        while self._delayed and self._delayed[0][0] + self._faults.delay_s <= loop.time():
-            self._connection.send(self._delayed.popleft()[1])
-        if self._delayed:
-            self._timer = loop.call_at(self._delayed[0][0] + self._faults.delay_s, self._release)
+        while self._delayed:
+            sent_at, message = self._delayed[0]
+            due_at = sent_at + self._faults.delay_s
+            if due_at > loop.time():
+                self._timer = loop.call_at(due_at, self._release)
+                return
+            self._delayed.popleft()
+            self._connection.send(message)
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         loop = asyncio.get_running_loop()

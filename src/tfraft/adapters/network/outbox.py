@@ -24,13 +24,14 @@ class Outbox:
 
     def __init__(self) -> None:
         self._dropped = {"full": 0, "unreachable": 0}
-        self._first = _Queue()
-        self._second = _Queue()
+        self._urgent = _Queue()
+        self._replication = _Queue()
 
     def put(self, message: Message) -> None:
         """Add `message`, or drop it if the queue is full."""
-        queue = self._second if isinstance(message, AppendEntries | InstallSnapshot) else self._first
-        self._dropped["full"] += not queue.put(message)
+        queue = self._replication if isinstance(message, AppendEntries | InstallSnapshot) else self._urgent
+        if not queue.put(message):
+            self._dropped["full"] += 1
 
     def lose(self) -> None:
         """Count a message that was not queued because the peer is unreachable."""
@@ -38,14 +39,14 @@ class Outbox:
 
     def take(self, size: int) -> list[bytes]:
         """Remove and return messages in order, until they have at least `size` bytes or the queue is empty."""
-        taken = self._first.take(size)
-        return taken + self._second.take(size - sum(map(len, taken)))
+        taken = self._urgent.take(size)
+        return taken + self._replication.take(size - sum(map(len, taken)))
 
     def clear(self) -> None:
         """Drop all messages because the connection was lost."""
-        self._dropped["unreachable"] += len(self._first) + len(self._second)
-        self._first = _Queue()
-        self._second = _Queue()
+        self._dropped["unreachable"] += len(self._urgent) + len(self._replication)
+        self._urgent = _Queue()
+        self._replication = _Queue()
 
     def samples(self, peer: ServerId) -> Iterator[Sample]:
         """The number of dropped messages, by reason."""
@@ -77,9 +78,10 @@ class _Queue:
     def take(self, size: int) -> list[bytes]:
         taken: list[bytes] = []
         while self._waiting and size > 0:
-            taken.append(self._waiting.popleft())
-            size -= len(taken[-1])
-            self._bytes -= len(taken[-1])
+            data = self._waiting.popleft()
+            taken.append(data)
+            size -= len(data)
+            self._bytes -= len(data)
         return taken
 
 
@@ -92,7 +94,8 @@ class _Encoder:
 
     def __call__(self, message: Message) -> bytes:
         if message is not self._message:
-            self._message, self._data = message, wire.encode(message)
+            self._data = wire.encode(message)
+            self._message = message
         return self._data
 
 

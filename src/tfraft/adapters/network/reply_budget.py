@@ -4,7 +4,7 @@ A hundred short reads are confirmed together, and each may have a reply of megab
 exists, but a read can be repeated. So while clients have `BUDGET_BYTES` of large replies unread, further ones are
 dropped at once. Their reads wait in order, and are executed again when there is room; that reply is always sent.
 
-A client counts only for `COUNTS_FOR_S` after its last large reply. So one that does not read holds up no others.
+A client counts only for `COUNTS_FOR_S` after its last large reply. So a client that stops reading cannot block others.
 """
 
 import asyncio

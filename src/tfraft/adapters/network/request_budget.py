@@ -11,7 +11,7 @@ budget, and is read in *steps*. The rest of its data waits in the socket and at 
    is *slow*: the first two rules ignore it, until all shares together hold `MAX_BYTES`.
 4. From there on, a client that keeps others waiting and sends nothing loses its requests.
 
-Time is counted in checks. A server that was held up itself thus does not blame its clients.
+Time is counted in checks, not in seconds, so that clients do not seem slow when the server itself was delayed.
 """
 
 import asyncio
@@ -48,7 +48,7 @@ class Share:
         self.is_executing = False
         """Whether it has requests that will be answered without the help of the client."""
         self.has_begun = False
-        """Whether it has had a step. The first reads of a crowd would otherwise leave no room for any step."""
+        """Whether it has had a step. Only such shares count: the first reads of many clients could fill the budget."""
         self.checks_in_step = 0
         self.silent_checks = 0
 
@@ -117,7 +117,8 @@ class RequestBudget:
             _give_step(share)
             share.on_step()
         if any(share.is_waiting for share in self._shares):
-            self._timer = self._timer or asyncio.get_running_loop().call_later(CHECK_INTERVAL_S, self._check)
+            if self._timer is None:
+                self._timer = asyncio.get_running_loop().call_later(CHECK_INTERVAL_S, self._check)
         elif self._timer is not None:
             self._timer.cancel()
             self._timer = None
@@ -127,8 +128,12 @@ class RequestBudget:
         counted = [share for share in self._shares if share.has_begun]
         total_bytes = sum(share.held_bytes for share in counted)
         for share in counted:
-            share.checks_in_step = share.checks_in_step + 1 if share.depends_on_client else 0
-            share.silent_checks = share.silent_checks + 1 if share.depends_on_client else 0
+            if share.depends_on_client:
+                share.checks_in_step += 1
+                share.silent_checks += 1
+            else:
+                share.checks_in_step = 0
+                share.silent_checks = 0
             if total_bytes >= MAX_BYTES and share.silent_checks >= STALLED_CHECKS:
                 logger.warning("dropped the unfinished requests of a stalled client, because others need the memory")
                 self.release(share)

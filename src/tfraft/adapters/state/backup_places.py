@@ -316,17 +316,17 @@ class RenamedSink:
         try:
             self._file.close()
             self._files.invalidate_cache()
-            is_there = self._files.exists(self._path)
-            if is_there:
+            had_backup = self._files.exists(self._path)
+            if had_backup:
                 self._files.mv(self._path, self._before)
             try:
                 self._move_to_its_name()
             except Exception:
-                if is_there:
+                if had_backup:
                     self._files.mv(self._before, self._path)
                 raise
             self._file = None
-            if is_there:
+            if had_backup:
                 self._files.rm(self._before)
         except Exception as error:
             self._fail(error)
@@ -356,9 +356,13 @@ def descriptor_of(path: Path) -> int | None:
     """The file descriptor that /dev/stdout or a similar path stands for; None for other paths.
 
     It may be a regular file that receives the rest of a shell command's output, so it must not be replaced."""
-    if match := _DESCRIPTORS.fullmatch(path.as_posix()):
-        return {"stdout": 1, "stderr": 2}.get(match[1]) or int(match[2])
-    return None
+    match = _DESCRIPTORS.fullmatch(path.as_posix())
+    if match is None:
+        return None
+    stream_name, number = match.groups()
+    if stream_name:
+        return 1 if stream_name == "stdout" else 2
+    return int(number)
 
 
 def opened_stream(path: Path) -> int:

@@ -145,8 +145,8 @@ def decode(text: bytes, name: str, codec: Codec | None = None) -> Decoded:
     _check_format(fields, name)
     _check_checksum(text, name)
     if fields["format"] == 1 and "base" not in fields:
-        fields["base"] = {"index": 0, "term": 0, "configuration": fields.pop("configuration", None)}
-        fields["base"]["configuration_index"] = 0
+        configuration = fields.pop("configuration", None)
+        fields["base"] = {"index": 0, "term": 0, "configuration": configuration, "configuration_index": 0}
     try:
         header = msgspec.convert(fields, _Header)
     except msgspec.ValidationError as error:
@@ -292,7 +292,7 @@ def _check_checksum(text: bytes, name: str) -> None:
 
 
 def _describe(error: Exception, text: bytes) -> str:
-    """Where the JSON is wrong, and how. Python's own parser names the place exactly, but takes more than JSON."""
+    """Where the JSON is wrong, and how. Python's own parser gives the exact position, but also accepts NaN."""
     try:
         json.loads(text.decode())
     except json.JSONDecodeError as json_error:
@@ -312,6 +312,5 @@ def refuse_damaged(name: str, what: str) -> NoReturn:
     """Raise CorruptState for the file `name`; `what` is the position and the reason."""
     raise CorruptState(
         f"{name} is damaged: {what}. Nothing was changed. Do not use an older copy, since its votes would be "
-        "missing: remove the server "
-        "and add a new one"
+        "missing: remove the server and add a new one"
     )

@@ -110,7 +110,8 @@ class MemorySnapshotStore:
     def read(self, snapshot: Snapshot, offset: int, size_bytes: int, on_read: OnRead) -> None:
         """Call `on_read` before returning."""
         is_latest = self.may_write and snapshot == self._disk.snapshot
-        on_read(self._disk.snapshot_data[offset : offset + max(0, size_bytes)] if is_latest else None)
+        end = offset + max(0, size_bytes)
+        on_read(self._disk.snapshot_data[offset:end] if is_latest else None)
 
     def pieces(self, snapshot: Snapshot) -> Iterator[bytes]:
         """The bytes of `snapshot`, which must be the latest."""

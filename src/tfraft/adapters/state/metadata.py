@@ -75,7 +75,8 @@ class Metadata:
             "base": msgspec.Raw(encode_base(self.base)),
             "place": self.place,
         }
-        body = b"{\n" + b"".join(b'"%b": %b,\n' % (name.encode(), msgspec.json.encode(fields[name])) for name in fields)
+        lines = [b'"%b": %b,\n' % (name.encode(), msgspec.json.encode(value)) for name, value in fields.items()]
+        body = b"{\n" + b"".join(lines)
         return body + _footer(body)
 
 
@@ -101,14 +102,14 @@ def decode(text: bytes, name: str) -> Metadata:
     except (msgspec.ValidationError, ValueError) as error:
         refuse_damaged(name, f"its fields are wrong: {error}")
     return Metadata(
-        fields.cluster_id,
-        fields.server_id,
-        mark,
-        fields.first_segment,
-        fields.last_segment,
-        fields.base.to_base(),
-        fields.place,
-        fields.format,
+        cluster_id=fields.cluster_id,
+        server_id=fields.server_id,
+        mark=mark,
+        first_segment=fields.first_segment,
+        last_segment=fields.last_segment,
+        base=fields.base.to_base(),
+        place=fields.place,
+        format=fields.format,
     )
 
 

@@ -58,32 +58,41 @@ def force_new_cluster(directory: Path, server_id: ServerId, address: str) -> New
         committed = 0 if snapshot is None else snapshot.base.index
         if committed < saved.base.index:
             raise DataError(f"{directory} has no snapshot of index {saved.base.index}, after which its log starts")
-        log = _heeding(saved, snapshot)
-        new = _alone(log, committed, server_id, address)
-        asyncio.run(_append(manager, server_id, new, None if log is saved else log.base))
+        log = _log_after_snapshot(saved, snapshot)
+        new = _cluster_of_one(log, committed, server_id, address)
+        new_base = None if log is saved else log.base
+        asyncio.run(_append(manager, server_id, new, new_base))
         return new
     finally:
         manager.close()
 
 
-def _heeding(saved: Saved, snapshot: Snapshot | None) -> Saved:
+def _log_after_snapshot(saved: Saved, snapshot: Snapshot | None) -> Saved:
     """The log after `snapshot`. It is empty if a crash came after a leader's snapshot was installed, but before the log
     was trimmed to match it (§5.3)."""
-    position = -1 if snapshot is None else snapshot.base.index - saved.base.index - 1
-    if snapshot is None or position < 0:
+    if snapshot is None:
+        return saved
+    position = snapshot.base.index - saved.base.index - 1
+    if position < 0:
         return saved
     if position < len(saved.entries) and saved.entries.terms[position] == snapshot.base.term:
         return saved
     return Saved(max(saved.current_term, snapshot.base.term), None, snapshot.base)
 
 
-def _alone(saved: Saved, committed: int, server_id: ServerId, address: str) -> NewCluster:
+def _cluster_of_one(saved: Saved, committed: int, server_id: ServerId, address: str) -> NewCluster:
     position = saved.entries.kinds.rfind(EntryKind.CONFIGURATION)
     before = saved.base.configuration if position < 0 else Configuration.decode(saved.entries.data[position])
     left = tuple(server for server in before.members if server != server_id)
     configuration = Configuration.of({server_id: address}, removed={*before.removed, *left})
     last_index = saved.base.index + len(saved.entries)
-    return NewCluster(saved.current_term + 1, last_index + 1, configuration, left, max(0, last_index - committed))
+    return NewCluster(
+        current_term=saved.current_term + 1,
+        index=last_index + 1,
+        configuration=configuration,
+        left=left,
+        uncommitted=max(0, last_index - committed),
+    )
 
 
 async def _append(manager: WalStateManager, server_id: ServerId, new: NewCluster, base: Base | None) -> None:

@@ -43,6 +43,7 @@ class Replay:
                 assert kept < len(self._data), (
                     f"a gap in the log: the last index is {self.last_index}, the next entry is {save.first_index}"
                 )
+                # `kept` is negative if the save begins at or before the base.
                 entries = entries.skip(max(0, -kept))
                 self._cut(max(0, kept))
             self._terms.extend(entries.terms)
@@ -54,7 +55,9 @@ class Replay:
         dropped = base.index - self.base.index
         if dropped > 0:
             self.base = base
-            del self._terms[:dropped], self._kinds[:dropped], self._data[:dropped]
+            del self._terms[:dropped]
+            del self._kinds[:dropped]
+            del self._data[:dropped]
 
     def saved(self) -> Saved:
         """A copy of the state that shares the bytes of the entries."""
@@ -63,4 +66,6 @@ class Replay:
 
     def _cut(self, kept: int) -> None:
         if kept < len(self._data):
-            del self._terms[kept:], self._kinds[kept:], self._data[kept:]
+            del self._terms[kept:]
+            del self._kinds[kept:]
+            del self._data[kept:]

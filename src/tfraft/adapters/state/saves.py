@@ -35,7 +35,8 @@ def encode_save(save: Save) -> bytes:
     vote_length = -1 if save.voted_for is None else len(vote)
     base_length = -1 if save.base is None else len(base)
     header = _HEADER.pack(save.current_term, save.first_index, vote_length, base_length)
-    return b"".join((header, vote, base, *(columns(save.entries) if save.first_index else ())))
+    entries = columns(save.entries) if save.first_index else ()
+    return b"".join((header, vote, base, *entries))
 
 
 def decode_save(body: bytes) -> Save:
@@ -43,7 +44,8 @@ def decode_save(body: bytes) -> Save:
     try:
         term, first_index, vote_length, base_length = _HEADER.unpack_from(body)
         end = _HEADER.size
-        voted_for = base = None
+        voted_for = None
+        base = None
         if vote_length >= 0:
             end += vote_length
             voted_for = body[_HEADER.size : end].decode()
@@ -84,6 +86,7 @@ def _join(save: Save, bodies: list[bytes], start: int) -> Save:
     """Join `save`, decoded from `bodies[start]`, with the following saves that differ only in index and data."""
     data = list(save.entries.data)
     data_at = len(bodies[start]) - len(data[0])
+    # The bytes before the data: term (8), first index (8), a part that must be the same, length of the data (4).
     unpack = Struct(f"<8sQ{data_at - 20}sI").unpack_from
     term, first_index, rest, _ = unpack(bodies[start])
     for position in range(start + 1, len(bodies)):

@@ -130,8 +130,9 @@ def encode_preamble(segment: Segment) -> bytes:
 
 def record_size(length: int) -> int:
     """The size of a record whose body has `length` bytes."""
-    padded = length + len(_END_MARK)
-    return HEADER_BYTES + padded + -padded % _ALIGNMENT
+    unpadded = length + len(_END_MARK)
+    padding = -unpadded % _ALIGNMENT  # Up to the next multiple.
+    return HEADER_BYTES + unpadded + padding
 
 
 def encode_record(segment: Segment, offset: int, body: bytes, previous: int) -> tuple[bytes, int]:
@@ -152,9 +153,12 @@ def _seal(segment: Segment, offset: int, header: bytes) -> int:
 
 def _count_zero_sectors(data: bytes, offset: int, end: bytes = b"") -> int:
     """The number of all-zero sectors in `data` and `end`, which are at `offset` in their file."""
-    first = -offset % SECTOR
+    first = -offset % SECTOR  # The distance to the next sector boundary.
     # Most data have no zero at a sector boundary and need no further check: a synced save has a budget of microseconds.
-    if 0 not in data[first::SECTOR] or _ZERO_SECTOR not in (data := data + end):
+    if 0 not in data[first::SECTOR]:
+        return 0
+    data += end
+    if _ZERO_SECTOR not in data:
         return 0
     starts = range(first, len(data) - SECTOR + 1, SECTOR)
     return sum(data[start : start + SECTOR] == _ZERO_SECTOR for start in starts)
@@ -199,16 +203,21 @@ def _records_in(window: bytes, start: int, log_checksum: int) -> tuple[Records, 
     view = memoryview(window)
     offsets = [start]
     bodies: list[bytes] = []
-    position = first_previous = checksum = 0
+    position = 0
+    first_previous = 0
+    checksum = 0
     needed = HEADER_BYTES
     while position + HEADER_BYTES <= len(window):
         # The same as `_decode_header` and `record_size`, inlined for speed.
         length, previous, stored, seal = _NUMBERS.unpack_from(window, position)
-        if seal != crc32c(view[position : position + _SEALED], crc32c(_OFFSET.pack(start + position), log_checksum)):
+        position_checksum = crc32c(_OFFSET.pack(start + position), log_checksum)
+        if seal != crc32c(view[position : position + _SEALED], position_checksum):
             needed = 0
             break
         body = position + HEADER_BYTES
-        end = body + (length + len(_END_MARK) + _ALIGNMENT - 1 & -_ALIGNMENT)
+        unpadded = length + len(_END_MARK)
+        padding = -unpadded % _ALIGNMENT
+        end = body + unpadded + padding
         if end > len(window):
             needed = end - position
             break

@@ -42,7 +42,8 @@ class SlowDisk(StateManagerWrapper):
 
         def on_done(error: TfRaftError | None) -> None:
             if self._delay_s:
-                self._saved_at, self._acknowledge = self._loop.time(), partial(on_saved, error)
+                self._saved_at = self._loop.time()
+                self._acknowledge = partial(on_saved, error)
                 self._wait()
             else:
                 on_saved(error)

@@ -152,7 +152,9 @@ class WalStateManager:
         self._lock = lock
         self._writer = log.writer
         self._remark = log.remark
-        return log.saved if self._repair_note is None else _with_repair_note(log.saved or Saved(), self._repair_note)
+        if self._repair_note is None:
+            return log.saved
+        return _with_repair_note(log.saved or Saved(), self._repair_note)
 
     @property
     def repair_note(self) -> RepairNote | None:
@@ -196,7 +198,7 @@ class WalStateManager:
         Call it only after the saves that restored the log were acknowledged."""
         note_before = self._repair_note
         assert note_before is not None, "nothing was set aside"
-        note = RepairNote(note_before.incarnation, False, note_before.current_term, note_before.last_index)
+        note = replace(note_before, repairing=False)
         with suppress(OSError):  # As the port says: the next `load` then starts the repair again.
             write_note(self._files, self._directory, note)
             self._repair_note = note
@@ -298,8 +300,10 @@ class WalStateManager:
             on_done(StorageFailed(f"{self._directory} is not open"))
             return
         writer = self._writer
+        write = partial(self._try, work, writer, value)
         # The next segment is prepared after `on_done` was called, so that it does not delay the save.
-        self._thread.submit(partial(self._try, work, writer, value), on_done, partial(self._try, writer.prepare))
+        prepare_next_segment = partial(self._try, writer.prepare)
+        self._thread.submit(write, on_done, prepare_next_segment)
 
     # --- On the thread ---
 
@@ -317,4 +321,6 @@ def _with_repair_note(saved: Saved, note: RepairNote) -> Saved:
     """`saved` with the data of the note: the term is at least the one in which the lost log may have voted."""
     if saved.current_term >= note.current_term:
         return replace(saved, incarnation=note.incarnation, repairing=note.repairing)
-    return Saved(note.current_term, None, saved.base, saved.entries, note.incarnation, note.repairing)
+    return replace(
+        saved, current_term=note.current_term, voted_for=None, incarnation=note.incarnation, repairing=note.repairing
+    )

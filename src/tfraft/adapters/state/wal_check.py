@@ -5,7 +5,6 @@ The log is read in windows, so a log of any size needs only the memory of one sa
 
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager
-from itertools import accumulate
 from pathlib import Path
 
 from tfraft.adapters.state.files import as_data_error
@@ -14,7 +13,7 @@ from tfraft.adapters.state.metadata import Metadata
 from tfraft.adapters.state.segment import CorruptLog, Segment
 from tfraft.adapters.state.segments_on_disk import METADATA_NAME, LogFiles
 from tfraft.adapters.state.snapshots_on_disk import checked, snapshots_in
-from tfraft.adapters.state.wal_reader import LoggedSave, LogReader, Torn
+from tfraft.adapters.state.wal_reader import LogReader, Torn
 from tfraft.adapters.state.wal_recovery import read_metadata
 from tfraft.adapters.state.wal_repair import RepairNote, read_note
 from tfraft.core.base import Base, Snapshot
@@ -97,18 +96,18 @@ def verify(directory: Path) -> LogReport:
         except CorruptSnapshot as error:
             snapshot_damage = error
         return LogReport(
-            metadata,
-            tuple(reader.segments),
-            saves,
-            current_term,
-            voted_for,
-            reader.base,
-            reader.last_index,
-            reader.torn,
-            damage,
-            snapshot,
-            snapshot_damage,
-            read_note(files, directory),
+            metadata=metadata,
+            segments=tuple(reader.segments),
+            saves=saves,
+            current_term=current_term,
+            voted_for=voted_for,
+            base=reader.base,
+            last_index=reader.last_index,
+            torn=reader.torn,
+            damage=damage,
+            snapshot=snapshot,
+            snapshot_damage=snapshot_damage,
+            repair_note=read_note(files, directory),
         )
 
 
@@ -116,16 +115,10 @@ def latest_snapshot(files: LogFiles, directory: Path) -> Snapshot | None:
     """The latest snapshot beside a log, fully checked. Raises `CorruptSnapshot`."""
     with as_data_error(directory, "read"):
         paths = snapshots_in(files, directory, "")
-        return checked(files, paths[max(paths)], max(paths)).snapshot if paths else None
-
-
-def read_saves(directory: Path) -> Generator[LoggedSave, None, None]:
-    """All saves of the log, in order. Yields those before any damage, then raises `CorruptLog`.
-
-    The log stays locked until the iterator is exhausted or closed."""
-    files = LogFiles()
-    with _reading(files, directory) as metadata:
-        yield from LogReader(files, directory, metadata).saves()
+        if not paths:
+            return None
+        index = max(paths)
+        return checked(files, paths[index], index).snapshot
 
 
 def read_log(directory: Path) -> Generator[LoggedEntry, None, None]:
@@ -138,27 +131,40 @@ def read_log(directory: Path) -> Generator[LoggedEntry, None, None]:
         base, cuts = _cuts(LogReader(files, directory, metadata))
         cuts.reverse()
         for number, logged in enumerate(LogReader(files, directory, metadata).saves()):
-            while cuts and cuts[-1][0] <= number:
+            while cuts and cuts[-1].save_number <= number:
                 cuts.pop()
             for index, entry in enumerate(logged.save.entries, logged.save.first_index):
-                if index > base.index and (not cuts or index < cuts[-1][1]):
+                is_removed_later = bool(cuts) and index >= cuts[-1].first_index
+                if index > base.index and not is_removed_later:
                     yield LoggedEntry(logged.segment, logged.offset, index, entry.term, entry.kind, entry.data)
 
 
-def _cuts(reader: LogReader) -> tuple[Base, list[tuple[int, int]]]:
-    """The base, and for each save that removed entries its number, and the lowest index removed from there on."""
-    cuts: list[tuple[int, int]] = []
+@record
+class _Cut:
+    """Marks a save that removed entries. `first_index` is the lowest index removed by this save or a later one."""
+
+    save_number: int
+    first_index: int
+
+
+def _cuts(reader: LogReader) -> tuple[Base, list[_Cut]]:
+    """The base of the log, and a cut for each save that removed entries, in order."""
+    cuts: list[_Cut] = []
     last_index = reader.last_index
     try:
         for number, logged in enumerate(reader.saves()):
             save = logged.save
-            if save.base is not None or 0 < save.first_index <= last_index:
-                cuts.append((number, 0 if save.base is not None else save.first_index))
+            if save.base is not None:
+                cuts.append(_Cut(number, first_index=0))
+            elif 0 < save.first_index <= last_index:
+                cuts.append(_Cut(number, save.first_index))
             last_index = reader.last_index
     except CorruptLog:
         pass  # It is raised again after the entries before it were yielded.
-    lowest = accumulate(reversed(cuts), lambda later, cut: (cut[0], min(cut[1], later[1])))
-    return reader.base, list(lowest)[::-1]
+    for position in reversed(range(len(cuts) - 1)):
+        lowest = min(cuts[position].first_index, cuts[position + 1].first_index)
+        cuts[position] = _Cut(cuts[position].save_number, lowest)
+    return reader.base, cuts
 
 
 @contextmanager

@@ -52,7 +52,8 @@ def write_end(files: LogFiles, directory: Path, mark: bytes, position: LogPositi
 
 
 def _encode(mark: bytes, position: LogPosition) -> bytes:
-    fields = {"format": _FORMAT, "mark": mark.hex(), "segment": position[0], "offset": position[1]}
+    segment, offset = position
+    fields = {"format": _FORMAT, "mark": mark.hex(), "segment": segment, "offset": offset}
     checksum = f"crc32c:{crc32c(msgspec.json.encode(fields)):08x}"
     return msgspec.json.encode({**fields, "checksum": checksum}) + b"\n"
 

@@ -148,12 +148,15 @@ class LogReader:
     def _saves_in(self, segment: Segment, records: Records) -> Iterator[LoggedSave]:
         offsets = records.offsets
         # Saves from before the base was set follow other rules, and must not be joined with later ones.
-        cut = bisect_left(offsets, self._metadata.place[1]) if segment.number == self._metadata.place[0] else 0
+        base_segment, base_offset = self._metadata.place
+        cut = bisect_left(offsets, base_offset) if segment.number == base_segment else 0
+        before_base = records.bodies[:cut]
+        after_base = records.bodies[cut:]
         position = 0
         try:
-            for count, save in chain(self._decode(records.bodies[:cut]), self._decode(records.bodies[cut:])):
+            for count, save in chain(self._decode(before_base), self._decode(after_base)):
                 offset = offsets[position]
-                position = position + count
+                position += count
                 followed = self._follow(segment, offset, save)
                 self._offset = offsets[position]
                 yield LoggedSave(segment.number, offset, self._offset - offset, followed)
@@ -165,8 +168,10 @@ class LogReader:
             raise self._ended
         if segment.number > self._metadata.last_segment:
             raise self._damage(segment.number, _UNKNOWN)
-        if self._last is not None and records.previous != self._last[1].checksum:
-            end = self.end
+        if self._last is None:
+            return
+        end = self.end
+        if records.previous != end.previous:
             name = segment_name(segment.number)
             raise self._damage(end.segment.number, f"records are missing from here to {name}", end.offset)
 
@@ -185,11 +190,11 @@ class LogReader:
         return save
 
     def _before_base(self, save: Save) -> Save:
-        """The part that still counts of a save from before the current base was set. If it sets a base, that was a
-        lower one.
+        """The part of `save` that still counts, for a save that is older than the base in the metadata.
 
-        If its entries do not follow the entries read so far, these were in a deleted segment: the log no longer had
-        them, nor anything after them, when the base was set."""
+        If the save sets a base, that one is lower, and is replaced by the base in the metadata. If its entries do not
+        follow those read so far, the missing ones were in a deleted segment. Then its entries are dropped: the log no
+        longer contained them when the base was set."""
         base = None if save.base is None else self._metadata.base
         last_index = self.last_index if base is None else base.index
         if save.first_index > last_index + 1:
@@ -217,15 +222,16 @@ class LogReader:
         segment = self.end.segment.number
         offset = self.end.offset
         try:
-            least = self._minimum_end or max(
-                self._metadata.place, read_end(self._files, self._directory, self._metadata.mark)
-            )
+            least = self._minimum_end
+            if least is None:
+                closed_at = read_end(self._files, self._directory, self._metadata.mark)
+                least = max(self._metadata.place, closed_at)
         except CorruptState as error:
             raise self._damage(segment, f"it may have continued, since {error}", offset) from error
         if (segment, offset) < least:
-            raise self._damage(
-                segment, f"the log ends there, but it once reached byte {least[1]} of {segment_name(least[0])}", offset
-            )
+            least_segment, least_offset = least
+            reached = f"byte {least_offset} of {segment_name(least_segment)}"
+            raise self._damage(segment, f"the log ends there, but it once reached {reached}", offset)
 
     @contextmanager
     def _reading(self, number: int) -> Iterator[None]:

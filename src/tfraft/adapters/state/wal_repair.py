@@ -12,7 +12,6 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
-from operator import itemgetter
 from pathlib import Path
 from typing import Final
 
@@ -57,6 +56,9 @@ class RepairNote:
     """The last index of the most recent log; the entries up to it may have been acknowledged."""
 
 
+_NO_NOTE: Final = RepairNote(incarnation=0, repairing=False, current_term=0, last_index=0)
+
+
 @record
 class Salvaged:
     """What can still be read from a damaged log."""
@@ -92,18 +94,18 @@ def write_note(files: LogFiles, directory: Path, note: RepairNote) -> None:
 
 
 def set_aside(files: LogFiles, directory: Path, metadata: Metadata | None) -> Path:
-    """Write the note, then move the segments to a new directory, with a copy of the metadata; returns its path.
-    Durable.
+    """Write the note, then durably move the segments and a copy of the metadata to a new directory. Returns its path.
 
     `metadata` are those of the log, if readable. They stay in place until a new log replaces them: without its segments
     the old log is refused, but without metadata the server would look like one whose files were wiped. The values of an
     earlier note never decrease."""
-    previous = read_note(files, directory) or RepairNote(0, False, 0, 0)
+    previous = read_note(files, directory) or _NO_NOTE
     salvaged = salvage(files, directory, metadata)
     term = max(previous.current_term, salvaged.current_term)
     last_index = max(previous.last_index, salvaged.last_index)
+    note = RepairNote(incarnation=previous.incarnation + 1, repairing=True, current_term=term, last_index=last_index)
     with as_data_error(directory, "written"):
-        write_note(files, directory, RepairNote(previous.incarnation + 1, True, term, last_index))
+        write_note(files, directory, note)
         target = create_damaged_directory(files, directory)
         if (text := files.read(directory / METADATA_NAME)) is not None:
             replace_file(files, target / METADATA_NAME, text)
@@ -121,7 +123,8 @@ def salvage(files: LogFiles, directory: Path, metadata: Metadata | None) -> Salv
     base = NO_BASE if metadata is None else metadata.base
     term = 0
     last_index = base.index
-    configuration = (base.configuration_index, base.configuration)
+    latest_index = base.configuration_index
+    latest = base.configuration
     with as_data_error(directory, "read"):
         for number in segment_numbers(files, directory):
             for save in _salvage_segment(files, directory, number, metadata):
@@ -132,8 +135,11 @@ def salvage(files: LogFiles, directory: Path, metadata: Metadata | None) -> Salv
                     configurations = [(save.base.configuration_index, save.base.configuration), *configurations]
                 if save.first_index:
                     last_index = save.last_index
-                configuration = max([configuration, *configurations], key=itemgetter(0))
-    return Salvaged(term, last_index, configuration[1])
+                for index, configuration in configurations:
+                    if index > latest_index:
+                        latest_index = index
+                        latest = configuration
+    return Salvaged(term, last_index, latest)
 
 
 def _salvage_segment(files: LogFiles, directory: Path, number: int, metadata: Metadata | None) -> Iterator[Save]:
@@ -151,7 +157,8 @@ def _salvage_segment(files: LogFiles, directory: Path, number: int, metadata: Me
 def create_damaged_directory(files: LogFiles, directory: Path) -> Path:
     """Create the next directory for damaged files."""
     matches = [re.fullmatch(r"damaged-(\d+)", name) for name in files.names(directory)]
-    target = directory / f"damaged-{1 + max((int(match[1]) for match in matches if match), default=0)}"
+    numbers = [int(match[1]) for match in matches if match]
+    target = directory / f"damaged-{max(numbers, default=0) + 1}"
     files.make_directory(target)
     return target
 

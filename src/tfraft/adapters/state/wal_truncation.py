@@ -72,7 +72,8 @@ def _truncate(files: LogFiles, directory: Path, metadata: Metadata, damage: Corr
         raise CorruptState(f"no part of the log in {directory} can be read: restore a backup")
     if last == number:
         _overwrite(files, directory, metadata, (number, offset), last_index)
-    _move_away(files, directory, [number for number in segment_numbers(files, directory) if number > last], last_index)
+    later_segments = [later for later in segment_numbers(files, directory) if later > last]
+    _move_away(files, directory, later_segments, last_index)
     # The log is now intentionally shorter than when it was closed.
     files.remove(directory / END_NAME)
     shorter = metadata.with_last_segment(last)

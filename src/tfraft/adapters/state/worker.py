@@ -88,18 +88,18 @@ class Worker:
 
 
 class BoundedCall(Generic[T]):
-    """A quick look at a disk, such as `statvfs`, for the event loop. On a network file system, even that can hang.
+    """Makes a call such as `statvfs` for the event loop, with a timeout: on a network file system, it can hang.
 
     While a call hangs, the result is the previous one, at first `initial`."""
 
     def __init__(self, initial: T, max_wait_s: float = MAX_CALL_S) -> None:
         self._result = initial
         self._max_wait_s = max_wait_s
-        self._is_looking = False
+        self._is_running = False
 
     def result_of(self, look: Callable[[], T]) -> T:
         """Call `look` in another thread, unless an earlier call still hangs. It must not raise exceptions."""
-        if not self._is_looking:
+        if not self._is_running:
             is_done = threading.Event()
             with suppress(RuntimeError):  # The system has no room for another thread.
                 # `Thread.start` would wait for ever for a thread that runs out of memory before it begins.
@@ -108,11 +108,11 @@ class BoundedCall(Generic[T]):
         return self._result
 
     def _call(self, look: Callable[[], T], is_done: threading.Event) -> None:
-        self._is_looking = True
+        self._is_running = True
         try:
             self._result = look()
         finally:
-            self._is_looking = False
+            self._is_running = False
             is_done.set()
 
 

@@ -113,7 +113,7 @@ def files_are_removed_before_it_is_noted(self: LogWriter, base: Base, place: Log
     failure between the two, a part of the log seems to be missing."""
     for number in range(self.metadata.first_segment, first_segment):
         self._files.remove(self._path(number))
-        del self._ends[number]
+        del self._last_index_by_segment[number]
     self._files.sync_directory(self._directory)
     self._write_metadata(self.metadata.with_base(base, place, first_segment))
     self._base = base

@@ -1,4 +1,4 @@
-"""Access ends with the user: what a user has open ends within seconds after a removal, or a new role or password.
+"""Closes the connections and calls of a user within seconds after it is removed, or gets a new role or password.
 
 A login is checked when a connection or a call begins, but a stream or a waiting request can last for days. So each port
 checks it again at intervals, whether or not anything is sent. The Redis port does that with its other periodic checks.

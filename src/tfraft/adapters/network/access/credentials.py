@@ -37,7 +37,8 @@ class Credentials:
             raise SettingError(
                 "a client certificate needs the certificate authority of the servers, too: tls_ca is missing"
             )
-        certificate, key = [None if name is None else Path(name) for name in (tls_cert, tls_key)]
+        certificate = None if tls_cert is None else Path(tls_cert)
+        key = None if tls_key is None else Path(tls_key)
         secret = password.encode() if isinstance(password, str) else password
         tls = None if tls_ca is None else Tls(Path(tls_ca), certificate, key)
         return cls(tls, None if user is None else Login(user, secret))
@@ -47,8 +48,10 @@ class Credentials:
         node."""
         if claim is None and self.server_id:
             claim = Claim("", self.server_id, "")
-        claimed = () if claim is None else claim.as_metadata()
-        return claimed if self.login is None else (*claimed, (LOGIN_KEY, self.login.header()))
+        metadata = () if claim is None else claim.as_metadata()
+        if self.login is not None:
+            metadata += ((LOGIN_KEY, self.login.header()),)
+        return metadata
 
     def tls_arguments(self, address: str, server_id: ServerId = "") -> dict[str, Any]:
         """The TLS arguments for an asyncio connection to `address`, where `server_id` should be, if known."""
@@ -59,7 +62,10 @@ class Credentials:
     def expected_name(self, server_id: ServerId, address: str) -> str:
         """The name that the server's certificate must contain: its id between nodes, wherever they are; otherwise the
         host that the client connects to."""
-        return server_id if self.server_id and server_id else address.rpartition(":")[0].strip("[]")
+        if self.server_id and server_id:
+            return server_id
+        host, _, _ = address.rpartition(":")
+        return host.strip("[]")
 
 
 NO_CREDENTIALS: Final = Credentials()

@@ -146,10 +146,11 @@ def listen_at_all_addresses(host: str, port: int) -> list[socket.socket]:
 
     Raises OSError if any of them fails, and closes the others. IPv6 is left out if the system has it turned off."""
     found = dict.fromkeys(socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE))
-    addresses = [one for one in found if one[0] != socket.AF_INET6 or _has_ipv6()] or list(found)
+    addresses = [(family, address) for family, *_, address in found]
+    usable = [(family, address) for family, address in addresses if family != socket.AF_INET6 or _has_ipv6()]
     sockets: list[socket.socket] = []
     try:
-        for family, *_, address in addresses:
+        for family, address in usable or addresses:
             sock = socket.create_server((str(address[0]), port), family=family, backlog=BACKLOG)
             # asyncio sets TCP_NODELAY only for connections whose protocol is named.
             sock = socket.socket(family, socket.SOCK_STREAM, socket.IPPROTO_TCP, sock.detach())

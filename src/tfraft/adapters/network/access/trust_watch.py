@@ -1,6 +1,6 @@
-"""Ends the connections that have shown a certificate when an authority is no longer trusted.
+"""Closes all connections with a client certificate when an authority is no longer trusted.
 
-That is the only way to revoke a certificate. Those of the remaining authorities are ended too, and connect again."""
+That is the only way to revoke a certificate. Clients of the remaining authorities simply reconnect."""
 
 import asyncio
 import ssl

@@ -51,7 +51,7 @@ _ENDED_CONNECTION: Final = ("handshake", "Handshake", "Verification", "Socket cl
 
 
 def refusal_reason(error: grpc.aio.AioRpcError, credentials: Credentials) -> str:
-    """The reason; empty if no server answers there, or for other errors."""
+    """Why the server refuses the call, or why it is not trusted; empty for all other errors."""
     details = error.details() or ""
     if error.code() in _REFUSALS:
         return f"it refuses: {details}"
@@ -129,7 +129,7 @@ class AdminServer:
     def __init__(self, links: Links) -> None:
         self._links = links
         self._node: AdminHandler | None = None
-        self._cluster_id: Callable[[], str] = str
+        self._cluster_id: Callable[[], str] = lambda: ""
         self._latest: deque[Event] = deque(maxlen=MAX_EVENTS)
         self._watchers: WeakSet[_Watcher] = WeakSet()
         self._ended = asyncio.Event()
@@ -293,8 +293,10 @@ class AdminClient:
         except StillStarting:
             raise
         except Unavailable:
-            if not self._has_answered and (other := await identify_service(self._address, self._credentials)):
-                raise NotLetIn(f"{self._address}: {other}") from None
+            if not self._has_answered:
+                other_service = await identify_service(self._address, self._credentials)
+                if other_service:
+                    raise NotLetIn(f"{self._address}: {other_service}") from None
             raise
         self._has_answered = True
         return status
@@ -375,10 +377,13 @@ class AdminClient:
         with self._convert_errors():
             method: Method = getattr(await self._stub(timeout_s), name)
             try:
-                return _read(await method(_write(body), timeout=timeout_s, metadata=self._metadata), kind)
+                answer = await method(_write(body), timeout=timeout_s, metadata=self._metadata)
+                return _read(answer, kind)
             except grpc.aio.AioRpcError as error:
-                if _may_be_tls(error) and (problem := await tls_problem(self._address, self._credentials)):
-                    raise NotLetIn(f"{self._address}: {problem}") from None
+                if _may_be_tls(error):
+                    problem = await tls_problem(self._address, self._credentials)
+                    if problem:
+                        raise NotLetIn(f"{self._address}: {problem}") from None
                 raise
 
     @contextmanager
@@ -389,7 +394,8 @@ class AdminClient:
             if error.details() == STILL_STARTING:
                 raise StillStarting(f"{self._address}: {LOADING}") from None
             if why := refusal_reason(error, self._credentials):
-                raise (RoleMissing if REQUIRES_ROLE in why else NotLetIn)(f"{self._address}: {why}") from None
+                error_class = RoleMissing if REQUIRES_ROLE in why else NotLetIn
+                raise error_class(f"{self._address}: {why}") from None
             raise Unavailable(f"the node at {self._address} does not answer: {error.details()}") from None
         except (msgspec.MsgspecError, MalformedMessage) as error:
             raise Unavailable(f"the node at {self._address} uses another version of the protocol: {error}") from None

@@ -55,7 +55,8 @@ async def receive_backup(parts: AsyncIterator[pb.Backup], timeout_s: float) -> A
         raise Unavailable("the node did not send the description of the snapshot")
     description = read_snapshot(snapshot.snapshot)
     yield description
-    size_bytes = checksum = 0
+    size_bytes = 0
+    checksum = 0
     while (part := await _next(parts, timeout_s)) is not None:
         size_bytes += len(part.data)
         checksum = crc32c(part.data, checksum)

@@ -57,7 +57,8 @@ class BudgetedRelayEnd(RelayEnd):
     def _update(self) -> None:
         held_bytes = self._arriving_bytes + self._open_bytes
         if held_bytes > SMALL_BYTES and not self.is_peer and self._transport is not None:
-            self._share = self._share or Share(self._update, self._abort)
+            if self._share is None:
+                self._share = Share(on_step=self._update, on_stalled=self._abort)
             self._budget.update(self._share, held_bytes, is_executing=self._open_bytes > SMALL_BYTES)
         elif self._share is not None:
             self._budget.release(self._share)

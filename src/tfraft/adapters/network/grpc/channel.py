@@ -135,10 +135,11 @@ class GrpcChannel:
     def waiting(
         cls, address: str, credentials: Credentials, timeout_s: float, server_id: ServerId = ""
     ) -> "GrpcChannel":
-        """A channel for calls that may take `timeout_s`. Its own timeouts grow with that, so as not to end them."""
+        """A channel for calls that may take `timeout_s`. Its ping and connect timeouts are raised to match."""
         timeout_ms = int(1000 * timeout_s)
         connect_timeout_ms = min(max(CONNECT_TIMEOUT_MS, timeout_ms), BUSY_CONNECT_TIMEOUT_MS)
-        return cls(address, credentials, server_id, max(PING_TIMEOUT_MS, timeout_ms), connect_timeout_ms)
+        ping_timeout_ms = max(PING_TIMEOUT_MS, timeout_ms)
+        return cls(address, credentials, server_id, ping_timeout_ms, connect_timeout_ms)
 
     async def connect(self) -> bool:
         """True once connected; False if an attempt has failed, while gRPC keeps trying, or if closed."""

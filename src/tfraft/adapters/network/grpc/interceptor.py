@@ -57,7 +57,7 @@ class GrpcGate:
         """A context for the call named `call` (see permissions.py). It ends the call if the caller may not make it to
         this server, or loses its access meanwhile.
 
-        A stream for users must send with `context.write`: if it is interrupted at a `yield`, its client is not told."""
+        A stream for users must send with `context.write`: an interruption at a `yield` is not reported."""
         admission = await self._admit(context, call)
         try:
             async with while_admitted(self.guard, admission):

@@ -46,7 +46,7 @@ _PAUSE_S: Final = 0.1
 _REFUSED_PAUSE_S: Final = 5.0
 """The pause after a refusal, which ends only when a setting is changed."""
 _QUICK_ATTEMPTS: Final = 2
-"""Streams without that pause after an accepted one has ended. The first may still be given the broken connection."""
+"""Attempts without a pause after an accepted stream has ended. The first may still get the broken connection."""
 _QUICK_FAILURE_S: Final = 1.0
 """gRPC does not say why an attempt to connect has failed. One that fails sooner than this has not timed out."""
 _REFUSALS_OF_CALLS: Final = (
@@ -170,7 +170,9 @@ class GrpcPeerConnection:
             await self._close_replaced_channel()
 
     async def _close_replaced_channel(self) -> None:
-        """It would keep a place at a server that limits its connections, perhaps the one that messages need."""
+        """Close the channel for early requests once it is unused.
+
+        At a server that limits its connections, it might otherwise occupy the slot that Raft messages need."""
         if self._sender is not None and not self._patient_requests:
             await self._patient.close()
 
@@ -275,7 +277,9 @@ class GrpcPeerConnection:
 
 
 def _error_text(error: grpc.RpcError) -> str:
-    return error.details() or error.code().name if isinstance(error, grpc.aio.AioRpcError) else str(error)
+    if isinstance(error, grpc.aio.AioRpcError):
+        return error.details() or error.code().name
+    return str(error)
 
 
 GrpcConnector = Connector[GrpcPeerConnection]

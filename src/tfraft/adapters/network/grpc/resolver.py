@@ -1,6 +1,6 @@
 """Resolves host names for gRPC with the resolver of the system.
 
-gRPC's own resolver knows only DNS and /etc/hosts, and so misses names such as pi1.local (mDNS). Only a variable for the
+gRPC's own resolver uses only DNS and /etc/hosts, and so misses names such as pi1.local (mDNS). Only a variable for the
 whole process selects another one. Our own processes set it (see `claim_process`). In a user's program we look the name
 up ourselves, and give gRPC the IP addresses.
 """
@@ -25,7 +25,7 @@ def needs_lookup(address: str) -> bool:
 
 
 async def system_target(address: str) -> str:
-    """A gRPC target with all IP addresses of `host:port`; empty if the system knows none."""
+    """A gRPC target with all IP addresses of `host:port`; empty if the name cannot be resolved."""
     port = address.rpartition(":")[2]
     try:
         found = await asyncio.get_running_loop().getaddrinfo(_host_of(address), None, type=socket.SOCK_STREAM)

@@ -107,8 +107,10 @@ class GuardedService(RaftNodeServicer):
 
     async def identify(self, request: pb.Identify, context: Context) -> pb.Identification:
         async with self._call_context(context, "identify") as admission:
-            if admission.rank is Rank.NODE and (rival := rival_in(context.invocation_metadata() or ())):
-                self._gate.identity.on_rival(rival)
+            if admission.rank is Rank.NODE:
+                rival = rival_in(context.invocation_metadata() or ())
+                if rival:
+                    self._gate.identity.on_rival(rival)
             return protobuf_requests.write_identification(self._gate.identity.identification())
 
     # --- The stream ---

@@ -1,7 +1,7 @@
-"""Tells clients about a new leader and new members, so that they need not poll.
+"""Notifies clients of a new leader and new members, so that they need not poll.
 
 A client asks a server to identify itself, and sends the identification that it has. The server holds the request until
-there is news. So an idle client costs nothing, and one that waits for a frozen leader hears of the next one at once.
+there is news. So an idle client costs nothing, and a client of a frozen leader gets the new leader at once.
 """
 
 import asyncio
@@ -32,7 +32,8 @@ class Announcements:
             on_answer(answer_with(current))
             return
         if (earlier := self._held.get(connection)) is not None:
-            earlier[1](answer_with(current))
+            _, answer_earlier = earlier
+            answer_earlier(answer_with(current))
         self._held[connection] = known, on_answer
         if current != self._checked:
             self._checked = None
@@ -53,9 +54,12 @@ class Announcements:
         self._timer.cancel()
         current = self._identification()
         if current != self._checked:
-            self._checked, answer = current, answer_with(current)
-            for connection in [one for one, (known, _) in self._held.items() if _has_news(current, known)]:
-                self._held.pop(connection)[1](answer)
+            answer = answer_with(current)
+            self._checked = current
+            outdated = [connection for connection, (known, _) in self._held.items() if _has_news(current, known)]
+            for connection in outdated:
+                _, on_answer = self._held.pop(connection)
+                on_answer(answer)
         self._timer = asyncio.get_running_loop().call_later(CHECK_S, self.check) if self._held else None
 
 

@@ -79,7 +79,8 @@ class EmbeddedGrpcServer:
 
     def on_authenticated(self, peer: str, claim: Claim | None) -> None:
         """See `ProtocolDetector.on_authenticated`."""
-        if (detector := self._callers.get(peer)) in self._outer_ends:
+        detector = self._callers.get(peer)
+        if detector in self._outer_ends:
             detector.on_authenticated(claim)
             self._outer_ends[detector].is_peer = claim is not None and bool(claim.caller)
 
@@ -122,7 +123,7 @@ class EmbeddedGrpcServer:
         to_grpc.write(received)  # Written last, because it may pause reading again.
 
     def _bind(self, sock: socket.socket) -> tuple[str, str | tuple[str, int]]:
-        """Give a relay's end its address. Returns what gRPC will call it, and where to connect it."""
+        """Give a relay's end its address. Returns gRPC's name for that address, and the address to connect to."""
         if self._name:
             name = f"{self._name}-{token_hex(8)}"
             sock.bind(f"\0{name}")

@@ -72,14 +72,16 @@ class FrameReader:
         self.max_frame_bytes = max_frame_bytes
         self._header = b""
         """The beginning of an incomplete header."""
-        self._kind = self._missing = 0
-        """The kind of an incomplete frame, and the number of bytes that it lacks."""
+        self._kind = 0
+        """The kind of an incomplete frame."""
+        self._missing = 0
+        """The number of bytes that the incomplete frame lacks."""
         self._body = BytesIO()  # Unlike a bytearray, it becomes bytes without a copy.
         self._is_discarding = False
 
     @property
     def request_bytes(self) -> int:
-        """The number of bytes that it holds of an incomplete REQUEST."""
+        """The number of buffered bytes of an incomplete REQUEST."""
         return self._body.tell() if self._missing and self._kind == FrameKind.REQUEST else 0
 
     def discard(self) -> tuple[bytes, int]:

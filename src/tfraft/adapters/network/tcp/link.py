@@ -47,7 +47,7 @@ _BACKLOG_BYTES: Final = 16 * 1024
 """Fewer unsent bytes do not count as a large frame in transit."""
 _REQUEST: Final = FrameKind.REQUEST
 _ANSWER: Final = FrameKind.ANSWER
-"""Looking up a member of an enum is slow."""
+"""These two constants exist because looking up a member of an enum is slow."""
 
 
 class ConnectionRefused(Exception):
@@ -79,7 +79,8 @@ class TcpLink(asyncio.Protocol):
         self._loop = loop
         self._on_room = on_room
         self._reader = FrameReader(MAX_HELLO_BYTES)
-        self._parts = self._backlog_bytes = 0
+        self._parts = 0
+        self._backlog_bytes = 0
         self._transport: asyncio.Transport | None = None
         self._pending: dict[int, tuple[asyncio.Future[Answer], list[pb.Answers]]] = {}
         self._has_sent = False
@@ -118,7 +119,8 @@ class TcpLink(asyncio.Protocol):
             in_system = unacknowledged_bytes(self._transport.get_extra_info("socket"))
             before = self._backlog_bytes
             self._backlog_bytes = self._transport.get_write_buffer_size() + in_system
-            self._parts += _BACKLOG_BYTES < self._backlog_bytes < before
+            if _BACKLOG_BYTES < self._backlog_bytes < before:
+                self._parts += 1
         return self._parts
 
     def close(self) -> None:
@@ -131,7 +133,8 @@ class TcpLink(asyncio.Protocol):
             return
         self._timer = self._loop.call_later(CHECK_EVERY_S, self._check_silence)
         tolerate_busy_receiver(self._transport)
-        self._silent_checks += self._has_sent
+        if self._has_sent:
+            self._silent_checks += 1
         if self._silent_checks == PING_AT_CHECK:
             self._transport.write(_PING)
         elif self._silent_checks >= _CLOSE_AT_CHECK:
@@ -140,7 +143,8 @@ class TcpLink(asyncio.Protocol):
     # --- Callbacks of asyncio ---
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = stream = cast(asyncio.Transport, transport)
+        stream = cast(asyncio.Transport, transport)
+        self._transport = stream
         enable_keepalive(stream)
         login = b"" if self._login is None else frame(FrameKind.LOGIN, write_login(self._login))
         stream.write(GREETING + login + frame(FrameKind.HELLO, write_hello(self._claim)))
@@ -149,7 +153,8 @@ class TcpLink(asyncio.Protocol):
         self._has_sent = False
         self._silent_checks = 0
         try:
-            if not (frames := self._reader.feed(data)):
+            frames = self._reader.feed(data)
+            if not frames:
                 self._parts += 1
             for kind, body in frames:
                 if kind == _ANSWER:
@@ -194,9 +199,11 @@ class TcpLink(asyncio.Protocol):
             return  # The request was cancelled or has timed out.
         answer, parts = pending
         part, is_last = read_part(body)
-        if is_last and not parts and len(messages := part.answers) == 1:  # Saves a tenth of the cost of a call.
-            settle(answer, protobuf_requests.read_answer(messages[0]))
-            return
+        if is_last and not parts:
+            messages = part.answers
+            if len(messages) == 1:  # This shortcut for a single answer saves a tenth of the cost of a call.
+                settle(answer, protobuf_requests.read_answer(messages[0]))
+                return
         parts.append(part)
         if is_last:
             settle(answer, protobuf_requests.read_answers(parts))

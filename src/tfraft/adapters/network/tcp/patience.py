@@ -5,7 +5,8 @@ system may also give up a connection that is not read for 4 s. So after `PATIENC
 the requests for which it has no memory.
 
 The connection keeps its place in the queue. When it is its turn, the discarded requests get the answer `NO_ROOM`, and
-their memory is reserved while the client sends them again. Answered at once, a crowd would do little else than resend.
+their memory is reserved while the client sends them again. If `NO_ROOM` were sent at once, the waiting clients would
+resend their requests over and over.
 """
 
 import asyncio

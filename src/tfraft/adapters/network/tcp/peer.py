@@ -92,7 +92,10 @@ class TcpPeerConnection(TcpRequester):
     def _on_room(self) -> None:
         """Write queued messages as long as there is room."""
         link = self._link
-        while link is not None and link.has_room and (messages := self._outbox.take(_WRITE_BYTES)):
+        while link is not None and link.has_room:
+            messages = self._outbox.take(_WRITE_BYTES)
+            if not messages:
+                return
             link.send(messages)
 
     def _on_link_ended(self) -> None:

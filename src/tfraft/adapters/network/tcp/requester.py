@@ -70,7 +70,7 @@ class TcpRequester:
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = inf
         self._unsent: dict[int, bytes] = {}
-        """The bodies of those that wait for a link."""
+        """The bodies of the open requests that wait for a link."""
 
     def send(self, message: Message) -> None:
         """Drop `message`: servers accept messages only from their peers."""
@@ -118,25 +118,30 @@ class TcpRequester:
             return await answer
         finally:
             del self._open[number]
-            if self._unsent.pop(number, None) is None and self._link is not None:
+            was_sent = self._unsent.pop(number, None) is None
+            if was_sent and self._link is not None:
                 self._link.forget(number)
 
     def _set_timer(self, at: float) -> None:
         """All requests share one timer: one for each would add a tenth to the cost of a call."""
         if self._timer is not None:
             self._timer.cancel()
-        self._timer_at, self._timer = at, None if at == inf else self._loop.call_at(at, self._end_overdue)
+        self._timer = None if at == inf else self._loop.call_at(at, self._end_overdue)
+        self._timer_at = at
 
     def _end_overdue(self) -> None:
         now = max(self._loop.time(), self._timer_at)
         for number, (_, _, ends_at, _) in self._open.items():
             if ends_at <= now:
                 self._give_up(number)
-        self._set_timer(min((ends_at for _, _, ends_at, _ in self._open.values() if ends_at > now), default=inf))
+        later_timeouts = [ends_at for _, _, ends_at, _ in self._open.values() if ends_at > now]
+        self._set_timer(min(later_timeouts, default=inf))
 
     def _give_up(self, number: int) -> None:
         """End an open request without its answer."""
-        settle(self._open[number][0], UNKNOWN if self._unsent.pop(number, None) is None else self._undelivered())
+        answer, _, _, _ = self._open[number]
+        was_sent = self._unsent.pop(number, None) is None
+        settle(answer, UNKNOWN if was_sent else self._undelivered())
 
     def _undelivered(self) -> Answer:
         return Answer(AnswerStatus.REFUSED, reason=self.refusal) if self.refusal else _NOT_DELIVERED
@@ -172,9 +177,9 @@ class TcpRequester:
         self.was_reached = False
         try:
             async with asyncio.timeout(_CONNECT_S) as attempt:
-                host_and_port = _host_and_port(self.address)
+                host, port = _host_and_port(self.address)
                 tls = credentials.tls_arguments(self.address, self.server_id)
-                sock = await connect_socket(*host_and_port, _CONNECT_S)
+                sock = await connect_socket(host, port, _CONNECT_S)
                 self.was_reached = True
                 if credentials.login is not None:
                     attempt.reschedule(self._loop.time() + _CONNECT_S + _LOGIN_S)
@@ -211,7 +216,8 @@ class TcpRequester:
         unsent = self._unsent
         self._unsent = {}
         for number, body in unsent.items():
-            link.ask(number, body, self._open[number][0])
+            answer, _, _, _ = self._open[number]
+            link.ask(number, body, answer)
 
     def _end_unsent(self) -> None:
         for number in list(self._unsent):

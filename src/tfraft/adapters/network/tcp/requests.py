@@ -43,22 +43,26 @@ _IDENTIFY: Final = 11
 
 def write_request(number: int, request: NodeRequest) -> bytes:
     """The body of a REQUEST. Raises `UnfitRequest`."""
-    if type(request) is ClientQuery and not (
-        request.consistency or request.max_staleness_s or request.witness or request.timeout_s
-    ):
-        # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
-        return _NUMBER_AND_KIND.pack(number, _QUERY) + _first_field(request.query)
+    if type(request) is ClientQuery:
+        has_options = request.consistency or request.max_staleness_s or request.witness or request.timeout_s
+        if not has_options:
+            # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
+            return _NUMBER_AND_KIND.pack(number, _QUERY) + _first_field(request.query)
     message = protobuf_requests.write_request(request)
     return _NUMBER_AND_KIND.pack(number, KIND_OF_REQUEST[type(message)]) + message.SerializeToString()
 
 
 def _first_field(data: bytes) -> bytes:
-    return b"\n%c%b" % (len(data), data) if len(data) < 128 else pb.ClientQuery(query=data).SerializeToString()
+    """`data` as field 1 of a protobuf message: the tag 0x0a, the length (one byte if below 128), and the bytes."""
+    if len(data) < 128:
+        return b"\x0a%c%b" % (len(data), data)
+    return pb.ClientQuery(query=data).SerializeToString()
 
 
 def read_number(body: bytes) -> int:
     """The number of a REQUEST or an ANSWER. Raises `MalformedMessage`."""
-    return _numbers_of(body)[0]
+    number, _ = _numbers_of(body)
+    return number
 
 
 def read_request(body: bytes) -> NodeRequest:
@@ -84,7 +88,8 @@ def read_identify(body: bytes) -> Identification | None:
 
 def is_identify(body: bytes) -> bool:
     """Whether this REQUEST asks for an identification. Raises `MalformedMessage`."""
-    return _numbers_of(body)[1] == _IDENTIFY
+    _, kind = _numbers_of(body)
+    return kind == _IDENTIFY
 
 
 def answer_with(identification: Identification) -> Answer:

@@ -106,17 +106,18 @@ class TcpServer(BaseServer):
         use."""
         assert self._running is None, "the server is already running"
         context = ServerContext(
-            handler,
-            self._identity,
-            self._guard,
-            self._displaceable,
-            self._has_place_for_client,
-            self._announcements,
-            self._budget,
-            ReplyBudget(),
+            handler=handler,
+            identity=self._identity,
+            guard=self._guard,
+            handshake_limit=self._displaceable,
+            has_place_for_client=self._has_place_for_client,
+            announcements=self._announcements,
+            budget=self._budget,
+            reply_budget=ReplyBudget(),
         )
         grpc = EmbeddedGrpcServer(context)
-        await grpc.start(self._admin, 2 * self._max_connections)  # gRPC notices only later that one has ended.
+        # The limit is doubled because gRPC notices only after a delay that a connection has ended.
+        await grpc.start(self._admin, 2 * self._max_connections)
         self._is_open = True
         try:
             if self.predecessor is not None:
@@ -137,7 +138,7 @@ class TcpServer(BaseServer):
         self._running = None
         self._is_open = False
         listener.close()
-        self._announcements.check()  # A server that was removed tells its clients who remains.
+        self._announcements.check()  # A removed server sends its clients the remaining members.
         for connection in self._connections:
             connection.close()
         await grpc.stop()

@@ -124,8 +124,9 @@ class ProtocolDetector(asyncio.Protocol):
         return Remote(address_of(self.transport), server_ids_of(self.transport.get_extra_info("ssl_object")))
 
     def on_authenticated(self, claim: Claim | None) -> None:
-        """Stop the timeout. A peer keeps its place from now on, and a client if there is one for it."""
-        if (claim is not None and claim.caller) or self._context.has_place_for_client():
+        """Stop the timeout. A peer gets a permanent connection slot; a client gets one only if one is free."""
+        is_peer = claim is not None and bool(claim.caller)
+        if is_peer or self._context.has_place_for_client():
             self.handshake_timeout.end()
         else:
             self.handshake_timeout.stop_timer()
@@ -141,7 +142,8 @@ class ProtocolDetector(asyncio.Protocol):
             self._transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = stream = cast(asyncio.Transport, transport)
+        stream = cast(asyncio.Transport, transport)
+        self._transport = stream
         enable_keepalive(stream)
         self._handshake_timeout = HandshakeTimeout(self._context.handshake_limit, stream, IDENTIFICATION_TIMEOUT_S)
 
@@ -183,10 +185,12 @@ class PeerSession(asyncio.Protocol):
         self._login_task: asyncio.Task[None] | None = None
         self._admission: AccessGrant | None = None
         self._access_watch: AccessWatch | None = None
-        self._is_node = self._is_refused = False
+        self._is_node = False
+        self._is_refused = False
         self._open_requests = 0
         self._timed: set[int] = set()
-        """The numbers of those that state a timeout. In the socket, their time would pass unnoticed."""
+        """The numbers of the open requests that have a timeout. They do not count against `MAX_OPEN_REQUESTS`, because
+        the time that further ones spent unread in the socket could not be measured."""
         self._open_bytes = 0
         """The size of the open requests."""
         self._patience = Patience(context.budget, self._check_budget, self._on_stalled)
@@ -211,7 +215,8 @@ class PeerSession(asyncio.Protocol):
             for kind, body in frames:
                 if self._checked != (identity.cluster_id, identity.versions) and self._admission is not None:
                     self._recheck_claim()
-                # Continue if the client has left meanwhile: its last request may give back what an earlier one takes.
+                # Only a refusal ends the loop. If the client has disconnected, its requests are still handled: the last
+                # one may release what an earlier one acquires, such as a lock.
                 if self._is_refused:
                     return
                 self._handle_frame(kind, body)
@@ -257,7 +262,7 @@ class PeerSession(asyncio.Protocol):
     # --- Frames ---
 
     def _report_slow_frame(self) -> None:
-        """Tell the node from time to time that a frame of a peer is still arriving. Heartbeats wait behind it."""
+        """Notify the node periodically that a frame of a peer is still arriving. Heartbeats wait behind it."""
         now = monotonic()
         if self._report_at is not None:
             if now < self._report_at:
@@ -356,7 +361,7 @@ class PeerSession(asyncio.Protocol):
         self._context.handler.request(request, Postponable(on_answer, self._is_full))
 
     def _is_full(self) -> bool:
-        """Whether no read is executed now. If so, `resume_writing` or `connection_lost` will be called."""
+        """Whether reads must be postponed. If so, `resume_writing` or `connection_lost` will be called."""
         transport = self._transport
         return transport.is_closing() or (self._is_buffer_full and transport.get_write_buffer_size() > MAX_UNSENT_BYTES)
 
@@ -365,7 +370,7 @@ class PeerSession(asyncio.Protocol):
             self._postponed.append((number, size, request))
             return
         budget = self._context.reply_budget
-        reply_bytes = sum(len(one.response) for one in answer.answers) if answer.answers else len(answer.response)
+        reply_bytes = sum(len(part.response) for part in answer.answers) if answer.answers else len(answer.response)
         if reply_bytes < LARGE_REPLY_BYTES or self._is_peer or budget.admit(self):
             self._answer(number, size, answer)
         else:
@@ -373,7 +378,7 @@ class PeerSession(asyncio.Protocol):
             budget.postpone(PostponedRead(self, reply_bytes, repeat, partial(self._answer, number, size)))
 
     def _repeat_read(self, request: NodeRequest, on_answer: OnAnswer) -> None:
-        """It has its room now. As `Postponable`, a batch still ends after its first large answers."""
+        """Execute a read that now fits the budget. `Postponable` ends a batch after its first large answers."""
         self._context.handler.request(request, Postponable(on_answer, is_full=lambda: False))
 
     def _answer_waiting(self, number: int, admission: AccessGrant, request: NodeRequest, answer: Answer) -> None:

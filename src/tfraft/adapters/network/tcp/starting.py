@@ -1,6 +1,6 @@
 """Holds the port of a node that takes long to load its data, so that operators can see why it does not work yet.
 
-Only a request for the status learns that the server is starting. For everyone else, of any release, it must look like
+Only a status request is answered with "starting". To all other callers, of any release, the server must look like
 a server that is down. So the connections of peers and of running clients are closed, and they turn to other servers at
 once. A client that connects for the first time gets no answer: it would take a closed connection for a lack of TLS.
 Requests over gRPC get NOT_LEADER, and messages are dropped.

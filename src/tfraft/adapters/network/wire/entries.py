@@ -24,6 +24,7 @@ _COMMAND: Final = int(EntryKind.COMMAND)
 _ONE_COMMAND: Final = bytes([_COMMAND])
 _KINDS = bytes(EntryKind)
 _IS_CONFIGURATION = bytes(kind == EntryKind.CONFIGURATION for kind in range(256))
+"""A table for `bytes.translate`, which maps the kind CONFIGURATION to 1 and all other kinds to 0."""
 MACHINE_IS_LITTLE_ENDIAN = Struct("=H").pack(1) == Struct("<H").pack(1)
 
 assert (array("Q").itemsize, array("I").itemsize) == (8, 4), "the columns need integers of 8 and of 4 bytes"
@@ -72,12 +73,14 @@ def unpack_entries(data: bytes, start: int = 0) -> Entries:
         _, term, kind, length = _ONE.unpack_from(data, start)
         if kind == _COMMAND and length == available - _ROW_BYTES:
             return Entries(array("Q", (term,)), _ONE_COMMAND, [data[start + _ONE.size :]])
-    kinds_at = start + _COUNT.size + 8 * count
+    terms_at = start + _COUNT.size
+    kinds_at = terms_at + 8 * count
     lengths_at = kinds_at + count
     data_at = lengths_at + 4 * count
-    terms = _little_endian(array("Q", data[kinds_at - 8 * count : kinds_at]))
+    terms = _little_endian(array("Q", data[terms_at:kinds_at]))
     kinds = data[kinds_at:lengths_at]
-    ends = list(accumulate(_little_endian(array("I", data[lengths_at:data_at])), initial=data_at))
+    lengths = _little_endian(array("I", data[lengths_at:data_at]))
+    ends = list(accumulate(lengths, initial=data_at))
     if ends[-1] != len(data):
         raise MalformedMessage(
             f"the data of {count} entries has {len(data) - data_at} bytes, expected {ends[-1] - data_at}"
@@ -99,15 +102,16 @@ def unpack_configuration(data: bytes) -> Configuration:
         raise MalformedMessage(f"{_shown(data)} is not a configuration: {error}") from None
     members = configuration.voters + configuration.learners + configuration.old_voters
     names = [name for member in members for name in member] + list(configuration.removed)
-    counts = all(type(number) is int and number > 0 for _, number in configuration.incarnations)
-    if not canonical or not counts or not all(isinstance(name, str) for name in names):
+    has_valid_incarnations = all(type(number) is int and number > 0 for _, number in configuration.incarnations)
+    if not canonical or not has_valid_incarnations or not all(isinstance(name, str) for name in names):
         raise MalformedMessage(f"{_shown(data)} is not a configuration in canonical form")
     return configuration
 
 
 def _check(entries: Entries) -> None:
     """Reject entries that no leader sends. The common case checks whole columns, not single entries."""
-    if unknown := entries.kinds.translate(None, _KINDS):
+    unknown = entries.kinds.translate(None, delete=_KINDS)
+    if unknown:
         raise MalformedMessage(f"unknown entry kind {unknown[0]}")
     if sorted(entries.terms) != entries.terms.tolist():
         raise MalformedMessage("the terms of the entries decrease")

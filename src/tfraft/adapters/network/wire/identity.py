@@ -4,7 +4,7 @@ Over gRPC, the claim is sent as metadata. That of a client, if it sends one, has
 
 Two nodes refuse each other if one has a cluster version in its log that the other does not support (see
 `node/service/cluster_version.py`). Releases without cluster versions compare only the version of the protocol, so a
-caller with a version in its log names another one.
+caller with a cluster version in its log sends `WITH_CLUSTER_VERSION` as its protocol version, which they refuse.
 
 A cluster that is restored or recovered keeps the second half of the id of its origin. So each of its servers, also one
 that joins later, shows where the data came from.
@@ -37,7 +37,9 @@ _INHERITED: Final = slice(-16, None)
 
 def related_id(cluster_id: str, fresh: str) -> str:
     """An id for a new cluster that gets the data of this one, made from the random id `fresh`."""
-    return fresh[: _INHERITED.start] + cluster_id[_INHERITED] if len(cluster_id) == len(fresh) else fresh
+    if len(cluster_id) != len(fresh):
+        return fresh
+    return fresh[: _INHERITED.start] + cluster_id[_INHERITED]
 
 
 def are_related(one: str, other: str) -> bool:
@@ -47,7 +49,10 @@ def are_related(one: str, other: str) -> bool:
 
 def refusing_cluster(refusal: str) -> str:
     """The id of the other cluster that a server belongs to, if that is why it refuses a call; otherwise empty."""
-    return refusal.removeprefix(OTHER_CLUSTER).partition(",")[0].strip() if refusal.startswith(OTHER_CLUSTER) else ""
+    if not refusal.startswith(OTHER_CLUSTER):
+        return ""
+    cluster_id, _, _ = refusal.removeprefix(OTHER_CLUSTER).partition(",")
+    return cluster_id.strip()
 
 
 @inspected
@@ -95,10 +100,12 @@ class Claim:
         values = {key: _as_text(value) for key, value in metadata if key.startswith("tfraft-")}
         if not values:
             return None
-        cluster_id, caller, called, version, logged, newest = (
-            values.get(key, "")
-            for key in (_CLUSTER_KEY, _CALLER_KEY, _CALLED_KEY, _VERSION_KEY, _LOGGED_KEY, _NEWEST_KEY)
-        )
+        cluster_id = values.get(_CLUSTER_KEY, "")
+        caller = values.get(_CALLER_KEY, "")
+        called = values.get(_CALLED_KEY, "")
+        version = values.get(_VERSION_KEY, "")
+        logged = values.get(_LOGGED_KEY, "")
+        newest = values.get(_NEWEST_KEY, "")
         try:
             return cls(cluster_id, caller, called, version, Versions(int(logged), int(newest)))
         except ValueError:
@@ -129,7 +136,7 @@ class LeaderInfo:
 
 @record
 class Identification:
-    """A node's answer to the question who it is. Unknown values are empty."""
+    """A node's answer to `identify`. Unknown values are empty."""
 
     cluster_id: str
     server_id: ServerId

@@ -6,7 +6,7 @@ The fields of nested records are included in place, with a path such as `snapsho
 from collections.abc import Callable, Iterator
 from operator import attrgetter, call, itemgetter
 from struct import Struct
-from typing import Any, Final, get_type_hints
+from typing import Any, Final, NamedTuple, get_type_hints
 
 from tfraft.adapters.network.wire.entries import MalformedMessage, columns, unpack_configuration, unpack_entries
 from tfraft.core.configuration import Configuration
@@ -27,19 +27,24 @@ class MessageLayout:
         entries = [path for path, form in fields.items() if form is Entries]
         self._first_byte = first_byte
         self._make = make
-        self._header = Struct("<B" + "".join(_NUMBERS[fields[path]] for path in numbers) + "I" * len(texts))
+        number_formats = "".join(_NUMBERS[fields[path]] for path in numbers)
+        length_formats = "I" * len(texts)
+        self._header = Struct(f"<B{number_formats}{length_formats}")
         # `attrgetter` returns a tuple only for two or more paths; every message has at least two numbers or texts.
         self._get = attrgetter(*numbers, *texts)
         self._get_entries = attrgetter(entries[0]) if entries else None
         self._first_text = len(numbers)
-        self._writes = [_TEXTS[fields[path]][0] for path in texts]
-        self._reads = [(path, _TEXTS[fields[path]][1]) for path in texts]
+        self._writes = [_TEXTS[fields[path]].encode for path in texts]
+        self._reads = [(path, _TEXTS[fields[path]].decode) for path in texts]
         self._flags = [position for position, path in enumerate(numbers) if fields[path] is bool]
-        self._in_order = itemgetter(*map([*numbers, *texts, *entries].index, fields))
+        wire_order = numbers + texts + entries
+        # Rearranges values from their order in a message to the order of the record's fields.
+        self._in_order = itemgetter(*[wire_order.index(path) for path in fields])
 
     def write(self, message: Message) -> bytes:
         """Encode `message`."""
         values = self._get(message)
+        # Each encoder is called with its value. Every message passes here, and `map` avoids a loop in Python.
         texts = list(map(call, self._writes, values[self._first_text :]))
         header = self._header.pack(self._first_byte, *values[: self._first_text], *map(len, texts))
         entries = columns(self._get_entries(message)) if self._get_entries else ()
@@ -57,7 +62,7 @@ class MessageLayout:
             values[position] = values[position] == 1
         for position, (path, read) in enumerate(self._reads, self._first_text):
             start = end
-            end = end + values[position]
+            end += values[position]
             if len(data) < end:
                 raise MalformedMessage(f"{path} has {values[position]} bytes, but only {len(data) - start} follow")
             try:
@@ -80,9 +85,14 @@ def _fields_of(record: type, within: str = "") -> Iterator[tuple[str, type]]:
             yield from _fields_of(form, f"{within}{name}.")
 
 
-_TEXTS: Final[dict[type, tuple[Callable[[Any], bytes], Callable[[bytes], Any]]]] = {
-    str: (str.encode, bytes.decode),
-    bytes: (bytes, bytes),
-    Configuration: (Configuration.encode, unpack_configuration),
+class _TextCodec(NamedTuple):
+    encode: Callable[[Any], bytes]
+    decode: Callable[[bytes], Any]
+
+
+_TEXTS: Final[dict[type, _TextCodec]] = {
+    str: _TextCodec(str.encode, bytes.decode),
+    bytes: _TextCodec(bytes, bytes),
+    Configuration: _TextCodec(Configuration.encode, unpack_configuration),
 }
 """The types whose length is in the header, each with its encoder and decoder."""

@@ -78,14 +78,14 @@ def _install_snapshot(
     term: int,
     leader_id: ServerId,
     index: int,
-    term_there: int,
+    base_term: int,
     configuration: Configuration,
     configuration_index: int,
     snapshot_bytes: int,
     checksum: int,
     *piece: object,
 ) -> InstallSnapshot:
-    base = Base(index, term_there, configuration, configuration_index)
+    base = Base(index, base_term, configuration, configuration_index)
     make: Callable[..., InstallSnapshot] = InstallSnapshot
     return make(term, leader_id, Snapshot(base, snapshot_bytes, checksum), *piece)
 
@@ -107,7 +107,10 @@ _KINDS: Final[dict[int, tuple[type[Message], Callable[..., Message]]]] = {
 """For each kind, which is part of the first byte (the maximum is 15): the record, and a function that creates it from
 its fields in order."""
 
-_BY_FIRST_BYTE = {
-    VERSION << 4 | kind: MessageLayout(VERSION << 4 | kind, record, make) for kind, (record, make) in _KINDS.items()
-}
-_LAYOUTS = {record: _BY_FIRST_BYTE[VERSION << 4 | kind] for kind, (record, _) in _KINDS.items()}
+
+def _first_byte(kind: int) -> int:
+    return (VERSION << 4) | kind
+
+
+_LAYOUTS = {record: MessageLayout(_first_byte(kind), record, make) for kind, (record, make) in _KINDS.items()}
+_BY_FIRST_BYTE = {_first_byte(kind): _LAYOUTS[record] for kind, (record, _) in _KINDS.items()}

@@ -127,7 +127,9 @@ def read_answers(parts: Iterable[pb.Answers]) -> Answer:
             answer = replace(answer, response=b"".join((*begun, answer.response)))
             begun = []
         answers.append(answer)
-    return replace(answers[0], answers=tuple(answers[1:])) if answers else Answer(AnswerStatus.TIMEOUT)
+    if not answers:
+        return Answer(AnswerStatus.TIMEOUT)
+    return replace(answers[0], answers=tuple(answers[1:]))
 
 
 def write_answer(answer: Answer) -> pb.Answer:
@@ -226,7 +228,8 @@ def _written(request: NodeRequest) -> RequestMessage:
 
 
 def _written_call(request: ClientCall) -> pb.ClientCall:
-    match written := _written(request):
+    written = _written(request)
+    match written:
         case pb.ClientRequest():
             return pb.ClientCall(request=written)
         case pb.ClientQuery():
@@ -316,13 +319,14 @@ def _check(request: NodeRequest, has_ports: bool) -> None:
         return  # Most requests. The rest would add 4 % to the cost of a call.
     queries = request.requests if isinstance(request, ClientBatch) else (request,)
     for query in queries:
-        if isinstance(query, ClientQuery) and not query.max_staleness_s >= 0:
+        if isinstance(query, ClientQuery) and not query.max_staleness_s >= 0:  # Unlike `< 0`, this also rejects NaN.
             raise UnfitRequest(
                 f"max_staleness_s must be a number of seconds of at least 0, not {query.max_staleness_s}"
             )
     for server, address in _members_in(request):
         in_address = address_fault(address) if has_ports and address else invalid_name_reason("an address", address)
-        if fault := invalid_name_reason("an id", server) or in_address:
+        fault = invalid_name_reason("an id", server) or in_address
+        if fault:
             raise UnfitRequest(fault)
 
 
