@@ -62,7 +62,8 @@ def _code_of(args: list[str]) -> int:
         _answer_failure(args, CommandError(_usage_error(error, args)))
         return _failed(_usage_error(error, args), ExitCode.USAGE)
     except TfRaftError as error:
-        if (text := _without_passwords(str(error), args)) != str(error):
+        text = _without_passwords(str(error), args)
+        if text != str(error):
             error.args = (text,)
         _answer_failure(args, error)
         return _failed(str(error), exit_code_of(error))
@@ -84,9 +85,12 @@ def _failed(text: str, code: ExitCode) -> ExitCode:
 
 def _without_passwords(text: str, args: Sequence[str]) -> str:
     """A message that may quote the arguments, without the passwords of URLs among them."""
-    for found in filter(None, map(_LOGIN_IN_URL.search, args)):
-        hidden = found.expand(r"\1\2***\3")
-        text = text.replace(found[0], hidden).replace(repr(found[0])[1:-1], hidden)
+    for argument in args:
+        found = _LOGIN_IN_URL.search(argument)
+        if found:
+            hidden = found.expand(r"\1\2***\3")
+            escaped = repr(found[0])[1:-1]  # As it appears in a message that uses `!r`.
+            text = text.replace(found[0], hidden).replace(escaped, hidden)
     return text
 
 

@@ -26,7 +26,7 @@ async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float)
     loop = asyncio.get_running_loop()
     for number in _PASSED_ON:  # Before the start, so that none is missed. They are called later, by the loop.
         if signal.getsignal(number) is not signal.SIG_IGN:
-            loop.add_signal_handler(number, guard.tell, b"signal %d" % number)
+            loop.add_signal_handler(number, guard.send, b"signal %d" % number)
     loop.add_signal_handler(signal.SIGTSTP, lambda: None)  # Ctrl-Z would end the renewals.
     guard.start(program)
     ended: asyncio.Future[object] = asyncio.ensure_future(asyncio.to_thread(guard.read_reports))
@@ -39,7 +39,10 @@ async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float)
         return ExitCode.COMMAND_FAILED, f"these processes of the command still run: {' '.join(map(str, left))}"
     match guard.reports:
         case {b"exited": [code]}:
-            return (code if code >= 0 else 128 - code), ""
+            exit_code = (
+                code if code >= 0 else 128 - code
+            )  # A negative code is a signal, which shells report as 128 + N.
+            return exit_code, ""
         case {b"failed": [error]}:
             return CANNOT_RUN, f"{program[0]}: {os.strerror(error)}"
     cause = "the parent process of the command was killed" if guard.was_killed else "the lock was lost"
@@ -72,10 +75,10 @@ class _Guard:
         now = time.monotonic()
         remaining_s = self._lease.remaining_s
         if remaining_s:
-            self.tell(b"until %f" % (now + remaining_s))
+            self.send(b"until %f" % (now + remaining_s))
         return remaining_s > 0
 
-    def tell(self, line: bytes) -> None:
+    def send(self, line: bytes) -> None:
         """Send a line, unless the guard has ended or does not read."""
         with suppress(OSError):
             self._channel.send(line + b"\n", socket.MSG_DONTWAIT)
@@ -83,8 +86,9 @@ class _Guard:
     def read_reports(self) -> None:
         """Return when the guard has ended."""
         with suppress(ConnectionError), self._channel.makefile("rb") as lines:
-            for word, *numbers in map(bytes.split, lines):
-                self.reports[word] = list(map(int, numbers))
+            for line in lines:
+                word, *numbers = line.split()
+                self.reports[word] = [int(number) for number in numbers]
 
     async def stop(self, ended: asyncio.Future[object]) -> None:
         """Let the guard stop what is left of the command. Do that here if the guard is killed or frozen."""
@@ -96,7 +100,8 @@ class _Guard:
             self._process.kill()
         await ended
         self._channel.close()
-        if await asyncio.to_thread(self._process.wait):
+        guard_exit_code = await asyncio.to_thread(self._process.wait)
+        if guard_exit_code != 0:
             self.was_killed = self._lease.remaining_s > 0
             (session,) = self.reports.get(b"started", [-1])
             self.reports[b"left"] = await asyncio.to_thread(lock_guard.stop, session, gone_by)

@@ -12,7 +12,7 @@ has ended, and SIGKILL one period later. It answers with these lines:
     started PID
     failed ERRNO
     left PID …  processes that could not be stopped
-    exited CODE     only if the command has ended by itself
+    exited CODE     only if the command ended without being stopped
 
 The processes of the command are all descendants of this one, in whatever process group or session. On Linux, that
 includes those whose parents have ended. Elsewhere, these are found only while they stay in the session of the command.
@@ -82,7 +82,7 @@ def _running(session: int, known: list[int]) -> list[int]:
                 found.append(process)
             else:
                 children.setdefault(parent, []).append(process)
-    for process in found:
+    for process in found:  # The list grows during the loop, which makes this a breadth-first search.
         found += children.pop(process, ())
     return found[1:]
 
@@ -93,11 +93,16 @@ def _processes() -> Iterator[tuple[int, int]]:
         for name in sorted(filter(str.isdecimal, os.listdir("/proc")), key=int):
             with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
                 fields = file.read().rpartition(b")")[2].split()
-                if fields[0] not in b"ZX" or int(fields[17]) > 1:  # Other threads may outlive the first.
+                # These follow the name of the program, see proc(5): the state is at 0, the parent at 1, and the number
+                # of threads at 17. Other threads may outlive the first.
+                has_ended = fields[0] in b"ZX" and int(fields[17]) <= 1
+                if not has_ended:
                     yield int(name), int(fields[1])
     else:
         with subprocess.Popen(["/bin/ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "state="], stdout=PIPE) as ps:
-            for process, parent, state in map(bytes.split, ps.communicate()[0].splitlines()):
+            output, _ = ps.communicate()
+            for line in output.splitlines():
+                process, parent, state = line.split()
                 if not state.startswith(b"Z") and int(process) != ps.pid:
                     yield int(process), int(parent)
 
@@ -107,7 +112,10 @@ def _spawn(program: list[str]) -> "subprocess.Popen[bytes]":
     try:
         return subprocess.Popen(program, start_new_session=True, close_fds=False)
     except OSError as error:
-        if error.errno != errno.ENOEXEC or (path := shutil.which(program[0])) is None:
+        if error.errno != errno.ENOEXEC:
+            raise
+        path = shutil.which(program[0])
+        if path is None:
             raise
         with open(path, "rb") as file:
             if b"\0" in file.readline(256):
@@ -132,7 +140,7 @@ class LockGuard:
         try:
             while self._code is None:
                 left_s = None if self._command is None else max(0.0, self._left_s)
-                ready = select.select([self._channel.fileno(), wakeups], [], [], left_s)[0]
+                ready, _, _ = select.select([self._channel.fileno(), wakeups], [], [], left_s)
                 if wakeups in ready:
                     os.read(wakeups, 4096)
                     self._reap()
@@ -144,7 +152,9 @@ class LockGuard:
                 self._linger()
         finally:
             if self._command is not None:
-                self._report("left", *stop(self._command.pid, min(self._gone_by, time.monotonic() + self._grace_s)))
+                kill_at = min(self._gone_by, time.monotonic() + self._grace_s)
+                survivors = stop(self._command.pid, kill_at)
+                self._report("left", *survivors)
         if self._code is not None:
             self._report("exited", self._code)
         self._reap()
@@ -152,8 +162,12 @@ class LockGuard:
     def _linger(self) -> None:
         assert self._command is not None
         ends_at = time.monotonic() + LINGER_S
-        while (left_s := min(ends_at - time.monotonic(), self._left_s)) > 0 and _running(self._command.pid, []):
-            if select.select([self._channel], [], [], min(0.02, left_s))[0] and not self._receive():
+        while True:
+            left_s = min(ends_at - time.monotonic(), self._left_s)
+            if left_s <= 0 or not _running(self._command.pid, []):
+                return
+            ready, _, _ = select.select([self._channel], [], [], min(0.02, left_s))
+            if ready and not self._receive():
                 return
 
     @property
@@ -167,7 +181,9 @@ class LockGuard:
             data = self._channel.recv(65536)
         *lines, self._rest = (self._rest + data).split(b"\n")
         orders = [line.split() for line in lines]
-        self._gone_by = max([self._gone_by, *(float(value) for word, value in orders if word == b"until")])
+        for word, value in orders:
+            if word == b"until":
+                self._gone_by = max(self._gone_by, float(value))
         if not data:
             return False
         if self._command is None and not (self._left_s > 0 and self._start()):
@@ -190,9 +206,13 @@ class LockGuard:
 
     def _reap(self) -> None:
         with suppress(ChildProcessError):
-            while (ended := os.waitpid(-1, os.WNOHANG))[0]:
-                if self._command is not None and ended[0] == self._command.pid:
-                    self._code = self._command.returncode = os.waitstatus_to_exitcode(ended[1])
+            while True:
+                pid, status = os.waitpid(-1, os.WNOHANG)
+                if pid == 0:  # No further child has ended.
+                    return
+                if self._command is not None and pid == self._command.pid:
+                    self._code = os.waitstatus_to_exitcode(status)
+                    self._command.returncode = self._code
 
     def _report(self, *words: object) -> None:
         with suppress(OSError):

@@ -12,7 +12,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         # Before nodes run there is nothing to clean up: Ctrl-C ends the process without a traceback.
         signal.signal(signal.SIGINT, signal.SIG_DFL)
     try:
-        return _load(owns_process=argv is None)(argv)
+        run = _load(owns_process=argv is None)
+        return run(argv)
     finally:
         signal.signal(signal.SIGINT, before)
 

@@ -55,7 +55,11 @@ def existing_data(*, replace: bool, flush: bool) -> ExistingData:
     """What these options say about data in the target."""
     if replace and flush:
         raise SettingError("use either --replace or --flush")
-    return ExistingData.REPLACE if replace else ExistingData.FLUSH if flush else ExistingData.REFUSE
+    if replace:
+        return ExistingData.REPLACE
+    if flush:
+        return ExistingData.FLUSH
+    return ExistingData.REFUSE
 
 
 def redis_options(password_file: str | None, ca: str | None, cert: str | None, key: str | None) -> dict[str, Any]:
@@ -75,7 +79,8 @@ class MoveDisplay:
         self.status = StatusLine()
         self._phase = ""
         self.has_written = False
-        self.missing = self.differences = 0
+        self.missing = 0
+        self.differences = 0
         self.listed: list[dict[str, str]] = []
         """The first problems, for JSON."""
 
@@ -85,8 +90,10 @@ class MoveDisplay:
     def progress(self, phase: str, done: int, total: int | None) -> None:
         if total:
             text = f"{done:,} of {max(total, done):,} {phase} ({100 * done // max(total, done)} %)"
+        elif total is None and not done:
+            text = phase
         else:
-            text = phase if total is None and not done else f"{done:,} {phase}"
+            text = f"{done:,} {phase}"
         self.status.show(text, at_once=phase != self._phase)
         self._phase = phase
 
@@ -146,7 +153,10 @@ def run_move(
 
 
 def _counted(number: int, singular: str, plural: str = "") -> str:
-    return f"{number:,} {singular if number == 1 else plural or singular + 's'}"
+    if number == 1:
+        return f"1 {singular}"
+    plural = plural or f"{singular}s"
+    return f"{number:,} {plural}"
 
 
 def _sentences(moved: Moved, display: MoveDisplay, seconds: float, *, is_import: bool) -> list[str]:
@@ -154,7 +164,8 @@ def _sentences(moved: Moved, display: MoveDisplay, seconds: float, *, is_import:
     if moved.libraries:
         what += f" and {_counted(moved.libraries, 'function library', 'function libraries')}"
     done = f"imported {what} from {moved.place}" if is_import else f"exported {what} to {moved.place}"
-    sentences = [f"{done} in {seconds:.1f} s{', and verified them' * (moved.is_verified and not display.differences)}"]
+    verified = ", and verified them" if moved.is_verified and not display.differences else ""
+    sentences = [f"{done} in {seconds:.1f} s{verified}"]
     if moved.commands is not None:
         sentences.append("each reply was checked, but the data were not verified: a file has no state to compare with")
     if moved.may_be_cut:
@@ -176,13 +187,13 @@ def _sentences(moved: Moved, display: MoveDisplay, seconds: float, *, is_import:
 
 
 def _facts(moved: Moved, display: MoveDisplay) -> dict[str, Any]:
+    if moved.commands is None:
+        counts = {"keys": moved.keys, "libraries": moved.libraries}
+    else:
+        counts = {"commands": moved.commands}
     return {
         "place": moved.place,
-        **(
-            {"keys": moved.keys, "libraries": moved.libraries}
-            if moved.commands is None
-            else {"commands": moved.commands}
-        ),
+        **counts,
         "verified": moved.is_verified and not display.differences,
         "source_has_changed": moved.source_has_changed,
         "may_be_cut": moved.may_be_cut,

@@ -12,18 +12,18 @@ Command = TypeVar("Command")
 
 WORDS: Final = frozenset(
     {
-        *(
-            "LEVEL",
-            "KIND",
-            "MODE",
-            "auto|human|json",
-            "tcp|grpc",
-            "read|write|admin",
-            "[list|new|check|debug|hint|answer|run|grade|package]",
-            "[list|show|run]",
-            "memory|json|wal",
-        ),
-        *("all|none|LIST", "all|none|list|NAME,…", "drawn|LIST"),
+        "LEVEL",
+        "KIND",
+        "MODE",
+        "auto|human|json",
+        "tcp|grpc",
+        "read|write|admin",
+        "[list|new|check|debug|hint|answer|run|grade|package]",
+        "[list|show|run]",
+        "memory|json|wal",
+        "all|none|LIST",
+        "all|none|list|NAME,…",
+        "drawn|LIST",
     }
 )
 """Parameters with these metavars take keywords, which are accepted in any case."""
@@ -64,7 +64,8 @@ def _convert(parameter: Any, adapt: Callable[[str], str]) -> None:
             case str() as text:
                 return adapt(text)
             case list() | tuple() as texts:
-                return type(texts)(map(adapt, texts))
+                list_or_tuple = type(texts)
+                return list_or_tuple(adapt(text) for text in texts)
             case other:
                 return other
 

@@ -1,6 +1,5 @@
 """The command `cert`: creates certificates for trying out TLS, signed by a certificate authority of its own."""
 
-from functools import partial
 from pathlib import Path
 from typing import Annotated
 
@@ -43,9 +42,13 @@ def command(
     if client and hosts:
         raise SettingError("--host is only for servers, not for clients")
     files = CertificateFiles(Path(directory), days)
-    create = files.client if client else partial(files.server, hosts=hosts) if hosts else files.renew
     for name in names:
-        written = create(name)
+        if client:
+            written = files.client(name)
+        elif hosts:
+            written = files.server(name, hosts)
+        else:
+            written = files.renew(name)
         purpose = "for a client" if written.hosts is None else f"for the hosts {', '.join(written.hosts)}"
         _print_certificate(written, purpose)
     if files.new_authority is not None:

@@ -143,10 +143,10 @@ def print_faults(*, as_json: bool) -> ExitCode:
     """List all faults, and those that cannot be injected here."""
     _, skipped = split_by_availability(FAULTS.values())
     value = {name: {"what": fault.what, "obstacle": skipped.get(name)} for name, fault in FAULTS.items()}
-    lines = [
-        f"{name:14} {fault.what}{f'   (unavailable here: {skipped[name]})' if name in skipped else ''}"
-        for name, fault in FAULTS.items()
-    ]
+    lines = []
+    for name, fault in FAULTS.items():
+        remark = f"   (unavailable here: {skipped[name]})" if name in skipped else ""
+        lines.append(f"{name:14} {fault.what}{remark}")
     print_result(value, lines, as_json=as_json)
     return ExitCode.OK
 
@@ -154,5 +154,8 @@ def print_faults(*, as_json: bool) -> ExitCode:
 def with_verdict(result: ChaosResult) -> ChaosResult:
     """The result, extended by the verdict on the history."""
     done = result.answered.total()
-    few = [] if done >= result.plan.least_operations else [f"{done} operations are too few for a result"]
-    return replace(result, broken=(*result.broken, *few, *linearizability_errors(result.operations)))
+    broken = list(result.broken)
+    if done < result.plan.least_operations:
+        broken.append(f"{done} operations are too few for a result")
+    broken.extend(linearizability_errors(result.operations))
+    return replace(result, broken=tuple(broken))

@@ -97,11 +97,11 @@ def lines_of(history: Sequence[Operation], verdict: Verdict, explanation: Explan
     if explanation is not None:
         shown = explanation.counterexample[-FEW:]
         left_out = len(explanation.counterexample) - len(shown)
-        return [
-            f"FAILS: {explanation.sentence}",
-            *([f"  {left_out:,} operations before, and"] if left_out else []),
-            *(row_of(operation, operation is explanation.operation) for operation in shown),
-        ]
+        lines = [f"FAILS: {explanation.sentence}"]
+        if left_out:
+            lines.append(f"  {left_out:,} operations before, and")
+        lines.extend(row_of(operation, operation is explanation.operation) for operation in shown)
+        return lines
     if verdict.undecided:
         return [f"UNKNOWN: {size}; {verdict.undecided} parts need more steps   (--steps N)"]
     return [f"Linearizable: {size} are consistent with a sequential order."]

@@ -150,9 +150,9 @@ def _describe(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
             f"migrate() takes {check.migration.took_s:.1f} of at most {limits.time_s:g} s, "
             f"and writes {check.migration.written_bytes:,} of at most {limits.effect_bytes:,} bytes."
         )
-    width = max((len(one.name) for one in check.fields), default=0)
-    for one in check.fields:
-        yield f"  {one.name:<{width}}  {one.verdict}: {one.detail}"
+    width = max((len(field.name) for field in check.fields), default=0)
+    for field in check.fields:
+        yield f"  {field.name:<{width}}  {field.verdict}: {field.detail}"
     if check.problem:
         yield check.problem
     for note in check.notes:

@@ -46,13 +46,15 @@ DataDirs = Annotated[
 
 @with_credential_options
 def command(credentials: Credentials, connect: Connect = "", data_dir: DataDirs = None, as_json: AsJson = False) -> int:
-    directories = [Path(one) for one in data_dir or ()]
-    addresses = addresses_in(connect or LOCAL_SERVER) if connect or not directories else ()
+    directories = [Path(name) for name in data_dir or ()]
+    addresses: tuple[str, ...] = ()
+    if connect or not directories:
+        addresses = addresses_in(connect or LOCAL_SERVER)
 
     facts = loops.run(_facts(addresses, directories, credentials))
     diagnoses = examine(facts)
     print_result(
-        {"diagnoses": [asdict(one) for one in diagnoses], "versions": describe_versions(facts)},
+        {"diagnoses": [asdict(diagnosis) for diagnosis in diagnoses], "versions": describe_versions(facts)},
         list(describe(facts, diagnoses)),
         as_json=as_json,
         ok=is_healthy(diagnoses),
@@ -64,7 +66,7 @@ def command(credentials: Credentials, connect: Connect = "", data_dir: DataDirs 
 
 async def _facts(addresses: Sequence[str], directories: Iterable[Path], credentials: Credentials) -> Facts:
     """The reports of the servers found at these addresses, and the contents of these directories."""
-    stored = tuple(one for directory in directories for one in read_stored_servers(directory))
+    stored = tuple(server for directory in directories for server in read_stored_servers(directory))
     if not addresses:
         return Facts(ClusterStatus({}, {}), stored=stored)
     async with FactCollector(addresses, credentials) as collector:

@@ -71,7 +71,7 @@ def command(
     at once, also by Ctrl-C."""
     if not 1 <= ttl <= MAX_TTL_S:
         raise SettingError(f"--ttl must be a number of seconds from 1 to {MAX_TTL_S:,.0f}, not {ttl:g}")
-    if wait is not None and not wait >= 0:
+    if wait is not None and not wait >= 0:  # Unlike `< 0`, this also rejects NaN.
         raise SettingError(f"--wait must be a number of seconds of at least 0, not {wait:g}")
     if not 0 <= at_least <= MAX_TTL_S:
         raise SettingError(f"--at-least must be a number of seconds from 0 to {MAX_TTL_S:,.0f}, not {at_least:g}")

@@ -45,7 +45,7 @@ def command(
     first: Annotated[int, typer.Option("--first", metavar="N", min=1, help="The first index to show.")] = 1,
     last: Annotated[int | None, typer.Option("--last", metavar="N", min=1, help="The last index to show.")] = None,
 ) -> int:
-    given = [word.lower() if word.lower() in _OFFLINE else word for word in words or []]
+    given = [_with_keyword_lowered(word) for word in words or []]
     if data_dir is None:
         if given and given[0] in _OFFLINE:
             raise SettingError(f"log {given[0]} needs a data directory   (--data-dir ./n1)")
@@ -85,13 +85,17 @@ def _single(logs: list[StoredLog], data_dir: Path) -> StoredLog:
 # --- verify ---
 
 
+def _with_keyword_lowered(word: str) -> str:
+    return word.lower() if word.lower() in _OFFLINE else word
+
+
 def sentences_of(finding: LogFinding) -> list[str]:
     """The result as text: the log first, then its problems."""
-    return [
-        f"{finding.server_id}  {'DAMAGED' if finding.problems else 'intact'}: {what_is_there(finding)}",
-        *(f"    remark: {remark}" for remark in finding.remarks),
-        *(f"    damage: {problem}" for problem in finding.problems),
-    ]
+    verdict = "DAMAGED" if finding.problems else "intact"
+    lines = [f"{finding.server_id}  {verdict}: {what_is_there(finding)}"]
+    lines.extend(f"    remark: {remark}" for remark in finding.remarks)
+    lines.extend(f"    damage: {problem}" for problem in finding.problems)
+    return lines
 
 
 def what_is_there(finding: LogFinding) -> str:
@@ -109,7 +113,10 @@ def what_is_there(finding: LogFinding) -> str:
 
 def facts_of(finding: LogFinding) -> dict[str, Any]:
     """The result as JSON."""
-    damage = finding.damage
+    first_damage = None
+    if finding.damage is not None:
+        segment, offset, index = finding.damage
+        first_damage = {"segment": segment, "offset": offset, "index": index}
     snapshot = finding.snapshot
     return {
         "ok": not finding.problems,
@@ -124,7 +131,7 @@ def facts_of(finding: LogFinding) -> dict[str, Any]:
         "snapshot_bytes": snapshot.size_bytes if snapshot else None,
         "problems": list(finding.problems),
         "remarks": list(finding.remarks),
-        "first_damage": None if damage is None else dict(zip(("segment", "offset", "index"), damage, strict=True)),
+        "first_damage": first_damage,
     }
 
 

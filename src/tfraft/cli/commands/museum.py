@@ -75,7 +75,7 @@ def command(
         case "list", None if not everything:
             return show_all(as_json=as_json)
         case (("list" | "run"), None) if everything:
-            cores = os.cpu_count() or 1 if workers is None else above_0("--workers", workers)
+            cores = (os.cpu_count() or 1) if workers is None else above_0("--workers", workers)
             return run_all(0 if script else seeds, cores, as_json=as_json)
         case "show", str():
             return show(exhibit_named(name), as_json=as_json)
@@ -155,12 +155,15 @@ def sentences(exhibit: Exhibit, story: ExhibitResult, seeds: int) -> Iterator[st
     yield ""
     if story.plan is not None:
         yield f"Found by random seed number {story.runs}. The shortest run that shows it:"
+    elif seeds:
+        yield f"Not found by {seeds} random seeds, but by its script:"
     else:
-        yield f"Not found by {seeds} random seeds, but by its script:" if seeds else "Its script:"
+        yield "Its script:"
     if len(story.lines) > STORY_LINES:
         yield f"           … {len(story.lines) - STORY_LINES} earlier lines"
     for line in story.lines[-STORY_LINES:]:
-        yield f"{line.at_s:8.3f} s {line.text}" + (f"   {line.section}" if line.section else "")
+        section = f"   {line.section}" if line.section else ""
+        yield f"{line.at_s:8.3f} s {line.text}{section}"
     yield ""
     yield "WHAT HAPPENED:"
     yield from wrap(story.violation.facts, WIDTH, initial_indent="  ", subsequent_indent="  ")
@@ -230,10 +233,11 @@ def document_of_known(result: Known) -> dict[str, Any]:
 
 def document_of_story(story: ExhibitResult) -> dict[str, Any]:
     """The same as `sentences`, as JSON."""
+    lines = [{"at_s": round(line.at_s, 6), "text": line.text, "section": line.section} for line in story.lines]
     return {
         "seeds": story.runs or None,
         "rule": story.violation.rule,
         "facts": story.violation.facts,
-        "story": [{"at_s": round(line.at_s, 6), "text": line.text, "section": line.section} for line in story.lines],
+        "story": lines,
         "true_code_breaks": None if story.truth is None else str(story.truth),
     }

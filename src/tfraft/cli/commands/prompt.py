@@ -52,9 +52,11 @@ class RemoteMessages:
     def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
         members = " · ".join(f"{member.server_id} {safe(member.address)}" for member in cluster.members)
         leader = cluster.leader
-        leader_line = (
-            f"{leader[0]} leads term {leader[1]}" if leader else "no leader now: STATUS shows the state of each node"
-        )
+        if leader:
+            leader_id, term = leader
+            leader_line = f"{leader_id} leads term {term}"
+        else:
+            leader_line = "no leader now: STATUS shows the state of each node"
         return [f"tf-raft {__version__} — {members}", leader_line, banner.HINT + "\n"]
 
     def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:

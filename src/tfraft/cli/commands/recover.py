@@ -80,8 +80,7 @@ def warnings(remains: Remains) -> list[str]:
     if remains.damage:
         lines.append(
             f"The log is damaged there, at {remains.damage}. Later entries are LOST, even acknowledged ones. "
-            "They are moved "
-            "to a separate file."
+            "They are moved to a separate file."
         )
     if remains.torn:
         lines.append(f"An incomplete record follows, {remains.torn}. It is moved to a separate file.")
@@ -119,8 +118,7 @@ def sentences_of(recovered: Recovered, server_id: ServerId, data_dir: Path, addr
     """The result as text."""
     return [
         f"{server_id} is the only server of the new cluster {recovered.cluster_id}, which starts at entry "
-        f"{recovered.new.index} of term "
-        f"{recovered.new.current_term}",
+        f"{recovered.new.index} of term {recovered.new.current_term}",
         *next_steps(server_id, data_dir, address),
     ]
 

@@ -109,8 +109,7 @@ async def restore_backup(
             [
                 f"{place.name}: {description_of(restored.backup)}",
                 f"{data_dir} is now the data directory of {server_id} at {address}, the first server of the new "
-                "cluster "
-                f"{restored.cluster_id}. Servers of the old cluster cannot connect to it",
+                f"cluster {restored.cluster_id}. Servers of the old cluster cannot connect to it",
                 "Do not restore on the other machines: their servers join with empty data directories",
                 *next_steps(server_id, data_dir, address),
             ],

@@ -51,7 +51,7 @@ def settings_of(context: typer.Context, config: str | None, options: Mapping[str
 
     def is_of_other_command(variable: str) -> bool:
         # Stops at the first command that has it, so a server rarely loads the test tools.
-        return any(parameter.envvar == variable for one in commands.values() for parameter in one.params)
+        return any(parameter.envvar == variable for other in commands.values() for parameter in other.params)
 
     return read_settings(options, os.environ, config=config, is_of_other_command=is_of_other_command)
 

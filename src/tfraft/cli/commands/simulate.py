@@ -134,10 +134,14 @@ def command(
     random."""
     if replay is not None:
         return run_replay(Path(replay), None if trace is None else Path(trace), as_json=as_json)
+    if seed is not None:
+        seeds = str(seed)
+    default_duration_s = 60.0 if basic else DURATION_S
+    default_workers = os.cpu_count() or 1
     settings = CampaignSettings(
-        seeds=seeds_in(str(seed) if seed is not None else seeds, shard),
+        seeds=seeds_in(seeds, shard),
         nodes=None if nodes is None else above_0("--nodes", nodes),
-        duration_s=(60.0 if basic else DURATION_S) if minutes is None else 60 * above_0("--minutes", minutes),
+        duration_s=default_duration_s if minutes is None else 60 * above_0("--minutes", minutes),
         faults=faults_in(faults),
         workloads=workloads_in(workload),
         upgrades=upgrades,
@@ -146,7 +150,7 @@ def command(
         shortages=shortages,
         overlap=overlap,
         watch=watch,
-        workers=above_0("--workers", workers) if workers is not None else os.cpu_count() or 1,
+        workers=default_workers if workers is None else above_0("--workers", workers),
         dask=dask,
         until_failure=until_failure,
         at_most_s=None if at_most is None else seconds_in(at_most),
@@ -181,7 +185,9 @@ def faults_in(text: str) -> frozenset[FaultKind] | None:
     """The kinds of faults in `text`; None for all. Raises SettingError for an unknown one."""
     if text == "all":
         return None
-    return frozenset(() if text == "none" else chosen_in(text, "fault", FaultKind, "all, or none"))
+    if text == "none":
+        return frozenset()
+    return frozenset(chosen_in(text, "fault", FaultKind, "all, or none"))
 
 
 def workloads_in(text: str) -> tuple[Workload, ...] | None:
@@ -330,8 +336,11 @@ def shortest_run(plan: Plan, report: SeedResult, runs: int) -> Shrunk:
 @contextmanager
 def progress(seeds: int, *, as_json: bool) -> Iterator[ReportProgress]:
     """A function to call after each seed: it updates a bar on a terminal, or prints lines, or nothing with JSON."""
-    if as_json or not sys.stderr.isatty() or os.environ.get("TERM") == "dumb":
-        yield (lambda campaign: None) if as_json else print_every_tenth
+    if as_json:
+        yield lambda campaign: None
+        return
+    if not sys.stderr.isatty() or os.environ.get("TERM") == "dumb":
+        yield print_every_tenth
         return
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
@@ -374,7 +383,9 @@ def result(campaign: Campaign) -> list[str]:
     lines += [f"FAILS: never reached: {rare}" for rare in campaign.missed]
     if campaign.failures:
         lines.append("FAILS: seeds " + ", ".join(str(report.seed) for report in campaign.failures))
-    return [*lines, "No errors."] if campaign.held else lines
+    if campaign.held:
+        lines.append("No errors.")
+    return lines
 
 
 def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
@@ -383,19 +394,19 @@ def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
     violation = shrunk.report.violation
     assert violation is not None
     faults = shrunk.report.injected
-    return [
+    extras = "".join(f", {name}" for name in features(plan))
+    size = f"{plan.servers} servers, {plan.clients} clients, {len(faults)} faults{extras}"
+    lines = [
         f'seed {report.seed} FAILS at {report.at_s:.3f} s: it breaks the rule "{violation.rule}"',
         f"  {violation.facts}",
-        f"  shortest of {shrunk.runs} runs: {shrunk.report.at_s:.3f} s, {plan.servers} servers, {plan.clients} "
-        "clients, "
-        f"{len(faults)} faults{''.join(', ' + name for name in features(plan))}",
-        *(
-            f"  {at_s:10.3f} s  {fault.kind} {','.join(fault.targets)} for {fault.duration_s:.3f} s"
-            for at_s, fault in faults
-        ),
-        f"  replay: tf-raft simulate --replay {quoted(str(path))}",
-        *([f"  draw: {drawing_of(history_of(path))}"] if shrunk.report.history else []),
+        f"  shortest of {shrunk.runs} runs: {shrunk.report.at_s:.3f} s, {size}",
     ]
+    for at_s, fault in faults:
+        lines.append(f"  {at_s:10.3f} s  {fault.kind} {','.join(fault.targets)} for {fault.duration_s:.3f} s")
+    lines.append(f"  replay: tf-raft simulate --replay {quoted(str(path))}")
+    if shrunk.report.history:
+        lines.append(f"  draw: {drawing_of(history_of(path))}")
+    return lines
 
 
 def history_of(path: Path) -> Path:
@@ -439,8 +450,9 @@ def features(plan: Plan) -> list[str]:
         "drills": plan.has_drills,
         "an overload": plan.overload,
     }
-    others = (workload for workload in plan.workloads if workload is not Workload.REGISTER)
-    return [*(name for name, is_held in held.items() if is_held), *others]
+    names = [name for name, is_held in held.items() if is_held]
+    names.extend(workload for workload in plan.workloads if workload is not Workload.REGISTER)
+    return names
 
 
 def rule_of(report: SeedResult) -> str:

@@ -166,7 +166,12 @@ def checked_network(text: str, nodes: str | None) -> str:
     if text.lower() in NETWORKS:
         return text.lower()
     count = next((number for number in (text, nodes) if number and number.isdigit()), LEAST_NODES)
-    meant = "rpc" if text.lower() == "grpc" else nodes if nodes and nodes.lower() in NETWORKS else "memory"
+    if text.lower() == "grpc":
+        meant = "rpc"
+    elif nodes and nodes.lower() in NETWORKS:  # The two arguments were swapped.
+        meant = nodes
+    else:
+        meant = "memory"
     raise SettingError(f'"{safe(text)}" is not a network. Choose memory, tcp or rpc.   (tf-raft start {meant} {count})')
 
 
@@ -215,16 +220,15 @@ class StartMessages:
 
     def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
         names = ", ".join(type_of(cls).name for cls in cluster.info.objects)
-        return [
-            banner.what_runs(cluster.info, cluster.members),
-            banner.data_line(cluster.info, self._objects),
-            *self._dashboard,
-            *banner.redis_lines(cluster.members),
-            *([f"objects: {names} · CALL lists their methods"] if names else []),
-            *cluster.info.remarks,
-            banner.who_leads(cluster.members, watcher.last_leader, started_s),
-            banner.HINT + "\n",
-        ]
+        lines = [banner.what_runs(cluster.info, cluster.members), banner.data_line(cluster.info, self._objects)]
+        lines.extend(self._dashboard)
+        lines.extend(banner.redis_lines(cluster.members))
+        if names:
+            lines.append(f"objects: {names} · CALL lists their methods")
+        lines.extend(cluster.info.remarks)
+        lines.append(banner.who_leads(cluster.members, watcher.last_leader, started_s))
+        lines.append(banner.HINT + "\n")
+        return lines
 
     def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
         where = [*self._dashboard, *banner.redis_lines(cluster.members)]
@@ -246,9 +250,11 @@ async def start(settings: StartSettings) -> ExitCode:
         from tfraft.server.objects import import_classes
 
         objects = import_classes(settings.objects)
-        if settings.fresh and settings.data is not None and (removed := DataDirectory.contents(settings.data)):
-            # Print this first: if the start fails later, the user must know that data were removed.
-            print_to_stderr(f"--fresh removes {removed}")
+        if settings.fresh and settings.data is not None:
+            removed = DataDirectory.contents(settings.data)
+            if removed:
+                # Print this first: if the start fails later, the user must know that data were removed.
+                print_to_stderr(f"--fresh removes {removed}")
         # Lease reads are enabled for CONSISTENCY lease; the only cost is that a restarted server votes a little later.
         cluster = open_cluster(
             settings.network,
@@ -267,7 +273,8 @@ async def start(settings: StartSettings) -> ExitCode:
             url = ""
             if settings.dashboard is not None:
                 dashboard = Dashboard(cluster, settings.dashboard or None)
-                url = (await stack.enter_async_context(dashboard)).url
+                running = await stack.enter_async_context(dashboard)
+                url = running.url
             return await run_session(cluster, StartMessages(url, settings.objects), session_settings, signals)
 
     return await run_until_signal(work)

@@ -108,7 +108,8 @@ def remove_password_command(
 def remove_command(name: Name, users: File = _USERS) -> int:
     """Remove a user; existing logins end within seconds."""
     with edit_users(Path(users)) as all_users:
-        del all_users[_existing(all_users, name, users).name]
+        user = _existing(all_users, name, users)
+        del all_users[user.name]
     print_line(f"{name} was removed from {users}")
     return 0
 

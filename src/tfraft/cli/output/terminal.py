@@ -35,10 +35,11 @@ def typed(reply: Reply, indent: str = "") -> str:
         case []:
             return "(empty list)"
         case list():
-            return f"\n{indent}".join(
-                f"{number}) {typed(member, indent + ' ' * (len(str(number)) + 2))}"
-                for number, member in enumerate(reply, start=1)
-            )
+            items = []
+            for number, member in enumerate(reply, start=1):
+                label = f"{number}) "
+                items.append(label + typed(member, indent + " " * len(label)))
+            return f"\n{indent}".join(items)
 
 
 class TerminalOutput:
@@ -103,9 +104,10 @@ def _draw_table(table: Table, colour: bool) -> str:
         numbers = any(isinstance(row.cells[position], int) for row in table.rows)
         rich_table.add_column(column, justify="right" if numbers else "left", no_wrap=column != table.long)
     for row in table.rows:
-        first, *others = (Text(safe(cell_text(cell))) for cell in row.cells)
-        # The star marks the leader without colours, too.
-        rich_table.add_row(first + " ★" if row.style == "leader" else first, *others, style=_ROW_STYLES[row.style])
+        cells = [Text(safe(cell_text(cell))) for cell in row.cells]
+        if row.style == "leader":
+            cells[0] += " ★"  # The star marks the leader without colours, too.
+        rich_table.add_row(*cells, style=_ROW_STYLES[row.style])
     file = StringIO()
     width = max(shutil.get_terminal_size().columns, 60)
     Console(file=file, force_terminal=colour, no_color=not colour, width=width, highlight=False).print(rich_table)

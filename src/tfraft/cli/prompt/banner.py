@@ -16,12 +16,12 @@ _VOTES = re.compile(r"\(votes [^)]*\)")
 
 def what_runs(info: ClusterInfo, members: Sequence[Member]) -> str:
     """`tf-raft 1.0.0 — 3 nodes in this process, memory network`, or the processes with their addresses."""
-    count = f"{len(members)} node{'s' * (len(members) != 1)}"
+    count = _node_count(len(members))
     if info.kind.lower() == "memory":
         return f"tf-raft {__version__} — {count} in this process, memory network"
-    talk = "gRPC" if info.kind.lower() == "rpc" else info.kind
-    processes = f"{len(members)} process{'es' * (len(members) != 1)}"
-    return f"tf-raft {__version__} — {processes}, {talk} on {addresses(members)}"
+    protocol = "gRPC" if info.kind.lower() == "rpc" else info.kind
+    processes = "1 process" if len(members) == 1 else f"{len(members)} processes"
+    return f"tf-raft {__version__} — {processes}, {protocol} on {addresses(members)}"
 
 
 def addresses(members: Sequence[Member]) -> str:
@@ -32,7 +32,8 @@ def addresses(members: Sequence[Member]) -> str:
         return ", ".join(member.address for member in members)
     numbers = [int(port) for port in ports]
     one_range = len(numbers) > 1 and numbers == list(range(numbers[0], numbers[0] + len(numbers)))
-    return f"{hosts.pop()}:{f'{numbers[0]}–{numbers[-1]}' if one_range else ', '.join(ports)}"
+    shown_ports = f"{numbers[0]}–{numbers[-1]}" if one_range else ", ".join(ports)
+    return f"{hosts.pop()}:{shown_ports}"
 
 
 def data_line(info: ClusterInfo, objects: Sequence[str] = ()) -> str:
@@ -50,7 +51,7 @@ def dashboard_lines(url: str) -> list[str]:
 
 def redis_lines(members: Sequence[Member]) -> list[str]:
     """`redis      redis-cli -p 7379   (7380, 7381 for n2, n3)`; empty if there are no ports for Redis clients."""
-    ports = {one.server_id: one.redis.rpartition(":")[2] for one in members if one.redis}
+    ports = {member.server_id: member.redis.rpartition(":")[2] for member in members if member.redis}
     if not ports:
         return []
     first, *others = ports.values()
@@ -65,7 +66,9 @@ def who_leads(members: Sequence[Member], leader: Event | None, started_s: float)
         return f"{running} started · no leader yet: STATUS shows the state of each node"
     votes = _VOTES.search(leader.text)
     after = f"after {(leader.at_s - started_s) * 1000:.0f} ms"
-    elected = f"{leader.server_id} became leader of term {leader.term} {after}{f' {votes[0]}' if votes else ''}"
+    elected = f"{leader.server_id} became leader of term {leader.term} {after}"
+    if votes:
+        elected += f" {votes[0]}"
     line = f"{running} started · {elected}"
     return line if len(line) <= WIDTH else f"{running} started\n{elected}"
 
@@ -76,4 +79,8 @@ HINT = 'Type HELP, or try:  SET greeting "hello world"'
 def farewell(info: ClusterInfo, stopped: int, took_s: float) -> str:
     """The number of stopped nodes, and whether data were kept."""
     kept = "Data was not kept." if info.data_dir is None else f"Data is stored in {info.data_dir}."
-    return f"{stopped} node{'s' * (stopped != 1)} stopped in {took_s * 1000:.0f} ms. {kept} Bye."
+    return f"{_node_count(stopped)} stopped in {took_s * 1000:.0f} ms. {kept} Bye."
+
+
+def _node_count(count: int) -> str:
+    return "1 node" if count == 1 else f"{count} nodes"

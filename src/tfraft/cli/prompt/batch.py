@@ -69,7 +69,8 @@ async def run_batch(session: UserSession, streams: BatchStreams, lines: AsyncIte
 async def lines(fd: int, max_line_bytes: int = MAX_LINE_BYTES) -> AsyncIterator[str | None]:
     """The lines read from `fd`, without line ends; None in place of a line that is too long. Reads only on demand."""
     line = bytearray()
-    too_long = at_end = False
+    too_long = False
+    at_end = False
     text = Utf8Stream()
     while not at_end:
         chunk = await _chunk(fd)

@@ -38,7 +38,7 @@ class EventWatcher:
         self._observers: list[OnEvent] = []
 
     def on_event(self, event: Event) -> None:
-        """Process an event and pass it on to all followers."""
+        """Process an event and pass it on to the callbacks of `follow`."""
         if event.kind in _ROLES:
             self.roles[event.server_id] = _ROLES[event.kind]
         if event.kind is EventKind.LEADER:

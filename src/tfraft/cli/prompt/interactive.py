@@ -149,7 +149,10 @@ class Prompt:
             async with changes:
                 while (change := await changes.get()) is not None:
                     lines = [line_of(change)]
-                    while len(lines) < _CHANGES_AT_ONCE and (change := await changes.get(0)) is not None:
+                    while len(lines) < _CHANGES_AT_ONCE:
+                        change = await changes.get(0)
+                        if change is None:
+                            break
                         lines.append(line_of(change))
                     async with in_terminal():  # This draws the prompt again, which takes milliseconds.
                         self._write("".join(f"{line}\n" for line in lines))

@@ -108,8 +108,10 @@ class UserSession:
         started = perf_counter()
         async with self._with_timeout(command, command.wait_s + _COMMAND_GRACE_S), self._explain_delay(command):
             context = self.context
-            read_mode = context.consistency, context.max_staleness_s
-            reply = replies.parse(await context.cluster.execute(command.args, context.timeout_s, *read_mode))
+            encoded = await context.cluster.execute(
+                command.args, context.timeout_s, context.consistency, context.max_staleness_s
+            )
+            reply = replies.parse(encoded)
         took_s = perf_counter() - started
         self._pending = None
         if isinstance(reply, replies.ErrorReply):
@@ -153,7 +155,12 @@ class UserSession:
         await asyncio.sleep(_NOTICE_AFTER_S)
         quorum = await health.quorum_of(self.context.cluster)
         needed = f"need {quorum.majority} of {len(quorum.voters)}, have {len(quorum.connected)}"
-        missing = f"a quorum ({needed})" if not quorum.holds else "an item" if command.wait_s else "a leader"
+        if not quorum.holds:
+            missing = f"a quorum ({needed})"
+        elif command.wait_s:
+            missing = "an item"
+        else:
+            missing = "a leader"
         still = ", but the write may still be executed later" if command.command.writes and not command.wait_s else ""
         self.context.output.progress(f"waiting for {missing} … Ctrl-C stops waiting{still}")
 

@@ -79,5 +79,6 @@ def _node(context: Context, member: Member) -> tuple[str, str]:
     if leader is not None and leader[0] == member.server_id:
         return ("class:bottom-toolbar.leader", f"{member.server_id} ★ leader")
     role = context.watcher.roles.get(member.server_id, "")
-    # An isolated leader may not know yet that there is a new one.
-    return ("", f"{member.server_id} {'old leader' if role == 'leader' and leader else role}".rstrip())
+    if role == "leader" and leader:
+        role = "old leader"  # It is isolated, and has not seen the new term yet.
+    return ("", f"{member.server_id} {role}".rstrip())

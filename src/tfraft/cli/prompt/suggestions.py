@@ -30,8 +30,11 @@ def most_similar(name: str, names: Iterable[str]) -> str | None:
         return synonym
     typed = name.upper()
     # Similarity alone would prefer GETEX to GET for GTE.
-    swaps = (typed[:at] + typed[at + 1] + typed[at] + typed[at + 2 :] for at in range(len(typed[:_MAX_LETTERS]) - 1))
-    close = [one for one in swaps if one in names] or get_close_matches(typed, names, n=1, cutoff=_MIN_SIMILARITY)
+    for at in range(min(len(typed), _MAX_LETTERS) - 1):
+        swapped = typed[:at] + typed[at + 1] + typed[at] + typed[at + 2 :]
+        if swapped in names:
+            return swapped
+    close = get_close_matches(typed, names, n=1, cutoff=_MIN_SIMILARITY)
     return close[0] if close else None
 
 

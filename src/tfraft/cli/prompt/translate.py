@@ -49,7 +49,9 @@ def to_store_command(words: list[bytes]) -> StoreCommand | None:
 
 def arity_error(command: Command, count: int) -> str:
     """The error for a wrong number of arguments."""
-    match command.usage.split("[")[0].split()[1:]:
+    required_part, _, _ = command.usage.partition("[")
+    required_arguments = required_part.split()[1:]
+    match required_arguments:
         case [only]:
             rule = f"requires a {only} argument"
         case [*most, last]:

@@ -72,9 +72,10 @@ class CheckOptions:
             ("--snapshots", self.snapshots, ("check", "debug", "grade")),
         ):
             if is_given and not (is_node and what in actions):
-                raise SettingError(f"{option} is only for {' and '.join(f'{action} node' for action in actions)}")
+                commands = " and ".join(f"{action} node" for action in actions)
+                raise SettingError(f"{option} is only for {commands}")
         others = (self.scene, self.secret, self.trace, self.save_input)
-        if self.moves is not None and (self.replay or any(one is not None for one in others)):
+        if self.moves is not None and (self.replay or any(value is not None for value in others)):
             raise SettingError("--moves has its own run, so omit --scene, --secret, --trace, --replay and --save-input")
         if self.server is not None and self.save_input is None:
             raise SettingError("--server needs --save-input   (--save-input input.jsonl --server s2)")
@@ -89,8 +90,10 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
     code.require(step)
 
     def find_target() -> DebugTarget:
-        now = code if "--command" in code.arguments else code_of(what, NODE, str(code.path), None, None)
-        return DebugTarget(str(now.path.absolute()), now.command, now.build, options.snapshots, seeds, first_seed)
+        # The files may have changed since the last call, so their commands are determined again.
+        current = code if "--command" in code.arguments else code_of(what, NODE, str(code.path), None, None)
+        path = str(current.path.absolute())
+        return DebugTarget(path, current.command, current.build, options.snapshots, seeds, first_seed)
 
     if options.moves is not None:
         return with_moves(what, code, find_target, options.moves, verbose=options.verbose, as_json=options.as_json)
@@ -173,11 +176,17 @@ def show_result(
         _write(Path(options.trace), failure.trace)
         parts.append([f"Step by step: tf-raft replay {quoted(options.trace)}"])
     if failure is not None and isinstance(step, FinalStep):
-        # A grader of its own may show this text to students, who must not learn the secret.
-        secret = ["--secret", options.secret] if options.secret and not options.as_json else []
+        arguments = ["--snapshots"] if options.snapshots else []
         is_random = failure.title.startswith("random")
-        parts.append(next_commands(code, failure, ["--snapshots"] * options.snapshots + secret * is_random))
-    lines = [line for part in parts if part for line in (*part, "")][:-1]
+        # A teacher's grading script may show the JSON output to students, who must not learn the secret.
+        if is_random and options.secret and not options.as_json:
+            arguments += ["--secret", options.secret]
+        parts.append(next_commands(code, failure, arguments))
+    lines: list[str] = []
+    for part in parts:
+        if lines and part:
+            lines.append("")
+        lines.extend(part)
     print_result(result_value(step, report, is_whole=is_whole), lines, as_json=options.as_json, ok=failure is None)
 
 
@@ -186,7 +195,8 @@ def show_replay(text: str) -> None:
     from tfraft.cli.commands import replay  # It takes long to load.
 
     with TemporaryDirectory(prefix="tf-raft-learn-") as folder:
-        _write(path := Path(folder, "failure.trace"), text)
+        path = Path(folder, "failure.trace")
+        _write(path, text)
         replay.command(str(path))
 
 

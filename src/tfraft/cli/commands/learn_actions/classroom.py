@@ -46,7 +46,10 @@ def grade(
 ) -> int:
     """Grade a folder or an archive, and write `output` with the endings .csv, .html and -feedback.zip."""
     stem = output.removesuffix(".csv").removesuffix(".html")
-    table, page, feedback = written = Path(f"{stem}.csv"), Path(f"{stem}.html"), Path(f"{stem}-feedback.zip")
+    table = Path(f"{stem}.csv")
+    page = Path(f"{stem}.html")
+    feedback = Path(f"{stem}-feedback.zip")
+    written = (table, page, feedback)
     own = [path.name for path in written if path.parent.resolve() == folder.resolve()]
     entries, others = _entries_in(folder, settings, own)
     for path in written:
@@ -72,8 +75,16 @@ def grade(
     _write(feedback, as_archive(settings.step, grades))
     lines = [summary(grades), *notes, f"Grades: {table}   Overview: {page}   Feedback: {feedback}"]
     lines.append(f"The same seeds again: --secret {secret}")
-    value = {"step": settings.step, "grades": list(map(row_of, grades)), "sandbox": not how.lack, "secret": secret}
-    value |= {"csv": str(table), "html": str(page), "feedback": str(feedback), "warnings": warnings}
+    value = {
+        "step": settings.step,
+        "grades": [row_of(graded) for graded in grades],
+        "sandbox": not how.lack,
+        "secret": secret,
+        "csv": str(table),
+        "html": str(page),
+        "feedback": str(feedback),
+        "warnings": warnings,
+    }
     print_result(value, lines, as_json=as_json, ok=not doubt)
     return ExitCode.COMMAND_FAILED if doubt else ExitCode.OK
 
@@ -166,7 +177,7 @@ def _grade_with_progress(entries: Sequence[StudentUpload], settings: GradingSett
     def show_progress(graded: Graded) -> None:
         print_to_stderr(f"{next(done):4}/{len(entries)}  {graded.grade:3}  {graded.result:11}{safe(graded.name)}")
 
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else (os.cpu_count() or 1)
     return grade_all(entries, settings, how, cores, show_progress)
 
 

@@ -67,7 +67,8 @@ def next_commands(code: StudentCode, failure: FailedRun, options: Sequence[str])
     """The commands that rerun and debug a failure. `options` are those of the check that the run depends on."""
     is_of_scene = failure.trace and failure.mistake.rule not in OF_NO_SCENE
     words = "".join(f" {quoted(word)}" for word in options)
-    words += f" --scene {name_of(failure.title)}" if is_of_scene else ""
+    if is_of_scene:
+        words += f" --scene {name_of(failure.title)}"
     return [
         f"Rerun it:  {code.line_for('check', NODE)}{words}",
         f"Debug it:  {code.line_for('debug', NODE)}{words}",
@@ -120,7 +121,8 @@ def _serve(find_target: Callable[[], DebugTarget], request: CheckScene) -> int:
             result = await asyncio.to_thread(debugger.check, request)
             failure = result.report.failure
             async with DebuggerPageServer(debugger.answer) as server:
-                verdict = f"FAILED  {failure.title}" if failure else " ".join(result.notes) or "No failure."
+                notes = " ".join(result.notes) or "No failure."
+                verdict = f"FAILED  {failure.title}" if failure else notes
                 print_line(f"{verdict}\nDebugger: {server.url}   (Ctrl-C stops it)")
                 with closing(debugger):  # The server waits for its requests, which wait for the debugger.
                     await asyncio.get_running_loop().create_future()

@@ -30,9 +30,13 @@ def own_files(folder: Path) -> dict[str, Path]:
     files = {}
     for name in SYLLABUS:
         passed = Path(str(progress().get(name, {}).get("file", "")))
-        names = [f"{name}.py", *([passed.name] if passed.parent == folder.absolute() else [])]
-        if found := next((folder / one for one in names if (folder / one).is_file()), None):
-            files[name] = found
+        candidates = [folder / f"{name}.py"]
+        if passed.parent == folder.absolute():
+            candidates.append(folder / passed.name)
+        for candidate in candidates:
+            if candidate.is_file():
+                files[name] = candidate
+                break
     return files
 
 

@@ -47,8 +47,10 @@ def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
     """The explanation, what the student's code has printed, and a violation of safety that it does not mention."""
     lines = explanation(failure, path)
     if printed := failure.printed.expandtabs(4).splitlines():
-        cut = ["  …"] if len(printed) > _MAX_PRINTED_LINES else []
-        lines += ["", "Your code printed:", *cut, *(f"  {line:.150}" for line in printed[-_MAX_PRINTED_LINES:])]
+        lines += ["", "Your code printed:"]
+        if len(printed) > _MAX_PRINTED_LINES:
+            lines.append("  …")
+        lines += [f"  {line:.150}" for line in printed[-_MAX_PRINTED_LINES:]]
     if (unsafe := report.unsafe_failure) is not None:
         lines += ["", *wrapped("Unsafe:    ", f"in “{unsafe.title}”, {unsafe.mistake.facts}.")]
     return lines
@@ -57,11 +59,20 @@ def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
 def result_value(step: AnyStep, report: Report, *, is_whole: bool = True) -> dict[str, Any]:
     """The value for --json. A single scene gives no grade."""
     grade = report.grade if is_whole else None
-    value: dict[str, Any] = {"step": step.name, "grade": grade, "passed": report.passed, "failed": report.failed}
-    value |= {"seeds_passed": report.seeds, "seeds": report.wanted_seeds, "unsafe": report.is_unsafe, "mistake": None}
+    value: dict[str, Any] = {
+        "step": step.name,
+        "grade": grade,
+        "passed": report.passed,
+        "failed": report.failed,
+        "seeds_passed": report.seeds,
+        "seeds": report.wanted_seeds,
+        "unsafe": report.is_unsafe,
+        "mistake": None,
+    }
     if milestones := milestones_of(step):
         value["milestones"] = {name: set(titles) <= set(report.passed) for name, titles in milestones.items()}
-        value["per_write"] = report.cost and {"messages": report.cost.messages, "bytes": report.cost.size_bytes}
+        cost = report.cost
+        value["per_write"] = None if cost is None else {"messages": cost.messages, "bytes": cost.size_bytes}
         value["searched"] = report.searched
         value["not_shown"] = list(report.not_shown)
     if report.failure is not None:

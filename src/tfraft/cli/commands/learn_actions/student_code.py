@@ -75,7 +75,8 @@ def code_of(what: str, step: AnyStep, file: str | None, command: str | None, bui
     """The code that the arguments name. Without any, node.js, node.go or Node.java stands in for a missing node.py."""
     path = Path(file or f"{step.name}.py")
     if command is not None:
-        if step is not NODE or what not in ("check", "debug", "run", "grade") or (file is not None and what != "grade"):
+        replaces_file = what in ("check", "debug", "run") and file is None
+        if step is not NODE or not (replaces_file or what == "grade"):
             raise SettingError(
                 "--command takes the place of a file in check, debug and run node, and is for grade node"
             )
@@ -83,7 +84,8 @@ def code_of(what: str, step: AnyStep, file: str | None, command: str | None, bui
     if build is not None:
         raise SettingError('--build needs --command   (--build "go build -o node ." --command ./node)')
     if step is NODE and file is None and what in _RUNS_CODE and not path.exists():
-        path = next((Path(one.file) for one in LANGUAGES if Path(one.file).exists()), path)
+        default_files = [Path(language.file) for language in LANGUAGES]
+        path = next((default for default in default_files if default.exists()), path)
     named = () if path == Path(f"{step.name}.py") else (str(path),)
     language = language_of_file(path.name)
     if language is None and step is NODE and what in ("new", *_RUNS_CODE) and not _may_be_python(path):
@@ -117,9 +119,9 @@ def _may_be_python(path: Path) -> bool:
         text = source_of(path)
     except OSError:
         return not path.suffix[1:].isalpha() and not path.is_dir()
-    return "\0" not in text and bool(
-        re.search(r"^(def on_\w+\(.*:|from [\w.]+ import |on_start =)", text, re.MULTILINE)
-    )
+    if "\0" in text:
+        return False
+    return re.search(r"^(def on_\w+\(.*:|from [\w.]+ import |on_start =)", text, re.MULTILINE) is not None
 
 
 def _compiled(language: Language, path: Path) -> StudentCode:
@@ -131,9 +133,10 @@ def _compiled(language: Language, path: Path) -> StudentCode:
         )
     folder = Path(os.path.realpath(path.parent))
     sources = {}
-    for one in filter(os.path.isfile, folder.glob(f"*{path.suffix}")):
-        with suppress(OSError):  # The compiler reports it if the file is needed.
-            sources[one.name] = one.read_bytes()
+    for source in folder.glob(f"*{path.suffix}"):
+        if os.path.isfile(source):
+            with suppress(OSError):  # The compiler reports it if the file is needed.
+                sources[source.name] = source.read_bytes()
     output = folder / OUTPUT_FOLDER
     if not os.access(folder, os.W_OK) or os.pathsep in str(folder):  # That character would split a class path.
         output = state_dir(os.environ) / f"build-{zlib.crc32(bytes(folder)):08x}"
@@ -147,4 +150,4 @@ def _compiled(language: Language, path: Path) -> StudentCode:
 
 
 def _go_module_of(folder: Path) -> Path | None:
-    return next((one for one in (folder, *folder.parents) if os.path.isfile(one / "go.mod")), None)
+    return next((parent for parent in (folder, *folder.parents) if os.path.isfile(parent / "go.mod")), None)

@@ -25,13 +25,15 @@ async def call(context: Context, args: list[str]) -> None:
             "CALL is only for tf-raft start --objects ledger.py:Ledger. With other clusters, use EVALMETHOD"
         )
     if not args:
-        rows = [TableRow(("command" if one.writes else "query", _usage(one))) for _, one in methods.values()]
+        rows = [TableRow(("command" if method.writes else "query", _usage(method))) for _, method in methods.values()]
         context.output.table(Table(("kind", "usage"), rows, long="usage"))
         return
-    title = args[0] if args[0] in methods else next((one for one in methods if one.lower() == args[0].lower()), None)
-    if title is None:
-        raise CommandError(f"there is no method {safe(args[0])}. Choose one of {', '.join(methods)}")
-    await _execute(context, *methods[title], args[1:])
+    typed, *arguments = args
+    matching = [title for title in methods if title.lower() == typed.lower()]
+    if not matching:
+        raise CommandError(f"there is no method {safe(typed)}. Choose one of {', '.join(methods)}")
+    declared, method = methods[typed if typed in methods else matching[0]]
+    await _execute(context, declared, method, arguments)
 
 
 async def _execute(context: Context, declared: ObjectType, method: MethodSignature, args: list[str]) -> None:
@@ -48,28 +50,32 @@ async def _execute(context: Context, declared: ObjectType, method: MethodSignatu
 
 def _usage(method: MethodSignature) -> str:
     words = ["CALL", method.title]
-    for one in method.signature.parameters.values():
-        if one.kind is one.VAR_POSITIONAL:
-            words.append(f"[{one.name} …]")
-        elif one.kind is one.VAR_KEYWORD:
+    for parameter in method.signature.parameters.values():
+        if parameter.kind is parameter.VAR_POSITIONAL:
+            words.append(f"[{parameter.name} …]")
+        elif parameter.kind is parameter.VAR_KEYWORD:
             words.append("[name=value …]")
         else:
-            word = f"{one.name}=value" if one.kind is one.KEYWORD_ONLY else one.name
-            words.append(word if one.default is one.empty else f"[{word}]")
+            word = f"{parameter.name}=value" if parameter.kind is parameter.KEYWORD_ONLY else parameter.name
+            words.append(word if parameter.default is parameter.empty else f"[{word}]")
     return " ".join(words)
 
 
 def _arguments(method: MethodSignature, words: list[str]) -> bytes:
     """The arguments by name, as JSON. A word is passed by name if it starts with that of a parameter and `=`."""
-    takes_any_name = any(one.kind is one.VAR_KEYWORD for one in method.signature.parameters.values())
+    parameters = method.signature.parameters.values()
+    takes_any_name = any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters)
     by_position: list[str] = []
     by_name: dict[str, str] = {}
     for word in words:
         name, equals, value = word.partition("=")
-        if not (equals and (name in method.parameters or (takes_any_name and name.isidentifier()))):
+        is_parameter = name in method.parameters or (takes_any_name and name.isidentifier())
+        if not (equals and is_parameter):
             by_position.append(word)
-        elif by_name.setdefault(name, value) != value:
+        elif name in by_name and by_name[name] != value:
             raise CommandError(f"{name} is given twice. Usage: {_usage(method)}")
+        else:
+            by_name[name] = value
     try:
         given = method.signature.bind(*by_position, **by_name).arguments
     except TypeError as error:
@@ -88,7 +94,8 @@ def _encoded(codec: ValueCodec, typed: object) -> msgspec.Raw:
         with suppress(TypeMismatch):
             return _checked(codec, as_json)
     with suppress(TypeMismatch):
-        if codec.decode(encoded := msgspec.json.encode(as_bytes)) == as_bytes:  # JSON has bytes in base64.
+        encoded = msgspec.json.encode(as_bytes)  # JSON has bytes in base64.
+        if codec.decode(encoded) == as_bytes:
             return msgspec.Raw(encoded)
     with suppress(TypeMismatch):
         return _checked(codec, typed)
@@ -96,7 +103,8 @@ def _encoded(codec: ValueCodec, typed: object) -> msgspec.Raw:
 
 
 def _checked(codec: ValueCodec, value: object) -> msgspec.Raw:
-    codec.decode(encoded := msgspec.json.encode(value))
+    encoded = msgspec.json.encode(value)
+    codec.decode(encoded)  # Raises TypeMismatch.
     return msgspec.Raw(encoded)
 
 
@@ -124,7 +132,7 @@ def _explain(method: MethodSignature, error: replies.ErrorReply) -> str:
     if error.code != "RAISED":
         return f"{error.code} {error.message}"
     raised = msgspec.json.decode(error.message, type=Raised)
-    where = "".join(f"   ({frame})" for frame in raised.frames[-1:])
+    where = f"   ({raised.frames[-1]})" if raised.frames else ""
     kind = raised.classes[0].rpartition(":")[2]
     return f"{method.title} raised {kind}, and has changed nothing: {raised.text}{where}"
 
@@ -132,7 +140,8 @@ def _explain(method: MethodSignature, error: replies.ErrorReply) -> str:
 def _shown(method: MethodSignature, result: bytes) -> replies.Reply:
     """Numbers, text and bytes are shown like those of the store, and other values as JSON."""
     with suppress(TypeMismatch):
-        if isinstance(data := method.result.decode(result), bytes):
+        data = method.result.decode(result)
+        if isinstance(data, bytes):
             return data
     value = msgspec.json.decode(result)
     if value is None:

@@ -51,11 +51,19 @@ def line_of(change: KeyChange) -> str:
 
 
 def _cells(change: KeyChange) -> tuple[str, str | None, str | None]:
+    """The kind, the key and the value of a change, as a row of the table."""
+    kind = change.kind.value
     if change.kind is ChangeKind.RESET:
-        return change.kind.value, None, f"({len(change.contents)} keys)"
-    of_type = None if change.type == "none" else f"({change.type})"
-    return change.kind.value, _short(change.key), of_type if change.value is None else _short(change.value)
+        return kind, None, f"({len(change.contents)} keys)"
+    if change.value is not None:
+        value = _short(change.value)
+    elif change.type != "none":
+        value = f"({change.type})"
+    else:
+        value = None
+    return kind, _short(change.key), value
 
 
 def _short(data: bytes) -> str:
-    return as_word(data[:_MAX_BYTES]) + "…" * (len(data) > _MAX_BYTES)
+    word = as_word(data[:_MAX_BYTES])
+    return f"{word}…" if len(data) > _MAX_BYTES else word

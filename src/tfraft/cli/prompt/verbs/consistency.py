@@ -13,7 +13,7 @@ _DESCRIPTIONS = {
     Consistency.FOLLOWER: "the same, on any node, which asks the leader for the commit index (§6.4)",
     Consistency.STALE: "reads on any node may miss writes of the last {} s",
 }
-NAMES = tuple(one.name.lower() for one in Consistency)
+NAMES = tuple(level.name.lower() for level in Consistency)
 _SECONDS = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s)?", re.IGNORECASE)
 
 
@@ -31,9 +31,11 @@ def _set(context: Context, args: list[str]) -> None:
             f"{safe(args[0])} is not a consistency level. Choose {', '.join(NAMES)}, such as CONSISTENCY stale 5s"
         )
     level = Consistency[args[0].upper()]
-    if (level is Consistency.STALE) != (len(args) == 2):
+    needs_age = level is Consistency.STALE
+    has_age = len(args) == 2
+    if needs_age != has_age:
         raise CommandError("stale needs a maximum age, and the other levels have none: CONSISTENCY stale 5s")
-    context.max_staleness_s = _seconds(args[1]) if len(args) == 2 else 0.0
+    context.max_staleness_s = _seconds(args[1]) if has_age else 0.0
     context.consistency = level
 
 

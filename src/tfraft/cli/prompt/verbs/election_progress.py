@@ -25,9 +25,10 @@ _SHOWN_KINDS = (
 def event_lines(event: Event, since_s: float) -> list[str]:
     """The event with the milliseconds since `since_s` and the section that WHY explains, on one line if it fits."""
     start = f"  {(event.at_s - since_s) * 1000:+.0f} ms  "
-    lines = wrap(
-        event.text, WIDTH, initial_indent=start, subsequent_indent=" " * len(start), break_on_hyphens=False
-    ) or [start]
+    indent = " " * len(start)
+    lines = wrap(event.text, WIDTH, initial_indent=start, subsequent_indent=indent, break_on_hyphens=False)
+    if not lines:
+        lines = [start]
     if event.section:
         # A leader has two sections for its no-op: the first one is enough here, WHY explains both.
         reference = f"why: {event.section.split(' / ')[0]}"

@@ -64,7 +64,7 @@ async def _inject(forms: Sequence[LastingFault], context: Context, args: list[st
 
 
 def _argument_count(fault: LastingFault) -> int:
-    return fault.node_count + bool(fault.unit)
+    return fault.node_count + 1 if fault.unit else fault.node_count
 
 
 def _amount(text: str, unit: Unit, fault: LastingFault) -> float:
@@ -119,7 +119,7 @@ def _verb(fault: Fault) -> Verb:
         case ClusterFault():
             return verb(f"{name} {fault.arguments}", run=_OWN_HANDLERS[name], min_args=1, max_args=None)
         case LastingFault():
-            forms = [one for one in FAULTS.values() if isinstance(one, LastingFault) and one.verb == name]
+            forms = [form for form in FAULTS.values() if isinstance(form, LastingFault) and form.verb == name]
             counts = [_argument_count(form) for form in forms]
             nodes = "node [node]" if len(forms) > 1 else " ".join(["node"] * fault.node_count)
             usage = f"{name} {nodes} {fault.unit.word if fault.unit else ''}".rstrip()
@@ -129,14 +129,17 @@ def _verb(fault: Fault) -> Verb:
                 name,
                 usage,
                 summary,
-                forms[0].example,
-                partial(_inject, forms),
-                min(counts),
-                max(counts),
+                example=forms[0].example,
+                run=partial(_inject, forms),
+                min_args=min(counts),
+                max_args=max(counts),
                 takes_nodes=True,
             )
         case _:
             assert_never(fault)
 
 
-VERBS: Final = tuple({fault.verb: _verb(fault) for fault in FAULTS.values() if fault.verb}.values())
+_BY_NAME: Final = {fault.verb: _verb(fault) for fault in FAULTS.values() if fault.verb}
+"""Several faults may share one verb."""
+
+VERBS: Final = tuple(_BY_NAME.values())

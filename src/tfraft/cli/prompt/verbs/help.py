@@ -60,7 +60,8 @@ async def help_(context: Context, args: list[str]) -> None:
     """Show the first screen, a command with an example, the commands of a topic, or a section or term of Raft."""
     only = context.cluster.info.only_commands
     lacks = context.cluster.info.lacks
-    known: dict[str, Command | Verb] = {one.name: one for one in COMMANDS.values() if not only or one.name in only}
+    commands = [command for command in COMMANDS.values() if not only or command.name in only]
+    known: dict[str, Command | Verb] = {command.name: command for command in commands}
     verbs = {name: verb for name, verb in context.verbs.items() if name.lower() not in lacks}
     known.update(verbs)
     words = " ".join(args)
@@ -82,7 +83,7 @@ async def help_(context: Context, args: list[str]) -> None:
         if sections:
             context.output.say(f"WHY {words.lower()} explains the term in Raft.")
     elif topic:
-        _list(context, {_brief(one.usage): one.summary for one in known.values() if _is_about(one, topic)})
+        _list(context, {_brief(entry.usage): entry.summary for entry in known.values() if _is_about(entry, topic)})
         if topic not in ("cluster", "faults"):
             context.output.say(f"A key can have up to {MAX_KEY_BYTES:,} bytes, a value up to {MAX_VALUE_BYTES:,}.")
     elif words.lower() in ("lock", "locks"):
@@ -96,18 +97,21 @@ async def help_(context: Context, args: list[str]) -> None:
 def _topic_named(words: str) -> str:
     """The topic with this name, also in the singular, or after @ as in redis-cli; empty if there is none."""
     name = words.lower().removeprefix("@").replace("_", " ").replace("-", " ")
-    name = "sorted sets" if name in ("zset", "zsets", "sorted") else name
+    if name in ("zset", "zsets", "sorted"):
+        name = "sorted sets"
     return next((topic for topic in TOPICS if name in (topic, topic.removesuffix("s"), _GROUPS.get(topic))), "")
 
 
 def _is_about(command: Command | Verb, topic: str) -> bool:
     if isinstance(command, Command):
         return topic == "all" or _GROUPS.get(topic) == command.group
-    return topic in ("all", "faults" if command in faults.VERBS else "cluster")
+    own_topic = "faults" if command in faults.VERBS else "cluster"
+    return topic in ("all", own_topic)
 
 
 def _list(context: Context, summaries: Mapping[str, str]) -> None:
-    context.output.table(Table(("type", "what it does"), list(map(TableRow, summaries.items())), long="what it does"))
+    rows = [TableRow((usage, summary)) for usage, summary in summaries.items()]
+    context.output.table(Table(("type", "what it does"), rows, long="what it does"))
 
 
 def _brief(usage: str) -> str:

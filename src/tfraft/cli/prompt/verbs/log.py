@@ -26,7 +26,8 @@ async def log(context: Context, args: list[str]) -> None:
     if len(ranges) > 1 or len(names) > 1:
         raise CommandError("LOG takes one node and one range: LOG n1 5..  or  LOG 3..8")
     status = await _status(context, names)
-    first, last = _bounds(ranges[0] if ranges else f"{max(status.last_index - _TAIL_ENTRIES + 1, 1)}..", status)
+    tail_start = max(status.last_index - _TAIL_ENTRIES + 1, 1)
+    first, last = _bounds(ranges[0] if ranges else f"{tail_start}..", status)
     entries = await context.cluster.log(status.server_id, first, min(last, first + _MAX_ENTRIES - 1))
     columns = ("index", "term", "what", "committed", "on")
     context.output.table(Table(columns, [_row(entry, status) for entry in entries], long="what"))
@@ -84,7 +85,8 @@ def describe(entry: LogEntry) -> str:
 
 def _command(data: bytes) -> str:
     """A command as typed; several commands in one entry are shown one after the other."""
-    if len(commands := apart(data)) > 1:
+    commands = apart(data)
+    if len(commands) > 1:
         return " · ".join(map(_command, commands[:_MAX_CHARACTERS]))
     try:
         return " ".join(as_word(arg[: 4 * _MAX_CHARACTERS]) for arg in readable(codec.decode(data)))

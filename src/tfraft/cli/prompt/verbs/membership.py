@@ -34,7 +34,10 @@ async def change(context: Context, args: list[str]) -> None:
     names = [name for arg in args for name in arg.split(",") if name]
     if not names:
         raise CommandError("CHANGE needs a node: CHANGE n1,n4,n5")
-    voters = [name.lower() if name.lower() in existing and name not in existing else name for name in names]
+    voters = []
+    for name in names:
+        differs_in_case = name not in existing and name.lower() in existing
+        voters.append(name.lower() if differs_in_case else name)
     answer = await context.cluster.change(voters, context.timeout_s)
     raise_unless_ok(answer, "the voters were not changed")
     quorum = await health.quorum_of(context.cluster)

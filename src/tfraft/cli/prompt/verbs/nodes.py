@@ -98,13 +98,10 @@ async def _caught_up(context: Context, server_id: ServerId) -> NodeStatus | None
                 leader = cluster.leader
                 leader_status = await cluster.status(leader[0]) if leader else None
                 status = await cluster.status(server_id)
-                if (
-                    leader_status
-                    and status
-                    and status.leader_id
-                    and 0 < leader_status.commit_index <= status.last_applied
-                ):
-                    return status
+                if leader_status and status and status.leader_id:
+                    has_applied_all = 0 < leader_status.commit_index <= status.last_applied
+                    if has_applied_all:
+                        return status
                 await asyncio.sleep(_POLL_INTERVAL_S)
     except TimeoutError:
         return None

@@ -29,9 +29,11 @@ async def status(context: Context, args: list[str]) -> None:
     if quorum.holds:
         changes = context.watcher.leader_changes(time.time() - _CHANGES_WITHIN_S)
         if changes is not None:
-            text += f" · {'1 leader change' if changes == 1 else f'{changes} leader changes'} in the last 10 min"
+            counted = "1 leader change" if changes == 1 else f"{changes} leader changes"
+            text += f" · {counted} in the last 10 min"
     answers = [status for status in now.statuses.values() if status is not None]
-    if any(status.version for status in answers) and (version := cluster_version_of(answers)):
+    version = cluster_version_of(answers)
+    if version and any(status.version for status in answers):
         text += f" · cluster version {version}"
     context.output.say(text)
     for problem in now.object_problems:
@@ -53,8 +55,12 @@ async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int
 
     def is_any_behind(now: ClusterHealth) -> bool:
         peers = now.leader.peers if now.leader else ()
-        answering = [(status, peer) for peer in peers if (status := now.statuses.get(peer.server_id))]
-        return any(_reached_index(*one) < goal_index for one in answering if (one[1].heard_s or 0) <= SILENT_S)
+        for peer in peers:
+            status = now.statuses.get(peer.server_id)
+            is_in_contact = (peer.heard_s or 0) <= SILENT_S
+            if status and is_in_contact and _reached_index(status, peer) < goal_index:
+                return True
+        return False
 
     limit_s = min(first.leader.election_timeout_s, SILENT_S)
     return await health.query_while(cluster, first, is_any_behind, limit_s), goal_index
@@ -69,15 +75,15 @@ def _table(now: ClusterHealth, goal_index: int) -> Table:
     """A row for each node. There are columns for Redis addresses and for versions only if a node has one."""
     answers = {server: status for server, status in now.statuses.items() if status is not None}
     versions = {server: describe_version(status, answers.values()) for server, status in answers.items()}
-    optional = {
-        "redis": [_shortest(member.redis) for member in now.members],
-        "version": [versions.get(member.server_id) or None for member in now.members],
-    }
+    redis_cells = [_shortest(member.redis) for member in now.members]
+    version_cells = [versions.get(member.server_id) or None for member in now.members]
+    optional = {"redis": redis_cells, "version": version_cells}
     shown = {name: cells for name, cells in optional.items() if any(cells)}
-    rows = [
-        replace(row, cells=(*row.cells[:-1], *(cells[place] for cells in shown.values()), row.cells[-1]))
-        for place, row in enumerate(_rows(now, goal_index))
-    ]
+    rows = []
+    for position, row in enumerate(_rows(now, goal_index)):
+        *first_cells, health_cell = row.cells
+        optional_cells = [cells[position] for cells in shown.values()]
+        rows.append(replace(row, cells=(*first_cells, *optional_cells, health_cell)))
     return Table((*_COLUMNS[:-1], *shown, "health"), rows, long="health")
 
 
@@ -90,7 +96,9 @@ def _without_logs(table: Table) -> Table:
 
 def _shortest(address: str) -> str | None:
     """The address as short as `redis-cli` allows: only the port if it is on this machine."""
-    return (str(port_of(address)) if is_loopback(host_of(address)) else address) if address else None
+    if not address:
+        return None
+    return str(port_of(address)) if is_loopback(host_of(address)) else address
 
 
 def _rows(now: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
@@ -103,8 +111,13 @@ def _rows(now: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
             yield TableRow((server_id, None, None, None, None, None, None, _absence(member)), "faint")
             continue
         is_leader = leader is not None and server_id == leader.server_id
-        match = status.last_index if is_leader else peers[server_id].match_index if server_id in peers else None
-        numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match)
+        if is_leader:
+            match_index = status.last_index
+        elif server_id in peers:
+            match_index = peers[server_id].match_index
+        else:
+            match_index = None
+        numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match_index)
         health = _health(status, leader, peers.get(server_id), goal_index)
         health = _with_problems(health, status, now)
         if server_id not in now.voters:
@@ -145,15 +158,14 @@ def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | No
     if peer is None or peer.heard_s is None:
         return "no contact yet"
     if peer.snapshot_bytes:
-        return (
-            f"receiving a snapshot: {100 * peer.snapshot_sent // peer.snapshot_bytes} % of "
-            f"{peer.snapshot_bytes:,} bytes"
-        )
+        percent = 100 * peer.snapshot_sent // peer.snapshot_bytes
+        return f"receiving a snapshot: {percent} % of {peer.snapshot_bytes:,} bytes"
     if peer.heard_s > SILENT_S:
         return f"no contact for {peer.heard_s:.1f} s"
     if status.repairing:
         return "its disk is being repaired: no vote"
-    behind = leader.last_index - (reached_index := _reached_index(status, peer))
+    reached_index = _reached_index(status, peer)
+    behind = leader.last_index - reached_index
     if behind > 0 and (reached_index < goal_index or status.is_behind):
         return "1 entry behind" if behind == 1 else f"{behind} entries behind"
     return f"ok, last contact {peer.heard_s * 1000:.0f} ms ago"
