@@ -6,6 +6,8 @@
     facts_from_cluster       collects facts from the nodes of a cluster
     facts_from_addresses     collects facts from servers of which only the addresses are known
     facts_from_directories   collects facts from data directories
+    formatting               formats servers, durations and sizes for the diagnoses
+    class_check, object_copy the command `check-class`, which tries a class on a copy of its data
 
 The other files contain the rules, grouped by topic. A rule is a pure function from facts to diagnoses, so it can be
 tested with artificial facts. To add a rule, also add it to the list in `rules`.

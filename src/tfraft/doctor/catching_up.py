@@ -10,8 +10,10 @@ from tfraft.doctor.formatting import size, with_verb
 def never_catches_up(facts: Facts) -> Iterator[Diagnosis]:
     """The transfer of a snapshot takes so long that a newer one replaces it before it is complete (§5.1)."""
     leader = facts.cluster.leader
-    for peer in leader.peers if leader is not None else ():
-        if leader is None or not peer.snapshots_overtaken or not facts.reaches(peer.server_id, leader.server_id):
+    if leader is None:
+        return
+    for peer in leader.peers:
+        if not peer.snapshots_overtaken or not facts.reaches(peer.server_id, leader.server_id):
             continue
         role = "learner" if peer.server_id in leader.learners else "follower"
         times = "once" if peer.snapshots_overtaken == 1 else f"{peer.snapshots_overtaken} times in a row"
@@ -35,7 +37,9 @@ def lagging(facts: Facts) -> Iterator[Diagnosis]:
         lags = status.is_behind and status.lag_s > status.election_timeout_s and not status.repairing
         if leader is None or not lags or server in explained or not facts.connected(server, leader.server_id):
             continue
-        snapshot = f", and has received {size(status.snapshot_received)} of a snapshot" * bool(status.snapshot_received)
+        snapshot = ""
+        if status.snapshot_received:
+            snapshot = f", and has received {size(status.snapshot_received)} of a snapshot"
         yield Diagnosis(
             "lagging",
             Severity.WARNING,
@@ -51,15 +55,17 @@ def repairing(facts: Facts) -> Iterator[Diagnosis]:
     """A server whose disk has lost data receives them from the others, and does not vote until then (§3.8)."""
     servers = tuple(server for server, status in facts.cluster.statuses.items() if status.repairing)
     if servers:
+        if facts.cluster.leader is not None:
+            remedy = "Nothing, as long as there is a leader, which sends the missing data. Check that disk."
+        else:
+            remedy = "Start the other servers: only a leader can repair it."
         yield Diagnosis(
             "repairing",
             Severity.WARNING,
             f"{with_verb(servers, 'repairs itself and has', 'repair themselves and have')} no vote until then.",
             "A damaged log was set aside. It may have contained votes, so the server must not vote until it is "
             "repaired.",
-            "Nothing, as long as there is a leader, which sends the missing data. Check that disk."
-            if facts.cluster.leader is not None
-            else "Start the other servers: only a leader can repair it.",
+            remedy,
             servers,
         )
 

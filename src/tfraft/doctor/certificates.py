@@ -32,7 +32,8 @@ def expiring_certificates(facts: Facts) -> Iterator[Diagnosis]:
             for metric, labels, expiry_s in status.metrics
             if metric == "certificate_expiry_timestamp_seconds" and labels["certificate"] == kind
         }
-        if servers := tuple(server for server in left_s if left_s[server] < WARN_BEFORE_S):
+        servers = tuple(server for server in left_s if left_s[server] < WARN_BEFORE_S)
+        if servers:
             first_s = min(left_s.values())
             when = f"expires in {duration(first_s)}" if first_s > 0 else "has expired"
             yield Diagnosis(

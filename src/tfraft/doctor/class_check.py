@@ -78,7 +78,7 @@ class MigrationCheck:
 
 @record
 class ClassCheck:
-    """The verdict on a class. `problem` explains one that concerns no single field. `notes` do not change it."""
+    """The verdict on a class. `problem` explains a verdict that no single field causes. `notes` are only advice."""
 
     name: str
     schema: int
@@ -124,7 +124,7 @@ def _check(declared: ObjectType, database: Database, limits: MigrationLimits) ->
         check = replace(check, migration=MigrationCheck(took_s, written_bytes))
         effects_of(database, migration.writes)
     fields = _check_fields(declared, database, sizes_before, served)
-    check = replace(check, fields=fields, verdict=worst_of([one.verdict for one in fields]))
+    check = replace(check, fields=fields, verdict=worst_of([field_check.verdict for field_check in fields]))
     if declared.schema == 1 and _has_migrate(declared):
         problem = f"migrate() would never run. Raise the schema: class {declared.cls.__name__}(Replicated, schema=2)"
         return replace(check, verdict=DeployVerdict.FAILS, problem=problem)
@@ -213,7 +213,8 @@ def _check_field(
     if (refusal := refusal_of(declared, comparison)) is not None:
         return FieldCheck(own.name, DeployVerdict.NEEDS_MIGRATION, str(refusal))
     state = ObjectState(database, declared, is_query=True)
-    if has_data and (failure := _failure_to_read(declared, own, state)):
+    failure = _failure_to_read(declared, own, state) if has_data else ""
+    if failure:
         return FieldCheck(own.name, DeployVerdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
     dropped = comparison.dropped
     if has_data and own.inner_shape and own.stored_name not in shapes_in(stored_shapes(database, declared)).fields:

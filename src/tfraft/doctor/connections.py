@@ -14,16 +14,20 @@ def cut_off(facts: Facts) -> Iterator[Diagnosis]:
     """A server is running, but messages between it and the leader do not arrive in both directions."""
     leader = facts.cluster.leader
     refused = [diagnosis.servers[0] for diagnosis in too_old(facts)]
-    for peer in leader.peers if leader is not None else ():
+    if leader is None:
+        return
+    for peer in leader.peers:
         server = peer.server_id
         if server in refused or server in facts.hanging:
             continue
-        if leader is None or server not in facts.cluster.statuses or facts.connected(server, leader.server_id):
+        if server not in facts.cluster.statuses or facts.connected(server, leader.server_id):
             continue
+        what, why = _describe_silence(facts, server, leader.server_id)
         yield Diagnosis(
             "cut-off",
             Severity.WARNING,
-            *_describe_silence(facts, server, leader.server_id),
+            what,
+            why,
             f"Repair the network between them. {leader.server_id} sends to "
             f"{leader.voters.get(server) or 'where it listens'}; if {server} has a new address, change it with "
             "tf-raft update.",
@@ -38,22 +42,21 @@ def _describe_silence(facts: Facts, server: ServerId, leader: ServerId) -> tuple
             f"{server} is running, but receives nothing from the leader {leader}.",
             f"Messages from {server} to {leader} arrive, but not those in the other direction.",
         )
-    one_way = facts.reaches(leader, server)
-    return (
-        f"{server} is running, but the leader {leader} receives nothing from it.",
-        f"Messages from {leader} to {server} arrive, but no replies come back."
-        if one_way
-        else "No messages arrive in either direction.",
-    )
+    what = f"{server} is running, but the leader {leader} receives nothing from it."
+    if facts.reaches(leader, server):
+        return what, f"Messages from {leader} to {server} arrive, but no replies come back."
+    return what, "No messages arrive in either direction."
 
 
 def slow_answers(facts: Facts) -> Iterator[Diagnosis]:
     """Replies take so long that the loss of one or two messages would end the leadership."""
     leader = facts.cluster.leader
-    if leader is not None and is_overloaded(leader):  # The replies wait for its own scripts.
+    if leader is None:
         return
-    for peer in leader.peers if leader is not None else ():
-        if leader is None or peer.answered_s is None or not leader.election_timeout_s:
+    if is_overloaded(leader):  # The replies wait for its own scripts.
+        return
+    for peer in leader.peers:
+        if peer.answered_s is None or not leader.election_timeout_s:
             continue
         if peer.answered_s >= leader.election_timeout_s / 2 and facts.reaches(peer.server_id, leader.server_id):
             yield Diagnosis(

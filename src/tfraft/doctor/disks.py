@@ -46,8 +46,7 @@ def slow_disk(facts: Facts) -> Iterator[Diagnosis]:
             f"{duration(at_most_s)}. A leader sends heartbeats every {duration(heartbeat_s)}, and entries are "
             f"acknowledged when they are on disk. Without replies for {duration(timeout_s)}, it steps down.",
             "Use a faster disk, or a separate one for the log. Until then, a longer election_timeout_s, the "
-            "same for all "
-            "servers, prevents elections.",
+            "same for all servers, prevents elections.",
             (server,),
         )
 
@@ -69,7 +68,9 @@ def slowest_syncs_s(status: NodeStatus) -> tuple[float, float]:
 def writes_refused(facts: Facts) -> Iterator[Diagnosis]:
     """A voter has no memory or disk space left."""
     leader = facts.cluster.leader
-    for server, missing in shortages_among(facts.cluster.statuses.values(), leader).items() if leader else ():
+    if leader is None:
+        return
+    for server, missing in shortages_among(facts.cluster.statuses.values(), leader).items():
         setting = "min_free_disk_bytes" if missing == "disk" else "max_memory_bytes"
         yield Diagnosis(
             "writes-refused",
@@ -89,8 +90,9 @@ def full_disk(facts: Facts) -> Iterator[Diagnosis]:
     for server, status in facts.cluster.statuses.items():
         # The next snapshot is written before the previous one is removed.
         needed = max(ENOUGH_BYTES, 2 * status.snapshot_bytes)
-        for free in [value for name, _, value in status.metrics if name == "disk_free_bytes"]:
-            free_space[server] = free, needed
+        for name, _, value in status.metrics:
+            if name == "disk_free_bytes":
+                free_space[server] = value, needed
     for server, (free, needed) in free_space.items():
         if free < needed:
             yield Diagnosis(
@@ -98,8 +100,7 @@ def full_disk(facts: Facts) -> Iterator[Diagnosis]:
                 Severity.WARNING,
                 f"The disk of {server} is nearly full: {size(free)} left.",
                 f"The log and the next snapshot may need {size(needed)}. Without free space, a leader refuses "
-                "writes, and a "
-                "server whose write fails stops.",
+                "writes, and a server whose write fails stops.",
                 "Free space on that disk, or stop the server and move its data directory to a larger one.",
                 (server,),
             )

@@ -49,9 +49,13 @@ class StoredServer:
 
 @record
 class Facts:
-    """`cluster` contains the servers that answer, `silent` the members that do not, and `unanswered` the addresses
-    without a server, both with the reason if known. Those of both that are known to run are also in `starting` or in
-    `refused`; the reason for a refusal may end with its remedy in parentheses."""
+    """The input of the rules.
+
+    cluster             The servers that answer.
+    silent              The members that do not answer, with the reason if it is known.
+    unanswered          The addresses at which no server answers, with the reason if it is known.
+    starting, refused   The silent members and unanswered addresses whose servers are known to run. The reason for a
+                        refusal may end with its remedy in parentheses."""
 
     cluster: ClusterStatus
     silent: dict[ServerId, str] = field(default_factory=dict)
@@ -75,12 +79,13 @@ class Facts:
     @property
     def replaying(self) -> tuple[ServerId, ...]:
         """The servers that are still applying their logs after a start."""
-        return tuple(server for server, one in self.cluster.statuses.items() if entries_to_replay(one))
+        return tuple(server for server, status in self.cluster.statuses.items() if entries_to_replay(status))
 
     @property
     def hanging(self) -> tuple[ServerId, ...]:
         """The servers that have been waiting for their disks for longer than an election timeout."""
-        return tuple(server for server, one in self.cluster.statuses.items() if one.saving_s > one.election_timeout_s)
+        statuses = self.cluster.statuses
+        return tuple(server for server, status in statuses.items() if status.saving_s > status.election_timeout_s)
 
     def reaches(self, source: ServerId, target: ServerId) -> bool:
         """Whether messages from `source` reach `target`, if both answer. True if that is unknown."""
@@ -97,5 +102,10 @@ def tolerated_failures(status: NodeStatus, servers: Collection[ServerId]) -> int
     """How many of `servers` can fail before the rest is no longer a majority; negative if they are not a majority.
 
     While voters are being replaced, this requires a majority of both the old and the new ones (§4.3)."""
-    groups = [group for group in (status.voters, status.old_voters) if group]
-    return min((len(group.keys() & set(servers)) - (len(group) // 2 + 1) for group in groups), default=-1)
+    margins = []
+    for voters in (status.voters, status.old_voters):
+        if voters:
+            present = len(voters.keys() & set(servers))
+            majority = len(voters) // 2 + 1
+            margins.append(present - majority)
+    return min(margins, default=-1)

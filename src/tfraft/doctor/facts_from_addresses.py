@@ -13,7 +13,7 @@ from tfraft.server.health.cluster_status import ClusterStatus, members_of
 
 ANSWER_S: Final = 2.0
 BUSY_ANSWER_S: Final = 5.0
-"""For a second request to a server that its leader hears from."""
+"""The timeout of a second request to a server that gave no status, but recently replied to its leader."""
 
 
 class FactCollector:
@@ -33,7 +33,8 @@ class FactCollector:
             replies |= await self._request_all(missing)
         cluster = cluster_status_of(replies)
         busy = replies.keys() & {cluster.addresses[server] for server in cluster.busy}
-        replies |= await self._request_all([one for one in busy if not replies[one].is_refused], BUSY_ANSWER_S)
+        to_retry = [address for address in busy if not replies[address].is_refused]
+        replies |= await self._request_all(to_retry, BUSY_ANSWER_S)
         return facts_of_replies(replies)
 
     async def __aenter__(self) -> Self:
@@ -94,18 +95,21 @@ def facts_of_replies(replies: Mapping[str, StatusReply]) -> Facts:
         elif reply.status.clock_s:  # Older versions do not report it.
             clocks[reply.status.server_id] = reply.clock
     server_at = {address: server for server, address in silent.items()}
+    unanswered = {
+        address: reply.failure
+        for address, reply in replies.items()
+        if reply.status is None and address not in silent.values()
+    }
+    starting = [server_at.get(address, address) for address, reply in replies.items() if reply.is_starting]
+    refused = [server_at.get(address, address) for address, reply in replies.items() if reply.is_refused]
     return Facts(
         cluster,
         silent={server: _why_silent(replies, address) for server, address in silent.items()},
-        unanswered={
-            address: reply.failure
-            for address, reply in replies.items()
-            if reply.status is None and address not in silent.values()
-        },
+        unanswered=unanswered,
         clocks=clocks,
         foreign_servers=tuple(foreign_servers),
-        starting=tuple(server_at.get(address, address) for address, reply in replies.items() if reply.is_starting),
-        refused=tuple(server_at.get(address, address) for address, reply in replies.items() if reply.is_refused),
+        starting=tuple(starting),
+        refused=tuple(refused),
     )
 
 

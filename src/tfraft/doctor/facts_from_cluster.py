@@ -53,9 +53,9 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
         # The text before the last colon describes the attempts of the network library.
         return StatusReply(failure=f"there is no answer ({str(error).rpartition(': ')[2]})")
     uncertainty_s = (time.time() - requested_at_s) / 2
-    return StatusReply(
-        status, clock=ClockReading((status.clock_s if status else 0.0) - requested_at_s - uncertainty_s, uncertainty_s)
-    )
+    clock_s = status.clock_s if status else 0.0
+    ahead_s = clock_s - requested_at_s - uncertainty_s
+    return StatusReply(status, clock=ClockReading(ahead_s, uncertainty_s))
 
 
 async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
@@ -95,8 +95,9 @@ async def facts_of(cluster: Cluster) -> Facts:
     by_id = {member.server_id: reply for member, reply in zip(members, replies, strict=True)}
     statuses = {server: reply.status for server, reply in by_id.items() if reply.status is not None}
     absent = [member for member in members if member.server_id not in statuses]
+    addresses = {member.server_id: member.address for member in members}
     return Facts(
-        ClusterStatus({member.server_id: member.address for member in members}, statuses),
+        ClusterStatus(addresses, statuses),
         silent={member.server_id: _why_silent(member) for member in absent},
         clocks={server: by_id[server].clock for server, status in statuses.items() if status.clock_s},
         starting=tuple(member.server_id for member in absent if member.state is NodeState.STARTING),
@@ -107,4 +108,5 @@ async def facts_of(cluster: Cluster) -> Facts:
 def _why_silent(member: Member) -> str:
     if member.state in (NodeState.STARTING, NodeState.REFUSED):
         return f"{member.address}: {member.detail}"
-    return f"{_REASONS[member.state]}{f' ({member.detail})' * bool(member.detail)}"
+    reason = _REASONS[member.state]
+    return f"{reason} ({member.detail})" if member.detail else reason

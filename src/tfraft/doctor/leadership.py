@@ -30,15 +30,17 @@ def no_leader(facts: Facts) -> Iterator[Diagnosis]:
         return
     longest = longest_logs(facts)
     log = facts.cluster.statuses[longest[0]]
+    connections = "; ".join(broken_connections(facts)) or "All reach each other"
+    next_leader = join_names(longest) if len(longest) == 1 else f"one of {join_names(longest)}"
     yield Diagnosis(
         "no-leader",
         Severity.CRITICAL,
         "There is no leader, and none can be elected: writes and reads wait.",
-        f"{'; '.join(broken_connections(facts)) or 'All reach each other'}. {with_verb(longest, 'has', 'have')} the "
+        f"{connections}. {with_verb(longest, 'has', 'have')} the "
         f"longest log, through entry {log.last_index} of term {log.last_term}, and will not vote for a server with a "
         "shorter one.",
         f"Repair the network between {join_names(available_voters)}: addresses, firewalls, certificates. "
-        f"Then {join_names(longest) if len(longest) == 1 else f'one of {join_names(longest)}'} will lead. Do not "
+        f"Then {next_leader} will lead. Do not "
         "remove servers before that: their logs may contain committed entries.",
         available_voters,
     )

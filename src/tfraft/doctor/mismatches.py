@@ -20,7 +20,10 @@ def two_clusters(facts: Facts) -> Iterator[Diagnosis]:
     servers = [(status.cluster_id, server, "") for server, status in facts.cluster.statuses.items()]
     servers += [(server.cluster_id, server.server_id, f" at {server.address}") for server in facts.foreign_servers]
     servers += [(server.cluster_id, server.server_id, f" in {server.directory}") for server in facts.stored]
-    ours, *others = dict.fromkeys(cluster_id for cluster_id, _, _ in servers if cluster_id) or [""]
+    cluster_ids = dict.fromkeys(cluster_id for cluster_id, _, _ in servers if cluster_id)
+    if not cluster_ids:
+        return
+    ours, *others = cluster_ids
     for other in others:
         places = {server: place for cluster_id, server, place in servers if cluster_id == other}
         yield Diagnosis(
@@ -42,16 +45,21 @@ def diverged(facts: Facts) -> Iterator[Diagnosis]:
         return
     latest = facts.cluster.latest
     minority = divergence.minority(len(latest.voters)) if latest is not None else ()
+    groups = " / ".join(join_names(group) for group in divergence.groups)
+    if minority:
+        remedy = (
+            f"Stop {join_names(minority)}, since the others are a majority. Servers of tf-raft serve detect this soon, "
+            "and stop. After a restart they recover from the others. Please report it: this should never happen."
+        )
+    else:
+        remedy = "No state has a majority, so the correct one is unknown. Take a backup of each server, and report it."
     yield Diagnosis(
         "diverged",
         Severity.CRITICAL,
         f"The states of the servers differ after entry {divergence.index}.",
-        f"{' / '.join(join_names(group) for group in divergence.groups)} have different states, although they applied "
-        "the same entries. A memory error or a bug in tf-raft can cause this, possibly before this entry.",
-        f"Stop {join_names(minority)}, since the others are a majority. Servers of tf-raft serve detect this soon, and "
-        "stop. After a restart they recover from the others. Please report it: this should never happen."
-        if minority
-        else "No state has a majority, so the correct one is unknown. Take a backup of each server, and report it.",
+        f"{groups} have different states, although they applied the same entries. A memory error or a bug in tf-raft "
+        "can cause this, possibly before this entry.",
+        remedy,
         minority or tuple(chain.from_iterable(divergence.groups)),
     )
 
@@ -94,7 +102,8 @@ def objects_missing(facts: Facts) -> Iterator[Diagnosis]:
     blocked = {problem.status.name for problem in object_problems(facts.cluster.statuses.values())}
     for name in sorted({name for own in schemas.values() for name in own} - blocked):
         newest = max(own.get(name, 0) for own in schemas.values())
-        if lacking := tuple(server for server, own in schemas.items() if own.get(name, -1) < newest):
+        lacking = tuple(server for server, own in schemas.items() if own.get(name, -1) < newest)
+        if lacking:
             what = f"schema {newest:g} of" if any(name in schemas[server] for server in lacking) else "the class of"
             yield Diagnosis(
                 "objects-missing",
@@ -124,8 +133,7 @@ def clocks_apart(facts: Facts) -> Iterator[Diagnosis]:
             Severity.WARNING,
             f"The clock of {first} is {duration(ahead.ahead_s - behind.ahead_s)} ahead of that of {last}.",
             "Raft works without synchronized clocks. But keys and sessions expire by the clock of the leader: "
-            "too early if a "
-            "server with a fast clock leads. Certificates and log lines have the wrong time, too.",
+            "too early if a server with a fast clock leads. Certificates and log lines have the wrong time, too.",
             "Synchronize the clocks of all machines by NTP (chrony, systemd-timesyncd), and check that it works.",
             (first, last),
         )
@@ -143,11 +151,10 @@ def clock_behind(facts: Facts) -> Iterator[Diagnosis]:
         f"The clock of {leader.server_id}, the leader, is {duration(behind_s)} behind the time in the log.",
         "The clock of a leader was ahead, or this one was set back. Time in the log never goes back: it now advances "
         "with the monotonic clock, slightly slower, until the difference is gone. Durations such as those of "
-        "EXPIRE and "
-        f"of locks are correct, but dates as in EXPIREAT come {duration(behind_s)} too early.",
+        f"EXPIRE and of locks are correct, but dates as in EXPIREAT come {duration(behind_s)} too early.",
         "Synchronize the clocks of all machines by NTP (chrony, systemd-timesyncd), and check that it works. If "
-        "the clocks are "
-        f"right, nothing needs to be done: the difference is gone in about {duration(behind_s / (1 - RATE_AHEAD))}.",
+        "the clocks are right, nothing needs to be done: the difference is gone in about "
+        f"{duration(behind_s / (1 - RATE_AHEAD))}.",
         (leader.server_id,),
     )
 

@@ -33,7 +33,7 @@ class ObjectCopy:
     def is_ordered(self) -> bool:
         """Whether all entries have their stored order."""
         hashes = (value for _, value in self.database.items() if isinstance(value, HashValue))
-        return all(len(one) <= MAX_ORDERED_ENTRIES for one in hashes)
+        return all(len(entries) <= MAX_ORDERED_ENTRIES for entries in hashes)
 
 
 def copy_object(client: Client, name: str) -> ObjectCopy:
@@ -61,7 +61,8 @@ def stored_objects(client: Client) -> list[str]:
 
 def _read_object(client: Client, name: str) -> dict[bytes, Value]:
     first_key = PREFIX + name.encode()
-    pattern = re.sub(rb"[][*?\\]", rb"\\\g<0>", first_key) + b":*"
+    escaped = re.sub(rb"[][*?\\]", rb"\\\g<0>", first_key)  # A backslash before each special character of a pattern.
+    pattern = escaped + b":*"
     keys = [key for key in client.scan_iter(pattern, BATCH_ENTRIES) if not key.startswith(first_key + b":once:")]
     values: dict[bytes, Value] = {}
     for key in [first_key, *keys]:

@@ -33,7 +33,7 @@ def overloaded(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def is_overloaded(status: NodeStatus) -> bool:
-    """What the metric of that name says."""
+    """Whether the server's metric `overloaded` is set."""
     return any(_values(status, "overloaded"))
 
 

@@ -20,15 +20,11 @@ def nobody_answers(facts: Facts) -> Iterator[Diagnosis]:
         if known := _running_but_absent(facts, address, why):
             yield replace(known, severity=severity)
             continue
-        yield Diagnosis(
-            "nobody-answers",
-            severity,
-            f"No server answers at {address}.",
-            f"{why}.",
-            "Check that a server is running there. With --data-dir, its data can be checked as well."
-            if no_server
-            else "No member of the cluster has this address. Check the address, or why the server has not joined.",
-        )
+        if no_server:
+            remedy = "Check that a server is running there. With --data-dir, its data can be checked as well."
+        else:
+            remedy = "No member of the cluster has this address. Check the address, or why the server has not joined."
+        yield Diagnosis("nobody-answers", severity, f"No server answers at {address}.", f"{why}.", remedy)
 
 
 def down(facts: Facts) -> Iterator[Diagnosis]:
@@ -46,8 +42,7 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
             f"{server} does not answer.",
             f"It is a member of the cluster, but {why}.",
             f"Start it again with its data{data}, or check why it cannot be reached. If it is permanently lost, "
-            "remove it, "
-            "and add a new server with a new id.",
+            "remove it, and add a new server with a new id.",
             (server,),
         )
 
@@ -92,35 +87,38 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
         return  # Enough servers are running, so the broken connections are more informative (see `leadership`).
     missing = [server for server in voters if server not in working]
     needed = len(latest.voters) // 2 + 1
-    why = (
-        f"{len(working)} of {len(voters)} voters {'works' if len(working) == 1 else 'work'} together, and {needed} must"
-    )
+    verb = "works" if len(working) == 1 else "work"
+    why = f"{len(working)} of {len(voters)} voters {verb} together, and {needed} must"
     if missing:
         why += f": {with_verb(missing, 'is', 'are')} missing"
     is_running = set(missing) <= {*facts.cluster.statuses, *facts.starting, *facts.refused}
-    repair = "Repair the disk of" if set(missing) <= set(facts.hanging) else "Solve the other problems of"
-    if set(missing) <= {*facts.starting, *facts.replaying}:
-        repair = "Wait for"
-    restore = f"{repair if is_running else 'Start'} {join_names(missing)}" if missing else ""
+    if not is_running:
+        action = "Start"
+    elif set(missing) <= {*facts.starting, *facts.replaying}:
+        action = "Wait for"
+    elif set(missing) <= set(facts.hanging):
+        action = "Repair the disk of"
+    else:
+        action = "Solve the other problems of"
+    restore = f"{action} {join_names(missing)}" if missing else ""
     match tolerated_failures(latest, working):
         case 0:
+            if missing:
+                remedy = f"{restore}, or replace lost servers."
+            else:
+                remedy = "Add servers: three voters tolerate one failure, and five tolerate two."
             yield Diagnosis(
-                "no-spare",
-                Severity.WARNING,
-                "If one more server fails, the cluster stops.",
-                f"{why}.",
-                f"{restore}, or replace lost servers."
-                if missing
-                else "Add servers: three voters tolerate one failure, and five tolerate two.",
-                working,
+                "no-spare", Severity.WARNING, "If one more server fails, the cluster stops.", f"{why}.", remedy, working
             )
         case number if number < 0:
+            if not is_running:
+                restore += ", with their data"
             yield Diagnosis(
                 "no-quorum",
                 Severity.CRITICAL,
                 "There is no majority: writes and reads wait.",
                 f"{why}.",
-                f"{restore}{'' if is_running else ', with their data'}. Only if a majority is permanently lost: "
+                f"{restore}. Only if a majority is permanently lost: "
                 "tf-raft recover creates a new cluster from one remaining server, and can lose the last writes.",
                 tuple(missing),
             )

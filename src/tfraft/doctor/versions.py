@@ -15,19 +15,24 @@ def too_old(facts: Facts) -> Iterator[Diagnosis]:
     statuses = facts.cluster.statuses
     version = cluster_version_of(statuses.values())
     for server, status in statuses.items():
-        if (newest_version_of(status, statuses.values()) or LAST_UNLOGGED_VERSION) < version:
-            is_refused = version > LAST_UNLOGGED_VERSION
-            yield Diagnosis(
-                "too-old",
-                Severity.CRITICAL,
-                f"{server} is too old for this cluster.",
-                f"It runs tf-raft {describe_version(status, statuses.values())}, and the cluster has version "
-                f"{version}. " + ("The others refuse it." if is_refused else "Its state may be wrong."),
-                f"Upgrade {server}. A cluster version cannot be lowered."
-                if is_refused
-                else f"Remove {server}, and add a server with a newer tf-raft and a new id.",
-                (server,),
-            )
+        newest_supported = newest_version_of(status, statuses.values()) or LAST_UNLOGGED_VERSION
+        if newest_supported >= version:
+            continue
+        if version > LAST_UNLOGGED_VERSION:
+            consequence = "The others refuse it."
+            remedy = f"Upgrade {server}. A cluster version cannot be lowered."
+        else:
+            consequence = "Its state may be wrong."
+            remedy = f"Remove {server}, and add a server with a newer tf-raft and a new id."
+        yield Diagnosis(
+            "too-old",
+            Severity.CRITICAL,
+            f"{server} is too old for this cluster.",
+            f"It runs tf-raft {describe_version(status, statuses.values())}, and the cluster has version "
+            f"{version}. {consequence}",
+            remedy,
+            (server,),
+        )
 
 
 def versions(facts: Facts) -> Iterator[Diagnosis]:
@@ -48,7 +53,11 @@ def held_back(facts: Facts) -> Iterator[Diagnosis]:
     """A setting keeps the cluster at an older version than its servers support."""
     statuses = facts.cluster.statuses
     version = cluster_version_of(statuses.values())
-    holding = [server for server, one in statuses.items() if 0 < one.accepted_version <= version < one.newest_version]
+    holding = []
+    for server, status in statuses.items():
+        is_at_its_limit = 0 < status.accepted_version <= version
+        if is_at_its_limit and status.newest_version > version:
+            holding.append(server)
     if holding:
         yield Diagnosis(
             "held-back",
@@ -70,4 +79,6 @@ def describe_versions(facts: Facts) -> str:
         return ""
     parts = [f"{with_verb(there, 'has', 'have')} {version or 'an older one'}" for version, there in by_version.items()]
     version = cluster_version_of(statuses.values())
-    return "; ".join([*parts, f"the cluster has version {version}"] if version else parts)
+    if version:
+        parts.append(f"the cluster has version {version}")
+    return "; ".join(parts)

@@ -67,19 +67,23 @@ def has_key_for_grpc(certificate_pem: bytes) -> bool:
 
 
 def expiries_of(certificate_pem: bytes, authority_pem: bytes) -> dict[str, datetime]:
-    """When a certificate expires ("server"), and the first of those that vouch for it ("authority").
+    """When a certificate expires ("server"), and the earliest expiry in its chain of issuers ("authority").
 
     Other authorities in the files do not count, nor does one that was renewed."""
     own = _certificates_in(certificate_pem)
     chain = own[:1]
     others = own[1:] + _certificates_in(authority_pem)
     while chain and chain[-1].issuer != chain[-1].subject:
-        issuers = [one for one in others if one not in chain and _has_signed(one, chain[-1])]
+        issuers = [other for other in others if other not in chain and _has_signed(other, chain[-1])]
         if not issuers:
             break
-        chain.append(max(issuers, key=lambda one: one.not_valid_after_utc))
-    parts = {"server": chain[:1], "authority": chain[1:]}
-    return {kind: min(one.not_valid_after_utc for one in part) for kind, part in parts.items() if part}
+        chain.append(max(issuers, key=lambda issuer: issuer.not_valid_after_utc))
+    expiries = {}
+    if chain:
+        expiries["server"] = chain[0].not_valid_after_utc
+    if len(chain) > 1:
+        expiries["authority"] = min(issuer.not_valid_after_utc for issuer in chain[1:])
+    return expiries
 
 
 def _certificates_in(pem: bytes) -> "list[x509.Certificate]":

@@ -56,7 +56,7 @@ class LoginQueue(Generic[T]):
 
     @property
     def is_free(self) -> bool:
-        """Whether it would be the turn of a new login at once."""
+        """Whether a new login would be checked without waiting."""
         return not self._waiting and self._next_turn_s <= asyncio.get_running_loop().time()
 
     def is_wrong(self, fingerprint: bytes, version: int) -> bool:
@@ -69,12 +69,12 @@ class LoginQueue(Generic[T]):
         """Run `check` in its turn; None means a wrong password. Equal logins share a task, so do not cancel it.
 
         If too many logins are waiting, this call or the task raises `Overloaded`."""
-        # A full queue also refuses the logins that are in it. Otherwise it would tell a guesser which these are.
+        # A full queue also refuses the logins that are in it. Otherwise a guesser could find out which these are.
         if len(self._waiting) >= MAX_WAITING or len(self._waiting) * self._delay_s() > LONGEST_WAIT_S:
             raise Overloaded(_TOO_MANY)
         if fingerprint not in self._waiting:
             task = asyncio.create_task(self._take_turn(fingerprint, version, check, address), name="login")
-            task.add_done_callback(lambda _: task.cancelled() or task.exception())  # Its clients may have gone.
+            task.add_done_callback(_retrieve_error)
             self._waiting[fingerprint] = task
         return self._waiting[fingerprint]
 
@@ -110,6 +110,12 @@ class LoginQueue(Generic[T]):
         return min(LONGEST_DELAY_S, FIRST_DELAY_S * 2.0 ** min(self._failures - FREE_ATTEMPTS, 10))
 
 
+def _retrieve_error(task: "asyncio.Task[object]") -> None:
+    """Keep asyncio from logging the error of a task whose clients have all disconnected."""
+    if not task.cancelled():
+        task.exception()
+
+
 class LoginQueues(Generic[T]):
     """A queue for each address that was recently active."""
 
@@ -133,5 +139,6 @@ def _origin_of(address: str) -> str:
         ip = ipaddress.ip_address(address.strip("[]"))
     except ValueError:
         return address
-    ip = getattr(ip, "ipv4_mapped", None) or ip
+    if isinstance(ip, ipaddress.IPv6Address) and ip.ipv4_mapped is not None:
+        ip = ip.ipv4_mapped
     return "loopback" if ip.is_loopback else ip.packed[:8].hex()

@@ -11,7 +11,7 @@ from hmac import compare_digest
 from typing import Final
 
 COST_LOG2: Final = 14
-"""One attempt takes 16 MiB and about 40 ms of CPU time, also on the server, which anyone can make check passwords."""
+"""One check takes 16 MiB and about 40 ms of CPU time. Any client can make a server spend that by trying to log in."""
 
 _BLOCK_SIZE: Final = 8
 _PARALLELISM: Final = 1
@@ -36,14 +36,18 @@ def matches(password: bytes, password_hash: str) -> bool:
     """Whether `password` has this hash. Slow by design, and in constant time."""
     match = re.fullmatch(_PATTERN, password_hash)
     assert match is not None, "the caller checks the format"
-    cost_log2, block, times = map(int, match.groups()[:3])
-    return compare_digest(_scrypt(password, b64decode(match[4]), cost_log2, block, times), b64decode(match[5]))
+    cost_log2, block_size, parallelism, salt, expected = match.groups()
+    actual = _scrypt(password, b64decode(salt), int(cost_log2), int(block_size), int(parallelism))
+    return compare_digest(actual, b64decode(expected))
 
 
 def _encode(salt: bytes, hash_: bytes) -> str:
-    encoded = b64encode(salt).decode(), b64encode(hash_).decode()
-    return "$".join(("scrypt", str(COST_LOG2), str(_BLOCK_SIZE), str(_PARALLELISM), *encoded))
+    salt_text = b64encode(salt).decode()
+    hash_text = b64encode(hash_).decode()
+    return f"scrypt${COST_LOG2}${_BLOCK_SIZE}${_PARALLELISM}${salt_text}${hash_text}"
 
 
-def _scrypt(password: bytes, salt: bytes, cost_log2: int, block: int, times: int) -> bytes:
-    return hashlib.scrypt(password, salt=salt, n=2**cost_log2, r=block, p=times, dklen=32, maxmem=_MAX_MEMORY_BYTES)
+def _scrypt(password: bytes, salt: bytes, cost_log2: int, block_size: int, parallelism: int) -> bytes:
+    return hashlib.scrypt(
+        password, salt=salt, n=2**cost_log2, r=block_size, p=parallelism, dklen=32, maxmem=_MAX_MEMORY_BYTES
+    )

@@ -59,7 +59,9 @@ def minimum_rank(request: NodeRequest) -> Rank:
     if isinstance(request, ClientRequest) and _configures(request.command):
         return Rank.ADMIN
     rank = MINIMUM_RANKS[call_of(type(request))]
-    return max((rank, *map(minimum_rank, request.requests))) if isinstance(request, ClientBatch) else rank
+    if isinstance(request, ClientBatch):
+        return max((rank, *map(minimum_rank, request.requests)))
+    return rank
 
 
 def _configures(command: bytes) -> bool:
@@ -73,19 +75,24 @@ def _configures(command: bytes) -> bool:
     except CommandError:
         return False
     for _ in range(registry.MAX_DEPTH):
-        known = [(found, args) for args in level if (found := registry.find(args)) and found.takes(len(args) - 1)]
+        known = []
+        for args in level:
+            found = registry.find(args)
+            if found and found.takes(len(args) - 1):
+                known.append((found, args))
         if any(found.name == _CONFIG for found, _ in known):
             return True
-        level = [inner for found, args in known if found.wraps is not None for inner in found.wraps(args) if inner]
-    return bool(level)
+        level = []
+        for found, args in known:
+            if found.wraps is not None:
+                level.extend(inner for inner in found.wraps(args) if inner)
+    return bool(level)  # Commands that are nested too deeply to be checked count as TF.CONFIG.
 
 
 def why_forbidden(rank: Rank, required: Rank) -> str:
     """Why a client with this `rank` may not make a call that needs `required`; empty if it may."""
     if rank >= required:
         return ""
-    return (
-        "only servers of the cluster can do this"
-        if required is Rank.NODE
-        else f"{REQUIRES_ROLE} {required.name.lower()}"
-    )
+    if required is Rank.NODE:
+        return "only servers of the cluster can do this"
+    return f"{REQUIRES_ROLE} {required.name.lower()}"

@@ -5,7 +5,7 @@ from typing import Final
 
 
 class Rank(IntEnum):
-    """The three in the middle can be given to users, who know them as roles."""
+    """A level of permissions. READ, WRITE and ADMIN are the roles that users can have."""
 
     UNAUTHENTICATED = 0
     """Not authenticated."""

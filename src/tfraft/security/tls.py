@@ -92,7 +92,8 @@ class Tls:
         self._names = names
         paths = [path for path in (authority, certificate, key) if path is not None]
         self._files = Reloading("certificates", paths, self._load_contexts)
-        self._expiries: tuple[int, dict[str, datetime]] = -1, {}
+        self._expiries: dict[str, datetime] = {}
+        self._expiries_version = -1
         self._trial_result = ""
         self._next_trial_at_s = 0.0
 
@@ -154,11 +155,13 @@ class Tls:
     # --- The certificates in use ---
 
     def expiries(self) -> dict[str, datetime]:
-        """When the certificate in use expires ("server"), and the first of those that vouch for it ("authority")."""
-        if self._expiries[0] != self.version:
+        """When the certificate in use expires ("server"), and the earliest expiry of its issuers ("authority")."""
+        version = self.version
+        if self._expiries_version != version:
             pem = self._contexts.pem
-            self._expiries = self.version, expiries_of(pem.certificate or b"", pem.authority)
-        return self._expiries[1]
+            self._expiries = expiries_of(pem.certificate or b"", pem.authority)
+            self._expiries_version = version
+        return self._expiries
 
     def why_unusable(self) -> str:
         """Why a server that trusts the same authorities would refuse our certificate; empty if it would not."""
@@ -185,13 +188,19 @@ class Tls:
 
     def warning(self, now: datetime | None = None) -> str:
         """A message if our certificate or its authority expires soon or has expired; otherwise empty."""
-        if not (expiries := self.expiries()):
+        expiries = self.expiries()
+        if not expiries:
             return ""
-        kind = min(expiries, key=expiries.__getitem__)
+        kind = min(expiries, key=lambda kind: expiries[kind])
         left = expiries[kind] - (now or datetime.now(UTC))
         if left > WARN_BEFORE:
             return ""
-        when = "has ended" if left < timedelta() else f"ends in {left.days} days" if left.days else "ends today"
+        if left < timedelta():
+            when = "has ended"
+        elif left.days:
+            when = f"ends in {left.days} days"
+        else:
+            when = "ends today"
         if expiries[kind] < expiries["server"] - timedelta(days=1):
             return f"the authority of the certificate in {self._certificate} {when}: change it; no restart is needed"
         return f"the certificate in {self._certificate} {when}: replace it together with its key; no restart is needed"
@@ -264,7 +273,9 @@ def handshake_problem(error: Exception) -> str:
 
 def server_ids_of(connection: Any) -> frozenset[str]:
     """The DNS names in the SAN of the peer's certificate, which has been verified."""
-    certificate: dict[str, Any] = (connection and connection.getpeercert()) or {}
+    if not connection:
+        return frozenset()
+    certificate: dict[str, Any] = connection.getpeercert() or {}
     return frozenset(name for kind, name in certificate.get("subjectAltName", ()) if kind == "DNS")
 
 

@@ -78,10 +78,9 @@ def read_users(path: Path) -> dict[str, User]:
         file = msgspec.convert(tomllib.loads(text_of(text)), _File)
     except (ValueError, RecursionError) as error:  # Errors of UTF-8, TOML and msgspec.
         where = str(error).partition(" - ")[2] if isinstance(error, msgspec.ValidationError) else ""
-        raise SettingError(
-            f"{path} is not a file of users{where and f': wrong {where}'}   (tf-raft user add)"
-        ) from None
-    return {name: User(name, ROLES[one.role], one.password, one.new_password) for name, one in file.users.items()}
+        detail = f": wrong {where}" if where else ""
+        raise SettingError(f"{path} is not a file of users{detail}   (tf-raft user add)") from None
+    return {name: User(name, ROLES[user.role], user.password, user.new_password) for name, user in file.users.items()}
 
 
 def write_users(users: Iterable[User]) -> bytes:
@@ -111,7 +110,8 @@ class Users:
 
     def __init__(self, path: Path) -> None:
         self._file: Reloading[dict[str, User]] = Reloading("users", [path], lambda previous: read_users(path))
-        self._digest = -1, ""
+        self._digest = ""
+        self._digest_version = -1
         self._refresh_at_s = time.monotonic() + REFRESH_INTERVAL_S
         self._queues = LoginQueues[User]()
         self._check_lock = asyncio.Lock()
@@ -131,10 +131,12 @@ class Users:
 
     def digest(self) -> str:
         """A digest of the users in use. It cannot confirm a guessed password, because it depends on secret salts."""
-        if self._digest[0] != self._file.version:
+        version = self._file.version
+        if self._digest_version != version:
             users = sorted(self._file.value.values(), key=lambda user: user.name)
-            self._digest = self._file.version, hashlib.sha256(write_users(users)).hexdigest()
-        return self._digest[1]
+            self._digest = hashlib.sha256(write_users(users)).hexdigest()
+            self._digest_version = version
+        return self._digest
 
     def is_current(self, user: User) -> bool:
         """Whether a user who has logged in still exists, with the same role and the password of that login."""
@@ -184,7 +186,8 @@ class Users:
         async with self._check_lock:  # One at a time, so that password attempts use at most one core.
             # A wrong password takes as long for an unknown name as for a user with one password, or with two.
             count = max((len(user.hashes) for user in self._current().values()), default=1)
-            for password_hash in (*self._hashes_of(name), *[unmatchable_hash()] * count)[:count]:
+            padded_hashes = list(self._hashes_of(name)) + [unmatchable_hash()] * count
+            for password_hash in padded_hashes[:count]:
                 if user := self._cached(name, fingerprint):
                     return user
                 if await asyncio.to_thread(matches, password, password_hash):

@@ -21,6 +21,13 @@ def processor_clock() -> Callable[[], float]:
     return partial(time.clock_gettime, time.pthread_getcpuclockid(threading.get_ident()))
 
 
-_CLOCK: Final = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None)) if HAS_PROCESSES else None
-elapsed_s: Final = time.monotonic if _CLOCK is None else partial(time.clock_gettime, _CLOCK)
+def _clock_that_counts_sleep() -> Callable[[], float]:
+    if HAS_PROCESSES:
+        for name in ("CLOCK_BOOTTIME", "CLOCK_MONOTONIC"):  # For Linux, and for macOS.
+            if hasattr(time, name):
+                return partial(time.clock_gettime, getattr(time, name))
+    return time.monotonic
+
+
+elapsed_s: Final = _clock_that_counts_sleep()
 """A clock that also runs while the machine sleeps. `time.monotonic` stops then, except on Windows."""

@@ -151,7 +151,8 @@ def changing(path: Path) -> Iterator[None]:
             with suppress(OSError):  # Some network file systems have no such locks.
                 fcntl.flock(descriptor, fcntl.LOCK_EX)
             # The previous holder has usually replaced the file: then lock the new one.
-            if os.path.samestat(os.fstat(descriptor), (path if path.exists() else path.parent).stat()):
+            current = path if path.exists() else path.parent
+            if os.path.samestat(os.fstat(descriptor), current.stat()):
                 yield
                 return
         finally:
@@ -159,11 +160,12 @@ def changing(path: Path) -> Iterator[None]:
 
 
 def open_descriptors() -> list[int]:
-    """The file descriptors of this process, and one that is closed again."""
+    """The file descriptors of this process. They include the one used for listing them, which is already closed."""
     try:
-        return list(map(int, os.listdir("/proc/self/fd")))
+        names = os.listdir("/proc/self/fd")
     except FileNotFoundError:
-        return list(map(int, os.listdir("/dev/fd")))
+        names = os.listdir("/dev/fd")
+    return [int(name) for name in names]
 
 
 _FILES_WITHOUT_HARD_LIMIT: Final = (61_440, 24_576, 10_240)
@@ -177,7 +179,10 @@ def raise_file_limit() -> None:
     import resource
 
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    for wanted in _FILES_WITHOUT_HARD_LIMIT if hard == resource.RLIM_INFINITY else (hard, *_FILES_WITHOUT_HARD_LIMIT):
+    limits_to_try = list(_FILES_WITHOUT_HARD_LIMIT)
+    if hard != resource.RLIM_INFINITY:
+        limits_to_try.insert(0, hard)
+    for wanted in limits_to_try:
         if soft == resource.RLIM_INFINITY or wanted <= soft:
             return
         with suppress(ValueError, OSError):

@@ -21,7 +21,12 @@ def add_signal_handler(number: signal.Signals, handler: Callable[[], object]) ->
     """Let the running loop call `handler` for each such signal."""
     loop = asyncio.get_running_loop()
     if sys.platform == "win32":
-        signal.signal(number, lambda number, frame: loop.is_closed() or loop.call_soon_threadsafe(handler))
+
+        def on_signal(number: int, frame: object) -> None:
+            if not loop.is_closed():
+                loop.call_soon_threadsafe(handler)
+
+        signal.signal(number, on_signal)
     else:
         loop.add_signal_handler(number, handler)
 

@@ -65,12 +65,14 @@ def user_of(port: int) -> str:
 
     with suppress(psutil.Error, OSError):
         try:
-            sockets = [(one.pid, one.status, one.laddr) for one in psutil.net_connections("tcp")]
+            connections = [(connection.pid, connection) for connection in psutil.net_connections("tcp")]
         except psutil.AccessDenied:  # On macOS, only root may list them all.
-            processes = psutil.process_iter(["net_connections"], ad_value=())
-            sockets = [(each.pid, one.status, one.laddr) for each in processes for one in each.info["net_connections"]]
-        for pid, status, address in sockets:
-            if pid and status == psutil.CONN_LISTEN and address and address[1] == port:
+            connections = []
+            for process in psutil.process_iter(["net_connections"], ad_value=()):
+                connections += [(process.pid, connection) for connection in process.info["net_connections"]]
+        for pid, connection in connections:
+            address = connection.laddr
+            if pid and connection.status == psutil.CONN_LISTEN and address and address[1] == port:
                 return f"pid {pid} ({psutil.Process(pid).name()})"
     return ""
 

@@ -188,7 +188,9 @@ def lock(file: int) -> None:
 
 @contextmanager
 def changing(path: Path) -> Iterator[None]:
-    """See `files.changing`. An open file cannot be replaced, so the lock is a file beside it, which nobody shares."""
+    """See `files.changing`.
+
+    Windows cannot replace an open file, so the lock is a separate file, which is opened for exclusive access."""
     file = _wait_for_unshared(path.with_name(f"{path.name}.lock"))
     try:
         yield

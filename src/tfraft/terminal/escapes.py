@@ -5,7 +5,7 @@ import unicodedata
 # Joiners are invisible, too, but harmless, and needed to write Persian, Hindi and family emoji correctly.
 _JOINERS = "\u200c\u200d"
 _SHORT = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
-_PLAIN_ENDS = frozenset("\"'")
+_QUOTES = frozenset("\"'")
 
 
 class _Escapes(dict[int, str]):
@@ -13,7 +13,8 @@ class _Escapes(dict[int, str]):
 
     def __missing__(self, code: int) -> str:
         character = chr(code)
-        self[code] = shown_as = character if _is_printable(character) else _hexadecimal(character)
+        shown_as = character if _is_printable(character) else _hexadecimal(character)
+        self[code] = shown_as
         return shown_as
 
 
@@ -50,5 +51,5 @@ def quoted(data: bytes) -> str:
 def as_word(data: bytes) -> str:
     """`data` as one would type it: in quotes only if necessary."""
     text = shown(data)
-    bare = bool(text) and not any(character.isspace() or character in _PLAIN_ENDS for character in text)
+    bare = bool(text) and not any(character.isspace() or character in _QUOTES for character in text)
     return text if bare and text.encode() == data else quoted(data)
