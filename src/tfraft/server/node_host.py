@@ -103,12 +103,7 @@ async def start_hosted_node(
         raise_file_limit()
     links = Links(host.server_id)
     durable = is_durable(state)
-    admin: AdminServer = ReadOnlyAdmin(links, host.moved_members)
-    if host.faults is not None:
-        disk = SlowDisk(state)
-        state = disk
-        admin = FaultInjectingAdmin(links, disk)
-        admin.break_links(host.faults)
+    admin, state = _admin_and_state(host, links, state)
 
     def publish(event: Event) -> None:
         admin.publish(event)
@@ -146,6 +141,16 @@ async def start_hosted_node(
         reduce_garbage_collection()
         limit_thread_starts()
     return node
+
+
+def _admin_and_state(host: HostSettings, links: Links, state: StateManager) -> tuple[AdminServer, StateManager]:
+    """The admin interface, and the state manager for the node. With fault injection, that is a `SlowDisk`."""
+    if host.faults is None:
+        return ReadOnlyAdmin(links, host.moved_members), state
+    disk = SlowDisk(state)
+    admin = FaultInjectingAdmin(links, disk)
+    admin.break_links(host.faults)
+    return admin, disk
 
 
 @asynccontextmanager
