@@ -3,7 +3,7 @@
     python -m tests.mutants                   every change of every module: some 3,000
     python -m tests.mutants log reads         the changes of these modules of the core
     python -m tests.mutants node              the changes of all modules of the node
-    python -m tests.mutants node/snapshots    the changes of one module
+    python -m tests.mutants node/applying     the changes of one module
 
 Prints each change that no test detects, and exits with 1 if there is one. `harmless.txt` lists changes without a
 relevant effect, with reasons.

@@ -36,15 +36,15 @@ NOTHING_TO_DO = Outcome(OutcomeKind.DONE)
 
 _OK: Final = AnswerStatus.OK
 _COMMAND: Final = EntryKind.COMMAND
-"""Looking up a member of an enum takes longer than timing the command for the slow log."""
+"""Aliases for the path of each request: looking up a member of an enum is slow."""
 _LARGE_BYTES: Final = 64 * 1024
 """After an answer of this size, the rest of a batch of reads is checked for disconnected clients."""
-_AT_A_LEADER: Final = (Consistency.LINEARIZABLE, Consistency.LEASE)
+_NEED_LEADER: Final = (Consistency.LINEARIZABLE, Consistency.LEASE)
 
 
 QueryWithCallback = tuple[bytes, OnAnswer]
 ReadTimeout = tuple[float, float] | None
-"""When a read arrived, and how long its caller waits from then on; None if it has not said."""
+"""When a read arrived, and its timeout in seconds; None if it has no timeout."""
 
 
 @record
@@ -61,10 +61,10 @@ class Read:
 
     @classmethod
     def of(cls, request: ClientQuery, on_answer: OnAnswer, now: float = 0.0) -> "Read":
-        """The read for a client's request. It is timely if only the leader may answer it, as the leader's clock is
-        decisive."""
+        """The read for a client's request. It is `timely` if only the leader may answer it, because the leader's clock
+        decides when keys expire."""
         timeout = (now, request.timeout_s) if request.timeout_s else None
-        return cls(request.query, on_answer, request.consistency in _AT_A_LEADER, timeout)
+        return cls(request.query, on_answer, request.consistency in _NEED_LEADER, timeout)
 
     def __call__(self, answer: Answer) -> None:
         self.on_answer(answer)
@@ -93,7 +93,7 @@ class ReadBatch:
 
 
 class DurationLog:
-    """Is told about the commands and queries that took at least `threshold_s`. This one wants none of them."""
+    """Logs the commands and queries that took at least `threshold_s`. This base class logs nothing."""
 
     threshold_s = inf
 
@@ -105,12 +105,12 @@ class DurationLog:
 
 
 class ReadHolder:
-    """May let confirmed reads wait, while it `is_active`. This one never does."""
+    """Can delay confirmed reads while `is_active` is set. This base class never does."""
 
     is_active = False
 
-    def holds(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
-        """Whether it takes over the read. It then refuses it, or calls `execute` with the last applied index."""
+    def try_hold(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
+        """Returns True if the read is held. It is then refused, or `execute` is called with the last applied index."""
         return False
 
 
@@ -139,7 +139,7 @@ class Applier:
         self._timeout_ms = round(settings.session_timeout_s * 1000)
         self._max_sessions = settings.max_sessions
 
-    def entry_of(self, request: ClientRequest) -> bytes:
+    def encode_command(self, request: ClientRequest) -> bytes:
         """The entry data for `request`. They contain the time, because replicas must not use their own clocks."""
         return CommandEnvelope(
             self._clock.now_ms(),
@@ -150,7 +150,7 @@ class Applier:
             request.in_order,
         ).encode()
 
-    def entry_of_registration(self) -> bytes:
+    def encode_registration(self) -> bytes:
         """The entry data that open a session. They contain the session settings, so that all servers use the same
         ones."""
         return Registration(self._clock.now_ms(), self._timeout_ms, self._max_sessions).encode()
@@ -158,31 +158,37 @@ class Applier:
     def apply(self, committed: Committed) -> Committed | None:
         """Execute consecutive committed entries in order, and answer the waiting clients.
 
-        If so many keys expire before one of them that other work would have to wait, this returns the entries that are
-        left. Pass them to `apply` again in the next turn, and answer no reads before."""
+        Usually returns None. If many keys have to expire before an entry, that takes several turns, and this returns
+        the remaining entries. Pass them to `apply` in the next turn, and answer no reads until then."""
         began = perf_counter()
-        has_mark = committed.first_index + len(committed.entries.data) > self.fingerprints.next_index
-        for run in self.fingerprints.runs(committed) if has_mark else (committed,):
-            rows = zip(run.entries.kinds, run.entries.data, run.tokens or repeat(None), strict=False)
-            for index, (kind, data, token) in enumerate(rows, run.first_index):
+        end_index = committed.first_index + len(committed.entries.data)
+        may_need_fingerprint = end_index > self.fingerprints.next_index
+        runs = self.fingerprints.runs(committed) if may_need_fingerprint else (committed,)
+        for run in runs:
+            callbacks = run.tokens or repeat(None)  # Only the server that proposed an entry has a client to answer.
+            rows = zip(run.entries.kinds, run.entries.data, callbacks, strict=False)
+            for index, (kind, data, on_answer) in enumerate(rows, run.first_index):
                 if kind == _COMMAND:
                     entry_began = perf_counter()
                     outcome = self._sessions.apply(data)
-                    if (took_s := perf_counter() - entry_began) >= self._slow_log.threshold_s:
+                    took_s = perf_counter() - entry_began
+                    if took_s >= self._slow_log.threshold_s:
                         self._slow_log.add_entry(data, took_s)
                 elif kind == EntryKind.REGISTER_CLIENT:
                     outcome = self._sessions.register(index, data)
-                else:
-                    if kind == EntryKind.VERSION:
-                        self._sessions.set_version(int(data))
+                elif kind == EntryKind.VERSION:
+                    self._sessions.set_version(int(data))
                     outcome = NOTHING_TO_DO
-                if outcome is None:
+                else:
+                    outcome = NOTHING_TO_DO
+                if outcome is None:  # Keys are still expiring, so the entry was not applied.
                     self._times.observe(perf_counter() - began)
                     return committed.skip(index - committed.first_index)
                 if self._sessions.error is not None:
                     self._log_error(index)
-                if token is not None:
-                    token(Answer(STATUS_OF[outcome.kind], outcome.response, "", "", outcome.reason, (), index))
+                if on_answer is not None:
+                    # Keyword arguments are slower. The empty fields are only for redirects and batches.
+                    on_answer(Answer(STATUS_OF[outcome.kind], outcome.response, "", "", outcome.reason, (), index))
         self._times.observe(perf_counter() - began)
         return None
 
@@ -231,20 +237,21 @@ class Applier:
         may_wait: bool = True,
         timeout: ReadTimeout = None,
     ) -> None:
-        """Answer these reads; if they `may_wait`, once log time is as good as `now_ms`. If the state machine raises an
-        exception, its state is unchanged, and the node continues."""
+        """Answer these reads. If they `may_wait`, those that need log time to reach `now_ms` wait for an empty entry.
+
+        If the state machine raises an exception, its state is unchanged, and the node continues."""
         query_at = self._sessions.query_at if may_wait else self._sessions.query_locally
         threshold_s = self._slow_log.threshold_s
         began = perf_counter()
-        early: list[QueryWithCallback] = []
-        has_large = False
+        waiting_for_time: list[QueryWithCallback] = []
+        had_large_response = False
         holder = self._holder
         for query, on_answer in reads:
             if holder.is_active:
                 execute = partial(self._answer_each, [(query, on_answer)], now_ms, may_wait=may_wait)
-                if holder.holds(query, on_answer, timeout, execute):
+                if holder.try_hold(query, on_answer, timeout, execute):
                     continue
-            if has_large and _is_discarded(on_answer):
+            if had_large_response and _is_discarded(on_answer):
                 continue
             if type(on_answer) is Postponable and on_answer.is_full():
                 on_answer(POSTPONED)
@@ -258,18 +265,19 @@ class Applier:
                 on_answer(Answer(AnswerStatus.REFUSED, reason=f"{RAISED}{text_of(error)}"))
                 continue
             if response is None:
-                early.append((query, on_answer))
+                waiting_for_time.append((query, on_answer))
             else:
                 on_answer(Answer(_OK, response, "", "", "", (), index))  # Keyword arguments are slower.
-                has_large = has_large or len(response) > _LARGE_BYTES
+                had_large_response = had_large_response or len(response) > _LARGE_BYTES
             ended = perf_counter()
             if ended - began >= threshold_s:
                 self._slow_log.add(query, ended - began)
             began = ended
-        if early:
-            self._request(ClientRequest(b""), partial(self._on_time_advanced, early))
+        if waiting_for_time:
+            self._request(ClientRequest(b""), partial(self._on_time_advanced, waiting_for_time))
 
 
 def _is_discarded(on_answer: OnAnswer) -> bool:
     """Whether the callback belongs to a client that was disconnected because of its unread replies."""
-    return getattr(getattr(on_answer, "__self__", None), "is_discarded", False)
+    slot = getattr(on_answer, "__self__", None)  # For a Redis client, the callback is a method of a `ReplySlot`.
+    return getattr(slot, "is_discarded", False)

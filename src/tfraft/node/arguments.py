@@ -35,7 +35,8 @@ _WHOLE_NUMBERS: Final = ("max_batch_entries", "keep_entries", "snapshot_piece_by
 def check_adapters(server: object, state: object, peers: object, snapshots: object) -> None:
     """Raise SettingError unless these are a Server, a StateManager, a PeerFactory, and a SnapshotStore or None."""
     check_methods("server", server, "Server", _SERVER, may_be_async=True)
-    if not isinstance(address := getattr(server, "address", None), str):
+    address = getattr(server, "address", None)
+    if not isinstance(address, str):
         raise SettingError(f"{type(server).__name__}.address must be a string, not {described(address)}")
     check_methods("state", state, "StateManager", _STATE)
     check_peers("peers", peers)
@@ -45,7 +46,7 @@ def check_adapters(server: object, state: object, peers: object, snapshots: obje
 
 
 def check_membership(server_id: object, leader: object, configuration: object) -> None:
-    """Raise SettingError unless these say who the server is, and how it finds its cluster."""
+    """Raise SettingError unless the id of the server and its initial membership are valid."""
     if not isinstance(server_id, str) or not server_id:
         raise SettingError(f'server_id must be a string such as "n1", not {described(server_id)}')
     if fault := invalid_name_reason("a server id", server_id):
@@ -65,7 +66,9 @@ def check_settings(config: object, settings: object) -> None:
     _check_type("config", config, RaftConfig, "RaftConfig(...)")
     _check_type("settings", settings, NodeSettings, "NodeSettings(...)")
     for name in _WHOLE_NUMBERS:
-        if not isinstance(value := getattr(config, name, getattr(settings, name, 0)), int):
+        owner = config if hasattr(config, name) else settings
+        value = getattr(owner, name, 0)
+        if not isinstance(value, int):
             raise SettingError(f"{name} must be an integer, not {described(value)}")
 
 
@@ -98,9 +101,9 @@ def sessions_for(machine: StateMachine | None, *, has_snapshots: bool) -> Sessio
     return Sessions(own)
 
 
-def _check_type(argument: str, value: object, kind: type, write: str) -> None:
+def _check_type(argument: str, value: object, kind: type, example: str) -> None:
     if value is not None and not isinstance(value, kind):
-        raise SettingError(f"{argument} must be of type {kind.__name__}, not {described(value)}: write {write}")
+        raise SettingError(f"{argument} must be of type {kind.__name__}, not {described(value)}: write {example}")
 
 
 def _check_flag(argument: str, value: object) -> None:

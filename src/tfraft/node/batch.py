@@ -26,9 +26,12 @@ def request_all(batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], No
     """Process the requests of `batch` in order, and call `on_answer` with the combined answer once all are answered."""
     collector = AnswerCollector(batch.requests, on_answer)
     is_full = partial(collector.is_full, on_answer) if type(on_answer) is Postponable else None
-    for position, one in enumerate(batch.requests):
-        add = partial(collector.add, position)
-        request(one, add if is_full is None else Postponable(add, is_full))
+    for position, call in enumerate(batch.requests):
+        add_answer = partial(collector.add, position)
+        if is_full is None:
+            request(call, add_answer)
+        else:
+            request(call, Postponable(add_answer, is_full))
 
 
 class BatchChains:
@@ -43,10 +46,14 @@ class BatchChains:
         self, batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], None], on_answer: OnAnswer
     ) -> None:
         """Like the function `request_all`, but refuses a batch that would overtake an earlier one of its chain."""
+
+        def request_in_chain(call: ClientCall, on_call_answer: OnAnswer) -> None:
+            request(call, partial(self._answer, batch.chain, on_call_answer))
+
         if not batch.chain:
             request_all(batch, request, on_answer)
         elif self._accept(batch):
-            request_all(batch, lambda one, tell: request(one, partial(self._answer, batch.chain, tell)), on_answer)
+            request_all(batch, request_in_chain, on_answer)
         else:
             on_answer(Answer(AnswerStatus.NOT_LEADER))
 
@@ -59,11 +66,14 @@ class BatchChains:
     def _accept(self, batch: ClientBatch) -> bool:
         term = self._raft.current_term
         previous = self._accepted.pop(batch.chain, None)
-        if self._raft.role is not Role.LEADER or (batch.position and previous != (term, batch.position - 1)):
+        if self._raft.role is not Role.LEADER:
+            return False
+        if batch.position and previous != (term, batch.position - 1):
             return False
         self._accepted[batch.chain] = term, batch.position
         if len(self._accepted) > MAX_CHAINS:
-            del self._accepted[next(iter(self._accepted))]
+            oldest_chain = next(iter(self._accepted))
+            del self._accepted[oldest_chain]
         return True
 
 
@@ -87,7 +97,7 @@ class AnswerCollector:
 
     def add(self, position: int, answer: Answer) -> None:
         """Add the answer to the request at `position`."""
-        is_too_much = self._bytes and self._bytes + len(answer.response) > MAX_ANSWERS_BYTES
+        is_too_much = self._bytes > 0 and self._bytes + len(answer.response) > MAX_ANSWERS_BYTES
         if is_too_much and isinstance(self._requests[position], ClientQuery):
             answer = POSTPONED
         self._bytes += len(answer.response)

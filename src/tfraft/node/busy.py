@@ -1,7 +1,7 @@
 """Detects that a node is busy: its event loop computes for a long time without running its timers.
 
 A timer, the *beat*, notes how much processor time the thread of the event loop has used. If that thread has used much
-more since the last beat, and still does, the node is busy. Another thread asks for this with `notice`, and tells the
+more since the last beat, and still does, the node is busy. Another thread polls `notice`, and notifies the
 peers (see `core/busy.py`). So requests pay nothing, and it does not matter what takes the time: a command, a script,
 the conversion of a reply, or garbage collection. A node that is frozen, or whose disk hangs, uses no processor time,
 and is never busy.
@@ -33,7 +33,7 @@ REPEAT_S: Final = 0.1
 """The interval between two notices."""
 SAVED_BYTES_PER_S: Final = 10_000_000
 MAX_SAVE_S: Final = 5.0
-"""A disk is not taken to hang while it could be writing at that rate, for at most this time."""
+"""A save does not count as hanging while it could still be writing at `SAVED_BYTES_PER_S`, for at most this time."""
 _ANY_TERM: Final = 0
 
 
@@ -63,10 +63,12 @@ class BusyWatch:
         self._beat_s = BEAT_S if raft.state.config.election_timeout_s >= 10 * BEAT_S else BEAT_S / 2
         self._processor_time: Callable[[], float] = lambda: 0.0
         self._timer: ScheduledCall | None = None
-        self._beat_at = self._used_at_beat_s = self._used_at_notice_s = 0.0
+        self._beat_at = 0.0
+        self._used_at_beat_s = 0.0
+        self._used_at_notice_s = 0.0
         self._notice_at = -inf
         self.waited_s = 0.0
-        """Time that counts like processor time: another thread adds that of methods of objects, which may sleep."""
+        """Counts in addition to processor time. `MethodTimer` adds the duration of methods, since they may sleep."""
         self.may_notify = False
         """Whether all servers understand notices."""
         self.is_stopped = False
@@ -117,14 +119,17 @@ class BusyWatch:
         used_s = self._processor_time()
         is_busy = self._until_busy_s(used_s) <= 0 and used_s > self._used_at_notice_s
         # A leader that has stepped down is still in its term. Its followers would wait for it, and elect no other.
-        if not (is_busy and self.may_notify) or self._raft.state.leader_id is None or now - self._notice_at < REPEAT_S:
+        has_leader = self._raft.state.leader_id is not None
+        if not (is_busy and self.may_notify and has_leader):
+            return None
+        if now - self._notice_at < REPEAT_S:
             return None
         self._notice_at = now
         self._used_at_notice_s = used_s
         return Busy(self._raft.state.current_term, self._raft.state.server_id, now)
 
     def received(self, notice: Busy) -> Busy:
-        """The notice for the core. If a message of the leader is `still_arriving`, the leader is told to wait, too."""
+        """The notice for the core. If a message of the leader is `still_arriving`, also ask the leader to wait."""
         if notice.term != _ANY_TERM:
             return notice
         raft = self._raft.state

@@ -40,7 +40,8 @@ class DeadlineTimer:
     def _on_timer(self) -> None:
         now = self._loop.time()
         at = self.at
-        self._timer, self.at = None, float("inf")
+        self._timer = None
+        self.at = float("inf")
         if now - at > self._late_s and not self._was_late:
             self._was_late = True
             self.set(now + READ_GRACE_S)

@@ -36,13 +36,16 @@ class Fingerprints:
 
     def runs(self, committed: Committed) -> Iterator[Committed]:
         """Split the entries into runs that end at marks. The caller must apply each run before it requests the next."""
-        while (before := -committed.first_index % self._every) < len(committed.entries):
-            mark = committed.first_index + before
-            yield committed.first(before + 1)
-            committed = committed.skip(before + 1)
+        while True:
+            before_mark = -committed.first_index % self._every  # The number of entries before the next multiple.
+            mark = committed.first_index + before_mark
+            if before_mark >= len(committed.entries):
+                break
+            yield committed.first(before_mark + 1)
+            committed = committed.skip(before_mark + 1)
             if self._is_due(mark):
                 self._begin(mark)
-        self.next_index = committed.first_index + before
+        self.next_index = mark
         if committed.entries:
             yield committed
 
@@ -51,11 +54,14 @@ class Fingerprints:
         waited_s = self._loop.time() - self._began_at
         if self._is_busy or waited_s < self._pause_s:
             return False
-        in_a_pause = int((index - self._last) * self._pause_s / waited_s)
-        return index % (1 << in_a_pause.bit_length()) == 0
+        entries_per_pause = int((index - self._last) * self._pause_s / waited_s)
+        power_of_two = 1 << entries_per_pause.bit_length()
+        return index % power_of_two == 0
 
     def _begin(self, index: int) -> None:
-        self._is_busy, self._last, self._began_at = True, index, self._loop.time()
+        self._is_busy = True
+        self._last = index
+        self._began_at = self._loop.time()
         self._next_step(index, self._sessions.fingerprint())
 
     def _next_step(self, index: int, steps: Generator[None, None, str | None]) -> None:

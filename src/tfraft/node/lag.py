@@ -17,7 +17,7 @@ wait in the same queue, so they show that.
 from collections import deque
 from collections.abc import Callable
 from math import inf
-from typing import Final
+from typing import Final, NamedTuple
 
 from tfraft.core.busy import NOT_SENT, leader_is_busy
 from tfraft.core.messages import ReadIndexReply
@@ -31,7 +31,8 @@ _PAUSE_S: Final = 0.02
 
 
 def outage_after_s(election_timeout_s: float) -> float:
-    """How long it takes to tell an outage from an election: two election timeouts at their longest, at least 1 s."""
+    """How long it takes to distinguish an outage from an election: two election timeouts at their longest, at least 1
+    s."""
     return max(1.0, 4 * election_timeout_s)
 
 
@@ -40,14 +41,22 @@ def saving_s(raft: RaftState, now: float) -> float:
     return 0.0 if raft.save_in_progress is None else now - raft.save_started_at
 
 
+class _Ping(NamedTuple):
+    """An unanswered ping, with the clock and this node's commit index when it was sent."""
+
+    number: int
+    sent_s: float
+    commit_index: int
+
+
 class _LateAnswers:
     """Notices that the answers to pings take `limit_s` or longer, while the leader commits entries."""
 
     def __init__(self, limit_s: float) -> None:
         self._limit_s = limit_s
-        self._clock_s = self._delay_s = 0.0
-        self._pings: deque[tuple[int, float, int]] = deque(maxlen=_KEPT_PINGS)
-        """The number of each unanswered ping, with the clock and our commit index when it was sent."""
+        self._clock_s = 0.0
+        self._delay_s = 0.0
+        self._pings: deque[_Ping] = deque(maxlen=_KEPT_PINGS)
         self._last_number = 0
         self._late_since = inf
 
@@ -60,22 +69,24 @@ class _LateAnswers:
         """How long the last answer took, if it was late; otherwise 0.
 
         Unless `at_once`, it is 0 for a moment longer: after a single large message, a punctual answer follows."""
-        return self._delay_s if self._clock_s - self._late_since >= (0.0 if at_once else self._limit_s / 4) else 0.0
+        grace_s = 0.0 if at_once else self._limit_s / 4
+        late_for_s = self._clock_s - self._late_since
+        return self._delay_s if late_for_s >= grace_s else 0.0
 
     def update(self, raft: RaftState, elapsed_s: float) -> None:
         """Let time pass, and note a new ping."""
         self._clock_s += elapsed_s
         if raft.read_index_requests != self._last_number:
             self._last_number = raft.read_index_requests
-            self._pings.append((raft.read_index_requests, self._clock_s, raft.commit_index))
+            self._pings.append(_Ping(raft.read_index_requests, self._clock_s, raft.commit_index))
 
     def answered(self, reply: ReadIndexReply) -> bool:
-        """Note an answer, after which earlier pings no longer matter. False if it repeats one."""
+        """Note an answer, after which earlier pings no longer matter. Returns False for a duplicate."""
         before = len(self._pings)
-        while self._pings and self._pings[0][0] <= reply.number:
-            _, sent_s, commit_index = self._pings.popleft()
-            self._delay_s = self._clock_s - sent_s
-            is_late = self._delay_s >= self._limit_s and reply.read_index > commit_index
+        while self._pings and self._pings[0].number <= reply.number:
+            ping = self._pings.popleft()
+            self._delay_s = self._clock_s - ping.sent_s
+            is_late = self._delay_s >= self._limit_s and reply.read_index > ping.commit_index
             self._late_since = min(self._late_since, self._clock_s) if is_late else inf
         return len(self._pings) < before
 
@@ -95,13 +106,16 @@ class Lag:
         self._schedule_turn = schedule_turn
         self._pings_regularly = pings_regularly
         self._limit_s = outage_after_s(raft.state.config.election_timeout_s)
-        self._updated_at = self._asked_at = raft.state.now
-        self._term = self._reads_asked = 0
+        self._updated_at = raft.state.now
+        self._asked_at = raft.state.now
+        self._term = 0
+        self._read_index_requests = 0
         self._paused_until = -inf
         self._fresh_at = -inf
         self._goal_index: int | None = None
         """The node is up to date when it has applied this entry."""
-        self._lacking_s = self._saving_s = 0.0
+        self._outdated_s = 0.0
+        self._saving_s = 0.0
         self._unanswered_s: float | None = None
         """For how long it has asked for a read index without getting any; None if it has got one since."""
         self._answers = _LateAnswers(self._limit_s)
@@ -116,22 +130,19 @@ class Lag:
         """Take the current state into account. While the node `is_expiring` many keys in steps, it does not fall
         behind: every server has to do that before the next entry."""
         raft = self._raft.state
-        if (
-            raft.now < self._paused_until
-            and raft.read_index_requests == self._reads_asked
-            and raft.leader_id is not None
-        ):
+        may_skip = raft.now < self._paused_until and raft.leader_id is not None
+        if may_skip and raft.read_index_requests == self._read_index_requests:
             return
         self._measure(raft, is_expiring)
-        self._reads_asked = raft.read_index_requests
-        is_well = self.was_up_to_date and not self.seconds and not self.is_behind
-        self._paused_until = raft.now + _PAUSE_S if is_well else -inf
+        self._read_index_requests = raft.read_index_requests
+        is_healthy = self.was_up_to_date and not self.seconds and not self.is_behind
+        self._paused_until = raft.now + _PAUSE_S if is_healthy else -inf
 
     def _measure(self, raft: RaftState, is_expiring: bool) -> None:
         if raft.role is _LEADER:  # It steps down if its disk hangs, or a majority does not follow.
             self.was_up_to_date = self.was_up_to_date or raft.log.term_at(raft.last_applied) == raft.current_term
             self.seconds = 0.0
-            self._lacking_s = 0.0
+            self._outdated_s = 0.0
             self.is_behind = False
             self._unanswered_s = None
             self._updated_at = raft.now
@@ -144,18 +155,18 @@ class Lag:
             self._fresh_at = raft.fresh_at
             self._goal_index = None if raft.fresh_at == -inf else raft.commit_index
         if self._goal_index is not None and raft.last_applied >= self._goal_index and raft.installing is None:
-            self._lacking_s = 0.0
+            self._outdated_s = 0.0
             self.was_up_to_date = True
             self._goal_index = None
         elif raft.leader_id is None:
             self.was_up_to_date = False
-        else:
-            self._lacking_s += 0.0 if is_expiring else waited_s
+        elif not is_expiring:
+            self._outdated_s += waited_s
         self._saving_s = min(self._saving_s + elapsed_s, saving_s(raft, raft.now))
         self._check_contact(raft, waited_s)
         is_leader_computing = leader_is_busy(raft) and raft.leader_busy_sent_at != NOT_SENT
         self._answers.update(raft, 0.0 if is_leader_computing else elapsed_s)
-        self.seconds = max(self._lacking_s, self._answers.late_s(at_once=self.is_behind))
+        self.seconds = max(self._outdated_s, self._answers.late_s(at_once=self.is_behind))
         self.is_behind = max(self.seconds, self._saving_s, self._unanswered_s or 0.0) >= self._limit_s
 
     def on_read_index(self, reply: ReadIndexReply) -> None:
@@ -174,12 +185,15 @@ class Lag:
             self._unanswered_s += waited_s
         if self._unanswered_s is not None or self._answers.is_late:
             interval_s = raft.config.heartbeat_interval_s
+        elif self._pings_regularly:
+            interval_s = self._limit_s / 2
         else:
-            interval_s = self._limit_s / 2 if self._pings_regularly else inf
+            interval_s = inf
         if raft.pending_read_index is None:
             if raft.now < self._asked_at + interval_s:
                 return
             self._raft.ping_leader()
             self._schedule_turn()
         self._asked_at = raft.now
-        self._unanswered_s = self._unanswered_s or 0.0
+        if self._unanswered_s is None:
+            self._unanswered_s = 0.0

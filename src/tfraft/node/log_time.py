@@ -42,17 +42,18 @@ class LogTime:
         """The deadline for which the timer is set."""
         self._in_flight = False
         self.is_held = False
-        """Whether no commands may be proposed. Call `watch` after a change."""
+        """Whether proposing is paused, as during CLIENT PAUSE. Call `watch` after a change."""
         self.is_outdated = False
         """Whether `watch` must be called even if no entry was applied."""
         self._not_before = loop.time()
 
-    def watch(self, *, leads: bool) -> None:
+    def watch(self, *, is_leader: bool) -> None:
         """Set the timer to the next deadline, or cancel it if this server is not the leader.
 
         Must be called after each turn that applied entries or changed the leader, and if `is_outdated`."""
         self.is_outdated = False
-        deadline_ms = self._machine.next_deadline_ms() if leads and not (self._in_flight or self.is_held) else None
+        may_propose = is_leader and not self._in_flight and not self.is_held
+        deadline_ms = self._machine.next_deadline_ms() if may_propose else None
         if deadline_ms is not None and deadline_ms <= self._machine.time_ms:
             deadline_ms = None  # Log time has already passed it, so an entry would have no effect.
         if deadline_ms != self._deadline_ms:

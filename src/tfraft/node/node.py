@@ -1,15 +1,9 @@
 """RaftNode: one running server of the cluster.
 
-`core.Raft` implements the algorithm without I/O. The node passes messages, requests and timeouts to it, and carries out
-the resulting `Effects` in a *turn*. The first input with effects schedules the turn with `call_soon`, so that all
-inputs that arrive before it runs are processed as one batch. Each turn works in this order:
-
-1. Send the messages that do not depend on the disk, so that followers write in parallel with the leader (§10.2.1).
-2. Start to save the term, the vote and new log entries. Replies that depend on them are sent once they are durable.
-3. Record the end of a repair, after which the server votes again.
-4. Write the received pieces of a snapshot, and start to install a complete one.
-5. Apply the committed entries, and answer their clients.
-6. Answer the reads that the state machine can now serve, then all other finished requests.
+`core.Raft` implements the algorithm without I/O. The node passes messages, requests and timeouts to it. In a *turn*, it
+collects the resulting `Effects`, and `EffectHandler` performs them: it sends messages, saves entries, applies committed
+ones and answers clients. The first input with effects schedules the turn with `call_soon`, so that all inputs that
+arrive before it runs are processed as one batch.
 
 A turn never waits for the network, and uses callbacks instead of tasks. Of the event loop, it needs only a
 `Scheduler`, so that the same node also runs in the simulator.
@@ -22,7 +16,6 @@ import asyncio
 import logging
 import time
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
 from functools import partial
 from random import Random, SystemRandom
 from typing import Final, Self
@@ -30,7 +23,7 @@ from typing import Final, Self
 from tfraft.core.base import Snapshot
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
-from tfraft.core.effects import Effects, Envelope, Save, Saved
+from tfraft.core.effects import Saved
 from tfraft.core.idle import is_idle
 from tfraft.core.messages import AppendEntries, Busy, InstallSnapshot, Message, ReadIndexReply
 from tfraft.core.raft import Raft
@@ -54,6 +47,7 @@ from tfraft.node.batch import BatchChains
 from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
 from tfraft.node.deadline_timer import DeadlineTimer
+from tfraft.node.effect_handler import EffectHandler
 from tfraft.node.lag import Lag
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, open_state
@@ -92,7 +86,7 @@ logger = logging.getLogger(__name__)
 
 OnEvent = Callable[[Event], None]
 _STALE: Final = Consistency.STALE
-"""Looking up a member of an enum is slow."""
+"""An alias for the path of each read: looking up a member of an enum is slow."""
 
 
 class RaftNode:
@@ -134,7 +128,9 @@ class RaftNode:
         self._loop = loop
         self.call_turn: Callable[[Callable[[], None]], object] = loop.call_soon  # See server/replay_pauses.py.
         self._server: Server | None = None
-        self._turn_due = self._leads = self._running = False
+        self._running = False
+        self._is_turn_scheduled = False
+        self._was_leader = False  # At the end of the last turn.
         self._peers = Peers(peers, self.raft.state.address_of, snapshots, loop.time, self._on_server_gone)
         self._timer = DeadlineTimer(loop, config.heartbeat_interval_s, self._tick)
         self._clock = LogClock(wall_clock, loop.time, machine.time_ms, warn)
@@ -148,29 +144,43 @@ class RaftNode:
         self._stale_reads = StaleReads(self.raft.state, loop, self.busy, self.request)
         self._pace = LogPace(self.raft.state, loop)
         self._compaction = None if snapshots is None else self._create_compaction(snapshots, settings)
-        self.service = service_for(self._parts(settings, work_clock or WorkClock()), equipment or Equipment())
+        parts = self._parts_for_service(settings, work_clock or WorkClock())
+        self.service = service_for(parts, equipment or Equipment())
         self._applier = Applier(
             machine, settings, self._clock, self.request, loop, self.service.slow_log, self.service.slow_reads
         )
-        parts = state, machine.machine, self._peers, self._applier, self.service, self._compaction
-        self.counters = Counters(loop.time, *parts, *metrics)
+        self._effect_handler = self._create_effect_handler()
+        metric_sources = [state, machine.machine, self._peers, self._applier, self.service, self._compaction, *metrics]
+        self.counters = Counters(loop.time, *metric_sources)
         self.reports = ServerReports(loop.time())
 
     def _create_compaction(self, snapshots: SnapshotStore, settings: NodeSettings) -> Compaction:
         return Compaction(
-            snapshots,
-            self._state,
-            self._machine,
-            self.raft,
-            settings,
-            self._events,
-            self._loop,
-            self._schedule_turn,
-            self._fail,
-            self._pace,
+            store=snapshots,
+            state=self._state,
+            machine=self._machine,
+            raft=self.raft,
+            settings=settings,
+            events=self._events,
+            loop=self._loop,
+            schedule_turn=self._schedule_turn,
+            fail=self._fail,
+            pace=self._pace,
         )
 
-    def _parts(self, settings: NodeSettings, work_clock: Callable[[], float]) -> NodeParts:
+    def _create_effect_handler(self) -> EffectHandler:
+        return EffectHandler(
+            node=self,
+            service=self.service,
+            state=self._state,
+            applier=self._applier,
+            repair=self._repair,
+            compaction=self._compaction,
+            after_save=self._schedule_turn_unless_idle,
+            fail=self._fail,
+        )
+
+    def _parts_for_service(self, settings: NodeSettings, work_clock: Callable[[], float]) -> NodeParts:
         return NodeParts(
             raft=self.raft,
             sessions=self._machine,
@@ -212,7 +222,7 @@ class RaftNode:
 
         Without data, there are three ways to start. With `leader`, the server bootstraps a cluster of which it is the
         only member; others join with `AddServer`. With `configuration`, it is one of these voters, which must all be
-        started with the same one. With neither, it waits for a leader, and never starts an election before (§4.4).
+        started with the same one. With neither, it starts no election until a leader has added it (§4.4).
 
         Without `snapshots`, the log grows without limit. With `repair`, a damaged log is set aside, and the server
         restores its data from the others before it votes again; this is impossible for the only server of a cluster.
@@ -228,9 +238,16 @@ class RaftNode:
         try:
             initial = await listener.bootstrap(server_id) if leader else configuration
             opened = await open_state(state, snapshots, sessions, initial, repair=repair)
-            config, rng = config or RaftConfig(), rng or Random(SystemRandom().getrandbits(64))
             node = cls(
-                *(server_id, opened.saved, state, peers, sessions, config, rng, loop, observe),
+                server_id=server_id,
+                saved=opened.saved,
+                state=state,
+                peers=peers,
+                machine=sessions,
+                config=config or RaftConfig(),
+                rng=rng or Random(SystemRandom().getrandbits(64)),
+                loop=loop,
+                observe=observe,
                 settings=settings,
                 snapshots=snapshots,
                 latest=opened.latest,
@@ -260,9 +277,8 @@ class RaftNode:
     def start(self, damage: str = "") -> None:
         """Start the election timer and accept input. `damage` describes data that the disk has lost."""
         self._running = True
-        self._events.report(
-            EventKind.STARTED, f"{self.server_id} started with {self.raft.state.log.last_index} entries"
-        )
+        last_index = self.raft.state.log.last_index
+        self._events.report(EventKind.STARTED, f"{self.server_id} started with {last_index} entries")
         self._schedule_turn()
         self._repair.start(damage)
 
@@ -272,11 +288,11 @@ class RaftNode:
         """Process a message from another server (see `ports.Handler`)."""
         if not self._running:
             return
-        if self._pace.is_active and (
-            (self._is_stuck and type(message) in (AppendEntries, InstallSnapshot))
-            or self._pace.takes(message, partial(self.receive, message, on_reply))
-        ):
-            return
+        if self._pace.is_active:  # A snapshot is in progress, and limits the growth of the log.
+            if self._is_stuck and type(message) in (AppendEntries, InstallSnapshot):
+                return
+            if self._pace.try_hold(message, partial(self.receive, message, on_reply)):
+                return
         self._peers.received(message, on_reply)
         try:
             if type(message) is AppendEntries:
@@ -304,25 +320,25 @@ class RaftNode:
         if not self._running or self._shutdown.is_drained:
             on_answer(Answer(AnswerStatus.NOT_LEADER, reason=f"{self.server_id} is stopped"))
             return
-        if self._pace.is_active and self._pace.takes(request, partial(self.request, request, on_answer)):
+        if self._pace.is_active and self._pace.try_hold(request, partial(self.request, request, on_answer)):
             return
         try:
             match request:
                 case ClientRequest():
-                    self._write(request, on_answer)
+                    self._propose_write(request, on_answer)
                 case ClientQuery(query) if query.startswith(self.service.own_queries):
                     self.service.query(request, on_answer)
                 case ClientQuery(_, consistency, max_staleness_s, witness):
-                    if consistency is _STALE and not max_staleness_s:  # No state is known to be that fresh.
-                        consistency = Consistency.FOLLOWER
-                    if consistency is _STALE and self._stale_reads.holds(request, on_answer):
+                    if consistency is _STALE and not max_staleness_s:
+                        consistency = Consistency.FOLLOWER  # Only a read index can guarantee a staleness of 0.
+                    if consistency is _STALE and self._stale_reads.try_hold(request, on_answer):
                         return
                     now = self._loop.time()
                     self.raft.query(Read.of(request, on_answer, now), now, consistency, max_staleness_s, witness)
                 case ClientBatch():
                     self.batches.request_all(request, self.request, on_answer)
                 case RegisterClient():
-                    self.service.register(self._applier.entry_of_registration(), on_answer)
+                    self.service.register(self._applier.encode_registration(), on_answer)
                 case TransferLeadership():
                     self.raft.transfer_leadership(request, on_answer)
                 case PubSub():
@@ -345,37 +361,41 @@ class RaftNode:
         else:
             batch(Answer(AnswerStatus.NOT_LEADER, reason=f"{self.server_id} is stopped"))
 
-    def _write(self, request: ClientRequest, on_answer: OnAnswer) -> None:
-        """Propose a write, if the service admits it. Unless this server leads, the core refuses it."""
+    def _propose_write(self, request: ClientRequest, on_answer: OnAnswer) -> None:
+        """Propose a write, if the service admits it. The core refuses it if this server is not the leader."""
         if self.raft.state.role is Role.LEADER:
-            if (admitted := self.service.admit(request, on_answer)) is None:
+            admitted = self.service.admit(request, on_answer)
+            if admitted is None:
                 return
             request, on_answer = admitted
-        self.raft.propose(self._applier.entry_of(request), on_answer)
+        self.raft.propose(self._applier.encode_command(request), on_answer)
 
     def hold_log_time(self, is_held: bool) -> None:
-        """Begin or end a time in which this server adds no entries just to let keys expire, as for CLIENT PAUSE."""
+        """Pause or resume the entries that this server adds only to let keys expire. CLIENT PAUSE uses this."""
         self._log_time.is_held = is_held
-        self._log_time.watch(leads=self._leads and self._running)
+        self._log_time.watch(is_leader=self._was_leader and self._running)
 
     # --- The turn ---
 
     def _schedule_turn(self) -> None:
-        if not self._turn_due:
-            self._turn_due = True
-            self.call_turn(self._turn)
+        if not self._is_turn_scheduled:
+            self._is_turn_scheduled = True
+            self.call_turn(self._run_turn)
 
     def _schedule_turn_unless_idle(self) -> None:
-        if not self._turn_due and (self.service.pending_writes or not is_idle(self.raft.state)):
+        if self._is_turn_scheduled:
+            return
+        if self.service.pending_writes or not is_idle(self.raft.state):
             self._schedule_turn()
 
-    def _turn(self) -> None:
-        self._turn_due = False
+    def _run_turn(self) -> None:
+        """Handle the effects of all input since the last turn, update the other parts, and set the timers."""
+        self._is_turn_scheduled = False
         if not self._running:
             return
         try:
             self.service.before_turn(is_stopping=self._shutdown.is_drained)
-            effects = self._carry_out(self.raft.take_effects())
+            effects = self._effect_handler.handle(self.raft.take_effects())
             raft = self.raft.state
             self.service.after_effects()
             self.lag.update(is_expiring=self._machine.is_advancing)
@@ -390,75 +410,27 @@ class RaftNode:
             self._stop_if_removed()
             if raft.commit_index > raft.last_applied and raft.installing is None:
                 self._schedule_turn()  # There are more entries to apply than one turn may take.
-            if self._running:
+            if self._running:  # The steps above may have stopped the node.
                 deadline = self.raft.deadline
-                leads = raft.role is Role.LEADER
                 if deadline < self._timer.at:
                     self._timer.set(deadline)
-                # Applied entries can change the next deadline of the state machine.
-                is_moved = effects.committed is not None or self._log_time.is_outdated
-                if leads is not self._leads or (leads and is_moved):
-                    self._leads = leads
-                    self._log_time.watch(leads=leads)
+                is_leader = raft.role is Role.LEADER
+                next_expiry_may_differ = effects.committed is not None or self._log_time.is_outdated
+                if is_leader != self._was_leader or (is_leader and next_expiry_may_differ):
+                    self._was_leader = is_leader
+                    self._log_time.watch(is_leader=is_leader)
         except BaseException as error:
             self._fail_after_exception(error)
             raise
 
-    def _carry_out(self, effects: Effects) -> Effects:
-        """Carry out the effects in the order of their fields, as `Effects` requires.
-
-        Returns those that were carried out: the last entries and the reads may be left for the next turn."""
-        if effects.messages:
-            self._peers.send(effects.messages)
-        if effects.save is not None:
-            self._save(effects.save, effects.replies)
-        elif effects.replies:
-            self._peers.send(effects.replies)
-        if effects.repaired:
-            self._repair.repaired()
-        compaction = self._compaction
-        if compaction is not None and (effects.pieces or effects.installed is not None):
-            compaction.received(effects)
-        committed = effects.committed
-        if committed is not None:
-            self.service.before_applying()
-            unapplied = self._applier.apply(committed)
-            if unapplied is not None:
-                self.raft.requeue(unapplied, effects.reads)
-                committed = committed.first(unapplied.first_index - committed.first_index)
-                effects = replace(effects, committed=committed, reads=[])
-            if compaction is not None:
-                compaction.applied(committed)
-        for reads in effects.reads:
-            assert reads.read_index <= self.raft.state.last_applied, "the read index must be applied first"
-            self._applier.answer(reads, self.raft.state.last_applied)
-        for settled in effects.settled:
-            settled.token(settled.answer)
-        return effects
-
-    def _save(self, save: Save, replies: list[Envelope]) -> None:
-        def on_saved(error: TfRaftError | None) -> None:
-            if not self._running:
-                return
-            if error is not None:
-                self._fail(error)
-                return
-            self.raft.saved(save.current_term, save.last_index)
-            self._peers.send(replies)
-            self._schedule_turn_unless_idle()
-
-        self.busy.on_save(save)
-        self._state.save(save, on_saved)
-        if replies:
-            self._state.wait()
-
     def _tick(self, now: float) -> None:
+        """Let the core check its election and heartbeat timeouts. The timer calls this at the core's deadline."""
         self.busy.catch_up(now)
         self.busy.check_save()
         self.raft.tick(now)
-        if self._leads and self._is_stuck:
+        if self._was_leader and self._is_stuck:
             self.raft.transfer_leadership(TransferLeadership(), None)
-        if self.lag.is_behind:  # What waits for entries to be applied is better asked at another server.
+        if self.lag.is_behind:  # Reads would wait for a long time here, so their clients should try another server.
             self.raft.refuse_reads()
         self.service.tick(now, is_behind=self.lag.is_behind)
         self._schedule_turn()
@@ -470,7 +442,7 @@ class RaftNode:
     # --- Shutdown ---
 
     def _fail(self, error: TfRaftError) -> None:
-        """Stop at once, as the disk has failed. Only durable data have been acknowledged, and this remains so."""
+        """Stop at once, as the disk has failed. Nothing that is not durable is acknowledged."""
         self._events.report(EventKind.STORAGE_FAILED, f"{self.server_id} stops: {error}", "§3.8")
         self._shutdown.failure = self._shutdown.failure or error
         self.halt()
@@ -495,6 +467,7 @@ class RaftNode:
         if not self._running:
             return
         self._running = False
+        self._effect_handler.stop()
         if self._compaction is not None:
             self._compaction.stop()
         self._timer.cancel()
@@ -553,11 +526,19 @@ class RaftNode:
     # --- Status, snapshots and log ---
 
     def status(self, *, metrics: bool = True) -> NodeStatus:
-        """The current status. Without `metrics` it also lacks the setup: both are slow, because they use the disk."""
+        """The current status. Unless `metrics` is set, it omits the metrics and the setup checks, which are slow."""
         samples = self.counters.samples() if metrics else ()
-        local = self._peers.heard_s(), self._clock, self._applier.fingerprints.by_index, self.lag
-        hanging_s = 0.0 if self._compaction is None else self._compaction.watch.hanging_s
-        status = self.service.added_to(status_of(self.raft.state, self._loop.time(), samples, *local, hanging_s))
+        status = status_of(
+            self.raft.state,
+            heard_s=self._peers.heard_s(),
+            snapshot_hanging_s=0.0 if self._compaction is None else self._compaction.watch.hanging_s,
+            now=self._loop.time(),
+            metrics=samples,
+            clock=self._clock,
+            fingerprints=self._applier.fingerprints.by_index,
+            lag=self.lag,
+        )
+        status = self.service.added_to(status)
         return self.reports.added_to(status, self._loop.time()) if metrics else status
 
     @property
@@ -576,13 +557,13 @@ class RaftNode:
             on_taken(Unavailable(f"{self.server_id} {why}"))
             return
 
-        def on_moment(answer: Answer) -> None:
+        def on_read_index_applied(answer: Answer) -> None:
             if answer.status is AnswerStatus.OK:
                 compaction.take_now(on_taken)
             else:
                 on_taken(Unavailable(answer.reason or f"{self.server_id} has no leader that could confirm it"))
 
-        self.raft.query(Read(None, on_moment), self._loop.time(), Consistency.FOLLOWER)
+        self.raft.query(Read(None, on_read_index_applied), self._loop.time(), Consistency.FOLLOWER)
         self._schedule_turn()
 
     def read_snapshot(self, snapshot: Snapshot) -> Iterator[bytes]:

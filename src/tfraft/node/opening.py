@@ -65,7 +65,8 @@ async def open_state(
             if await asyncio.to_thread(state.is_alone):
                 raise CorruptState(f"{damage}. {_ALONE}") from damage
             await asyncio.to_thread(set_aside, state, snapshots)
-            opened = replace(await asyncio.to_thread(load, state, snapshots, sessions), damage=str(damage))
+            opened = await asyncio.to_thread(load, state, snapshots, sessions)
+            opened = replace(opened, damage=str(damage))
         if opened.saved == Saved():
             opened = replace(opened, saved=await save_initial_state(state, initial))
     except BaseException:
@@ -175,7 +176,8 @@ def check_consistency(saved: Saved | None, latest: Snapshot | None) -> None:
     """Raise CorruptState if the log or the snapshot is missing: a server must not forget its votes and entries."""
     if saved is None and latest is not None:
         raise CorruptState(f"there is a snapshot through index {latest.base.index}, but the log is lost")
-    if saved is not None and saved.base.index > (latest.base.index if latest else 0):
+    snapshot_index = latest.base.index if latest else 0
+    if saved is not None and saved.base.index > snapshot_index:
         raise CorruptState(f"the log begins after index {saved.base.index}, but the snapshot of what is before is lost")
 
 

@@ -49,7 +49,11 @@ def check_machine(machine: object, *, needs_all: bool = False) -> None:
     """Raise SettingError, which names the method, if a node could not call a method of `machine`.
 
     Unless it `needs_all`, only `apply` must exist: a first sketch can run without queries and snapshots."""
-    used = {name: one for name, one in _METHODS.items() if needs_all or name == "apply" or hasattr(machine, name)}
+    used = {
+        name: parameters
+        for name, parameters in _METHODS.items()
+        if needs_all or name == "apply" or hasattr(machine, name)
+    }
     check_methods("machine", machine, "StateMachine", used)
     for name in ("apply", "query", "restore"):
         if inspect.isgeneratorfunction(getattr(machine, name, None)):
@@ -184,9 +188,9 @@ class OwnMachine:
         except (*FATAL, GeneratorExit, TfRaftError):
             raise
         except BaseException as error:
-            method = f"{self._name}.{'restore' if self._restoring is None else 'restoring'}"
+            method = "restore" if self._restoring is None else "restoring"
             remedy = "The snapshot is unchanged: correct the method, and start the node again"
-            raise DataError(f"{method} has failed: {text_of(error)}. {remedy}") from error
+            raise DataError(f"{self._name}.{method} has failed: {text_of(error)}. {remedy}") from error
 
     # --- Time ---
 
@@ -253,15 +257,25 @@ class OwnMachine:
 
 
 def _without_exit(method: Callable[[bytes], object], data: bytes) -> object:
-    """`sys.exit()`, as in argparse, would stop all servers. That of a signal handler concerns only this one."""
+    """Call `method`, and turn its `sys.exit()`, as in argparse, into an error: it would stop all servers.
+
+    The `sys.exit()` of a signal handler is passed on, because it concerns only this server."""
     try:
         return method(data)
     except SystemExit as error:
-        values = [one for frame, _ in walk_tb(error.__traceback__) for one in frame.f_locals.values()]
-        values += [one for packed in values if type(packed) is tuple for one in packed]
-        if any(type(one) is FrameType for one in values):  # A handler gets the frame that it has interrupted.
+        if _is_from_signal_handler(error):
             raise
         raise RuntimeError(f"it has called sys.exit({error.code!r})") from error
+
+
+def _is_from_signal_handler(error: SystemExit) -> bool:
+    """A handler is recognized by its argument: the frame that it has interrupted. That may be inside `*args`."""
+    for frame, _ in walk_tb(error.__traceback__):
+        for variable in frame.f_locals.values():
+            values = variable if type(variable) is tuple else (variable,)
+            if any(type(value) is FrameType for value in values):
+                return True
+    return False
 
 
 def _discard(result: object) -> bool:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import get_args
+from typing import NamedTuple, get_args
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Envelope
@@ -12,6 +12,11 @@ from tfraft.node.snapshotting.snapshots import send_piece
 from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore, notify_when_gone
 
 REPLIES = get_args(Reply)
+
+
+class _AddressedConnection(NamedTuple):
+    address: str
+    connection: PeerConnection
 
 
 class Peers:
@@ -32,7 +37,7 @@ class Peers:
         self._connect = connect
         self._address_of = address_of
         self._snapshots = snapshots
-        self._peers: dict[ServerId, tuple[str, PeerConnection]] = {}
+        self._peers: dict[ServerId, _AddressedConnection] = {}
         self._retired: list[PeerConnection] = []
         self._reported_addresses: dict[ServerId, str] = {}
         self._reply_callbacks: dict[ServerId, OnReply] = {}
@@ -57,7 +62,8 @@ class Peers:
         """Send each message to its server. Pieces of a snapshot are sent after their data have been read."""
         for server, message in envelopes:
             if server in self._reply_callbacks and isinstance(message, REPLIES):
-                self._reply_callbacks.pop(server)(message)
+                on_reply = self._reply_callbacks.pop(server)
+                on_reply(message)
             elif type(message) is InstallSnapshot:
                 assert self._snapshots is not None, "a log is compacted only where snapshots are kept"
                 send_piece(self._snapshots, message, partial(self._send_one, server))
@@ -68,12 +74,14 @@ class Peers:
         """The connection to the address in the configuration, or else to the one that the server has reported."""
         address = self._address_of(server) or self._reported_addresses.get(server, "")
         known = self._peers.get(server)
-        if known is None or known[0] != address:
-            if known is not None:
-                self._retired.append(known[1])
-            known = self._peers[server] = address, self._connect(server, address)
-            notify_when_gone(known[1], partial(self._report_gone, server, address))
-        return known[1]
+        if known is not None:
+            if known.address == address:
+                return known.connection
+            self._retired.append(known.connection)
+        connection = self._connect(server, address)
+        self._peers[server] = _AddressedConnection(address, connection)
+        notify_when_gone(connection, partial(self._report_gone, server, address))
+        return connection
 
     def samples(self) -> Iterator[Sample]:
         """The metrics of the connections."""
@@ -87,11 +95,13 @@ class Peers:
 
     async def close(self) -> None:
         """Close all connections."""
-        for peer in [*self._retired, *(peer for _, peer in self._peers.values())]:
-            await peer.close()
+        current = [peer.connection for peer in self._peers.values()]
+        for connection in self._retired + current:
+            await connection.close()
 
     def _report_gone(self, server: ServerId, address: str) -> None:
-        if self._open and self._peers[server][0] == address:  # A server that has moved is gone from its old address.
+        # Ignore the old address of a server that has moved.
+        if self._open and self._peers[server].address == address:
             self._on_gone(server)
 
     def _send_one(self, server: ServerId, message: Message) -> None:

@@ -4,8 +4,8 @@ A thousand short reads are confirmed together, and each may have a reply of mega
 `Postponable` callback with each read. If it `is_full` when the read is due, the node answers `POSTPONED` instead. The
 network server asks again when the client has read its replies.
 
-Of a batch, only the first reads may have room. The others get the same answer, which the client takes for "not
-executed", and sends them again.
+In a batch, there may be room only for the replies to the first reads. The others get `POSTPONED`, which means "not
+executed" to the client, so it sends them again.
 """
 
 from collections.abc import Callable
@@ -36,5 +36,5 @@ class Postponable:
 def only_reads(request: NodeRequest) -> bool:
     """Whether this is a read, or a batch of them."""
     if type(request) is ClientBatch:
-        return all(type(one) is ClientQuery for one in request.requests)
+        return all(type(call) is ClientQuery for call in request.requests)
     return type(request) is ClientQuery

@@ -40,17 +40,17 @@ class GracefulShutdown:
         self.failure: TfRaftError | None = None
         """The error that has halted the node, if any."""
 
-    async def run(self, patience_s: float) -> None:
-        """Transfer leadership, and wait for up to `patience_s` until all proposals of this server are decided.
+    async def run(self, timeout_s: float) -> None:
+        """Transfer leadership, and wait for up to `timeout_s` until all proposals of this server are decided.
 
-        Returns at once if this server is not the leader. Clients of undecided proposals learn that the outcome is
-        unknown."""
+        Returns at once if this server is not the leader. Proposals that remain undecided are answered with an unknown
+        outcome."""
         state = self._raft.state
         if state.role is not Role.LEADER or not state.others:
             return
         if state.transfer is None:
             self._raft.transfer_leadership(TransferLeadership(), lambda answer: None)
-        await self._wait(is_handed_over, patience_s)
+        await self._wait(is_handed_over, timeout_s)
 
     async def drain(self, server: Server | None) -> None:
         """Answer the requests in progress, and reject new ones. Returns after `DRAIN_S` at the latest.
@@ -78,13 +78,13 @@ class GracefulShutdown:
         else:
             halt()
 
-    async def _wait(self, is_done: Callable[[RaftState], bool], patience_s: float) -> None:
+    async def _wait(self, is_done: Callable[[RaftState], bool], timeout_s: float) -> None:
         self._is_done = is_done
         self._done = asyncio.get_running_loop().create_future()
         self.is_waiting = True
         self._schedule_turn()
         with suppress(TimeoutError):
-            async with asyncio.timeout(patience_s):
+            async with asyncio.timeout(timeout_s):
                 await self._done
 
     def after_turn(self) -> None:
@@ -105,8 +105,8 @@ def is_handed_over(state: RaftState) -> bool:
 
 def has_open_requests(state: RaftState) -> bool:
     """Whether any proposals or reads of this server are unanswered."""
-    proposed = state.proposals or state.orphans or state.delayed_proposals
-    read = (
-        state.reads_waiting or state.open_rounds or state.confirmed or state.follower_reads or state.pending_read_index
-    )
-    return bool(proposed or read)
+    if state.proposals or state.orphans or state.delayed_proposals:
+        return True
+    if state.reads_waiting or state.open_rounds or state.confirmed:
+        return True
+    return bool(state.follower_reads or state.pending_read_index)

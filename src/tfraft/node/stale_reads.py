@@ -25,7 +25,7 @@ ELECTION_FACTOR: Final = 2
 
 
 class StaleReads:
-    """The rests of one node. `request` passes a read to the node again."""
+    """Holds the stale reads of one node while it rests. `request` passes a read to the node again."""
 
     def __init__(
         self, raft: RaftState, loop: Scheduler, busy: BusyWatch, request: Callable[[ClientQuery, OnAnswer], None]
@@ -36,13 +36,15 @@ class StaleReads:
         self._request = request
         self._longest_wait_s = LONGEST_WAIT_TIMEOUTS * raft.config.election_timeout_s
         self._held: list[tuple[ClientQuery, OnAnswer]] = []
-        self._held_since = self._admitted_at = self._rests_since = -inf
+        self._held_since = -inf
+        self._admitted_at = -inf
+        self._rests_since = -inf
         self._busy_s = 0.0
         self._is_releasing = False
         busy.on_busy = self._begin_rest
 
-    def holds(self, read: ClientQuery, on_answer: OnAnswer) -> bool:
-        """Whether this stale read has to wait. It is then requested again later, or refused."""
+    def try_hold(self, read: ClientQuery, on_answer: OnAnswer) -> bool:
+        """Returns True if this stale read has to wait. It is then requested again later, or refused."""
         now = self._loop.time()
         if not self._is_releasing:
             self._busy.catch_up_if_late(now)
@@ -61,8 +63,8 @@ class StaleReads:
         self._held = []
         self._is_releasing = True
         try:
-            for read in held:
-                self._request(*read)
+            for read, on_answer in held:
+                self._request(read, on_answer)
         finally:
             self._is_releasing = False
 

@@ -15,7 +15,7 @@ class WorkClock:
 
     def __init__(self) -> None:
         self.waited_s = 0.0
-        """Time that counts in addition: that of methods of replicated objects, which may sleep."""
+        """Counts in addition to processor time. `MethodTimer` adds the duration of methods, since they may sleep."""
         self._used_s = 0.0
         self._valid_until = -inf
 

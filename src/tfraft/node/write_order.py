@@ -20,7 +20,7 @@ _UNDECIDED: Final = Answer(AnswerStatus.NOT_LEADER, reason="other requests of th
 
 
 class WriteOrder:
-    """The check of one leader."""
+    """Checks the order of the writes that a leader receives."""
 
     def __init__(self, raft: RaftState, sessions: Sessions) -> None:
         self._raft = raft
@@ -44,15 +44,22 @@ class WriteOrder:
                 return _UNDECIDED if is_logged else Answer(AnswerStatus.REFUSED, reason=OVERTAKEN)
             if self._highest.get(client_id, number) >= number:
                 self._highest[client_id] = max(self._unapplied(client_id), default=0)
-            if self._highest[client_id] > number:  # That one may be refused, or follow a copy of this one.
+            if self._highest[client_id] > number:  # The later write may yet be refused, or follow a copy of this one.
                 return _UNDECIDED
         if client_id in self._highest:
             self._highest[client_id] = max(self._highest[client_id], number)
         return None
 
     def _unapplied(self, client_id: int) -> list[int]:
+        """The sequence numbers of this client's writes that are proposed, but not yet applied."""
         raft = self._raft
         logged = raft.log.batch(raft.last_applied + 1, raft.log.last_index, sys.maxsize)
-        entries = [*((entry.kind, entry.data) for entry in logged), *(one[:2] for one in raft.delayed_proposals)]
-        numbers = (numbers_in(data) for kind, data in entries if kind is EntryKind.COMMAND)
-        return [pair[1] for pair in numbers if pair[:1] == (client_id,)]
+        entries = [(entry.kind, entry.data) for entry in logged]
+        entries += [(kind, data) for kind, data, *_ in raft.delayed_proposals]
+        sequence_nums = []
+        for kind, data in entries:
+            if kind is EntryKind.COMMAND:
+                numbers = numbers_in(data)  # The client id and the sequence number, if the entry has them.
+                if numbers and numbers[0] == client_id:
+                    sequence_nums.append(numbers[1])
+        return sequence_nums

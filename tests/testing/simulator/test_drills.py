@@ -49,7 +49,7 @@ def test_gateway_that_waits_for_a_frozen_leader_is_detected(monkeypatch):
 
 
 def test_stale_reads_that_prevent_an_election_are_detected(monkeypatch):
-    monkeypatch.setattr(StaleReads, "holds", lambda *_: False)
+    monkeypatch.setattr(StaleReads, "try_hold", lambda *_: False)
     assert broken_rule(monkeypatch, Drills._crash_among_stale_reads) == "a healthy majority elects a leader"
 
 

@@ -1,6 +1,5 @@
 """The metrics of a node. They are updated in every turn as plain numbers, and formatted only on request."""
 
-import operator
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
@@ -34,7 +33,7 @@ class Histogram:
 
     def add(self, other: "Histogram") -> None:
         """Add the durations of another histogram."""
-        self.counts = list(map(operator.add, self.counts, other.counts))
+        self.counts = [own + added for own, added in zip(self.counts, other.counts, strict=True)]
         self.sum_s += other.sum_s
 
     @property
@@ -89,7 +88,8 @@ class Counters:
             # If some entries in a turn have a waiting client, all are counted: the others are too few to check each.
             self._proposals["committed"] += len(effects.committed.tokens)
         for settled in effects.settled:
-            self._proposals[_OUTCOMES.get(settled.answer.status, "rejected")] += 1
+            outcome = _OUTCOMES.get(settled.answer.status, "rejected")
+            self._proposals[outcome] += 1
         self._proposals_in_flight = len(raft.proposals) + len(raft.delayed_proposals)
         self._time_commits(raft)
         if raft.role is not self._role or raft.leader_id != self._leader:
@@ -117,7 +117,8 @@ class Counters:
             self._timed_index = 0
         elif not self._timed_index:
             if raft.log.last_index > raft.commit_index:
-                self._timed_index, self._timed_at = raft.log.last_index, self._time()
+                self._timed_index = raft.log.last_index
+                self._timed_at = self._time()
         elif raft.commit_index >= self._timed_index:
             self._commit_times.observe(self._time() - self._timed_at)
             self._timed_index = 0
@@ -126,6 +127,7 @@ class Counters:
         if raft.leader_id not in (None, self._leader):
             self._leader_changes += 1
         if self._role is Role.CANDIDATE and raft.role is not Role.CANDIDATE:
-            self._elections["won" if raft.role is Role.LEADER else "lost"] += 1
+            outcome = "won" if raft.role is Role.LEADER else "lost"
+            self._elections[outcome] += 1
         self._role = raft.role
         self._leader = raft.leader_id or self._leader

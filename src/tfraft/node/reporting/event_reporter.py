@@ -62,7 +62,8 @@ class EventReporter:
         if not changed and raft.leader_id == self._leader and raft.configuration_index == self._configuration_index:
             return
         has_new_leader = raft.leader_id not in (self._leader, raft.server_id)
-        if raft.leader_id is not None and (has_new_leader or (changed and raft.role is Role.FOLLOWER)):
+        became_follower = changed and raft.role is Role.FOLLOWER
+        if raft.leader_id is not None and (has_new_leader or became_follower):
             self.report(EventKind.FOLLOWER, *sentences.on_new_leader(raft))
         if raft.configuration_index != self._configuration_index:
             self.report(EventKind.CONFIGURATION, *sentences.on_configuration(raft))

@@ -74,7 +74,9 @@ def used_bytes() -> int:
 def _used_in_c_heap() -> int:
     if not hasattr(_PROGRAM, "mallinfo2"):
         return 0
-    info = ctypes.CFUNCTYPE(_HeapInfo)(("mallinfo2", _PROGRAM))()
+    prototype = ctypes.CFUNCTYPE(_HeapInfo)
+    mallinfo2 = prototype(("mallinfo2", _PROGRAM))
+    info = mallinfo2()
     return int(info.hblkhd + info.uordblks)
 
 
@@ -84,8 +86,10 @@ def _used_in_python_heap() -> int:
         return 0
     text = ctypes.create_string_buffer(16 * 1024)
     pointer = ctypes.c_void_p
-    open_text = ctypes.CFUNCTYPE(pointer, pointer, ctypes.c_size_t, ctypes.c_char_p)(("fmemopen", _PROGRAM))
-    if not (stream := open_text(text, len(text), b"w")):
+    prototype = ctypes.CFUNCTYPE(pointer, pointer, ctypes.c_size_t, ctypes.c_char_p)
+    fmemopen = prototype(("fmemopen", _PROGRAM))
+    stream = fmemopen(text, len(text), b"w")
+    if not stream:
         return 0
     ctypes.pythonapi["_PyObject_DebugMallocStats"](pointer(stream))
     _PROGRAM.fclose(pointer(stream))

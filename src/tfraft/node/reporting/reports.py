@@ -14,7 +14,7 @@ class ServerReports:
         self._started_at = started_at
         self.setup_checks: list[Callable[[], Iterable[SetupProblem]]] = []
         self.shared_settings: Callable[[], dict[str, str]] = dict
-        self.why_not_ready: Callable[[], str] = str
+        self.why_not_ready: Callable[[], str] = lambda: ""
         self.unreached_at: dict[ServerId, float] = {}
         """When the last attempt to connect began, for each voter at which it has failed."""
 

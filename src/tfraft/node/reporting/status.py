@@ -233,7 +233,7 @@ def status_of(
         commit_index=raft.commit_index,
         last_applied=raft.last_applied,
         voters=dict(configuration.voters),
-        peers=[peer_status(server, one, now) for server, one in raft.progress.items()],
+        peers=[peer_status(server, progress, now) for server, progress in raft.progress.items()],
         learners=dict(configuration.learners),
         old_voters=dict(configuration.old_voters),
         removed=list(configuration.removed),
@@ -260,13 +260,14 @@ def status_of(
 def peer_status(server: ServerId, progress: Progress, now: float) -> PeerStatus:
     """The leader's view of this server at loop time `now`."""
     sending = progress.sending
+    answered_s = progress.heard_at - progress.acked_sent_at if progress.acked_sent_at > 0 else None
     return PeerStatus(
-        server,
-        progress.match_index,
-        progress.next_index,
-        len(progress.inflight),
-        now - progress.heard_at,
-        progress.heard_at - progress.acked_sent_at if progress.acked_sent_at > 0 else None,
+        server_id=server,
+        match_index=progress.match_index,
+        next_index=progress.next_index,
+        inflight=len(progress.inflight),
+        heard_s=now - progress.heard_at,
+        answered_s=answered_s,
         snapshot_sent=sending.acked if sending else 0,
         snapshot_bytes=sending.snapshot.size_bytes if sending else 0,
         snapshots_overtaken=sending.restarts if sending else 0,
@@ -276,7 +277,7 @@ def peer_status(server: ServerId, progress: Progress, now: float) -> PeerStatus:
 def log_entries(raft: RaftState, first: int, last: int) -> list[LogEntry]:
     """The entries from `first` to `last`, as far as they are in the log."""
     first = max(first, raft.log.base_index + 1)
-    return [log_entry(first + row, entry) for row, entry in enumerate(raft.log.read(first, last))]
+    return [log_entry(index, entry) for index, entry in enumerate(raft.log.read(first, last), first)]
 
 
 def log_entry(index: int, entry: Entry) -> LogEntry:

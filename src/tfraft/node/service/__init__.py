@@ -1,4 +1,4 @@
-"""What a node does for its state machine, beyond replicating it. `RaftNode` knows only the interface in `plain`.
+"""What a node does for its state machine, beyond replicating it. `RaftNode` uses only the interface in `plain`.
 
 The key-value store needs much more than that, and `store_service` connects its parts:
 

@@ -34,7 +34,7 @@ MAX_SEARCHED_ENTRIES: Final = 1024
 
 
 class Admission:
-    """The admission of one node."""
+    """Applies these rules to the writes of one node."""
 
     def __init__(
         self,
@@ -71,8 +71,10 @@ class Admission:
         if version.logged < SCRIPT_EFFECTS_SINCE and self._lacks_lua_for(request):
             on_answer(Answer(AnswerStatus.REFUSED, reason=NEEDS_LUPA))  # In the log, it would stop this server.
             return None
-        if (shortage := self._limits.shortage_for(len(request.command))) is not None and not self._repeats(request):
-            if (admitted := shortage.admit(request, on_answer, version.allowed)) is None:
+        shortage = self._limits.shortage_for(len(request.command))
+        if shortage is not None and not self._is_duplicate(request):
+            admitted = shortage.admit(request, on_answer, version.allowed)
+            if admitted is None:
                 return None
             request, on_answer = admitted
         if version.logged < SCRIPT_EFFECTS_SINCE:
@@ -84,19 +86,22 @@ class Admission:
         return request, on_answer
 
     def _lacks_lua_for(self, request: ClientRequest) -> bool:
-        return contains_script(request.command) and not has_lua() and not self._repeats(request)
+        return contains_script(request.command) and not has_lua() and not self._is_duplicate(request)
 
     def _needs_draft(self, command: bytes) -> bool:
-        return needs_draft(command, self._limits.has_memory_limit) or (
-            may_have_transaction(command)
-            and may_return_too_much(command, self._store, self._node.raft.state, self._drafts.held_bytes)
-        )
+        if needs_draft(command, self._limits.has_memory_limit):
+            return True
+        if not may_have_transaction(command):
+            return False
+        return may_return_too_much(command, self._store, self._node.raft.state, self._drafts.held_bytes)
 
     def _preparer_of(self, request: ClientRequest) -> Preparer:
         arrival = request.client_id, self._node.raft.state.now
-        if arrival != self._shared.arrival or not (request.client_id and self._drafts.held):
+        is_same_pipeline = arrival == self._shared.arrival and request.client_id and self._drafts.held
+        if not is_same_pipeline:
             self._shared = SharedTime(arrival, may_cut=self._version.logged >= TIME_SLICES_SINCE)
-        return partial(prepare_or_refuse, partial(self._prepare, self._shared))
+        prepare = partial(self._prepare, self._shared)
+        return partial(prepare_or_refuse, prepare)
 
     def _prepare(self, shared: SharedTime, draft: Draft, entry: CommandEnvelope) -> Prepared:
         self._limits.shortage_for(self._effect_bytes)  # A short script may have added a large entry.
@@ -104,7 +109,7 @@ class Admission:
         self._effect_bytes = len(prepared.command)
         return prepared
 
-    def _repeats(self, request: ClientRequest) -> bool:
+    def _is_duplicate(self, request: ClientRequest) -> bool:
         """Whether the log already has this write. It then adds no data, and a refusal would deny its execution."""
         raft = self._node.raft.state
         numbers = (request.client_id, request.sequence_num)

@@ -1,9 +1,10 @@
 """A queue of requests that wait for slow work, such as scripts. It is bounded by time, and no client can monopolize it.
 
 **Timeouts.** A request may state how long its caller still waits. If it can no longer be answered in that time, it is
-refused before it begins. So above its capacity, a server works only for callers that are still there, and the others
-learn that nothing was executed. The decision is made as late as possible, since the duration of the requests ahead is
-unknown: a request is late when its remaining time is less than a recent request took, plus a margin for the commit.
+refused before it begins. So above its capacity, a server works only for callers that still wait, and the others
+get an error that says that nothing was executed. The decision is made as late as possible, since the duration of the
+requests ahead is unknown: a request is late when its remaining time is less than a recent request took, plus a margin
+for the commit.
 
 **Turns.** Requests begin in the order of their arrival. But a client whose requests have used up a time slice goes to
 the back of the queue, so a long pipeline delays the others by only one slice.
@@ -40,7 +41,7 @@ class QueuedRequest:
     client: object
     arrived_at: float
     timeout_s: float = 0.0
-    """How long the caller waits after `arrived_at`; 0 if it has not said."""
+    """How long the caller waits after `arrived_at`; 0 if it has set no timeout."""
     in_order: bool = False
     """Whether it must not be executed if an earlier request of its batch was refused."""
     is_first: bool = False
@@ -73,7 +74,7 @@ class Backlog(Generic[Q]):
         self._slice_s = 0.0
         self._slice_ended_at = -inf
         self._first_late_at = inf
-        """Until then, no request is late, apart from `recent_s`. It saves searching the queue."""
+        """No request is late earlier than `recent_s` before this time. It saves searching the queue."""
 
     @property
     def wait_s(self) -> float:
@@ -143,7 +144,8 @@ class Backlog(Generic[Q]):
         for request in self.requests:
             ends_at = request.arrived_at + request.timeout_s
             is_in_batch = request.in_order and bool(request.client and request.timeout_s)
-            if self._is_late(request, now) or (is_in_batch and ends_at <= late_until.get(request.client, -inf)):
+            follows_late_request = is_in_batch and ends_at <= late_until.get(request.client, -inf)
+            if self._is_late(request, now) or follows_late_request:
                 late.append(request)
                 if is_in_batch:
                     late_until[request.client] = ends_at + SAME_BATCH_S
@@ -197,4 +199,5 @@ def sender_of(on_answer: object) -> object:
     It is the attribute `sender` of the object whose method is the callback. That costs a request nothing."""
     while (wrapped := getattr(on_answer, "func", None)) is not None:  # As in `functools.partial`.
         on_answer = wrapped
-    return getattr(getattr(on_answer, "__self__", None), "sender", None)
+    owner = getattr(on_answer, "__self__", None)
+    return getattr(owner, "sender", None)

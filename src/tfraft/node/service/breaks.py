@@ -46,12 +46,13 @@ class Breaks:
         self.is_waiting: dict[SliceKind, Callable[[], bool]] = {}
         """For each kind, whether any of its requests wait."""
         self.backlogs: list[Backlog[Any]] = []
-        """They learn of each slice, since it delays the requests of both kinds."""
+        """Each slice is reported to all of them, since it delays the requests of both kinds."""
         self.on_break: Callable[[], None] = lambda: None
         self._last_kind = SliceKind.WRITE
         self._is_pausing = False
         self._count = 0
-        self._series_began_at = self._series_ends_at = -inf
+        self._series_began_at = -inf
+        self._series_ends_at = -inf
 
     @property
     def is_saturated(self) -> bool:
@@ -70,7 +71,8 @@ class Breaks:
             self._series_began_at = began_at
         self._series_ends_at = now + BREAK_SHARE * took_s + SLOW_S
         self._last_kind = kind
-        self.is_on = self._is_pausing = True
+        self.is_on = True
+        self._is_pausing = True
         self._count += 1
         self._node.loop.call_at(now + PAUSE_SHARE * took_s, self._end_pause, self._count)
         self._node.loop.call_at(now + BREAK_SHARE * took_s, self._end_break, self._count)
@@ -81,7 +83,8 @@ class Breaks:
         if not self.is_on:
             return True
         raft = self._raft
-        if self._is_pausing or (raft.role is Role.LEADER and raft.last_applied < raft.log.last_index):
+        is_committing = raft.role is Role.LEADER and raft.last_applied < raft.log.last_index
+        if self._is_pausing or is_committing:
             return False
         other = SliceKind.READ if kind is SliceKind.WRITE else SliceKind.WRITE
         return kind is not self._last_kind or not self.is_waiting[other]()
@@ -93,5 +96,6 @@ class Breaks:
 
     def _end_break(self, count: int) -> None:
         if count == self._count:
-            self.is_on = self._is_pausing = False
+            self.is_on = False
+            self._is_pausing = False
             self._node.schedule_turn()

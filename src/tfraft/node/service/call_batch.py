@@ -44,11 +44,14 @@ def calls_in(command: bytes) -> list[list[bytes]]:
     if len(parts) < 2 or _CALL not in parts[0]:
         return []
     try:
-        calls = list(map(codec.words_in, parts))
+        calls = [codec.words_in(part) for part in parts]
     except msgspec.MsgspecError:
         return []
-    are_calls = all(map(registry.COMMANDS[_CALL].takes, {len(words) - 1 for words in calls}))
-    return calls if are_calls and {words[0] for words in calls} == {_CALL} else []
+    argument_counts = {len(words) - 1 for words in calls}
+    if not all(registry.COMMANDS[_CALL].takes(count) for count in argument_counts):
+        return []
+    names = {words[0] for words in calls}
+    return calls if names == {_CALL} else []
 
 
 @record
@@ -66,6 +69,15 @@ class BatchRules:
     warn: Callable[[str], None]
 
 
+@record
+class _CallOutcome:
+    """The reply to a call, its writes, and their size."""
+
+    reply: bytes
+    writes: Writes
+    size_bytes: int
+
+
 class CallBatch:
     """The `calls` of one request."""
 
@@ -75,7 +87,7 @@ class CallBatch:
         self._rules = rules
         self.command = codec.encode([b"TF.EVAL", b"0"])
         """The command for the draft, and afterwards for the log. It stays if the session does not execute it."""
-        self.is_spoiled = False
+        self.needs_rewind = False
         """Whether the draft has writes that `command` lacks."""
         self._replies: list[bytes] = []
         self._effects: dict[int, ScriptEffects] = {}
@@ -92,21 +104,25 @@ class CallBatch:
         except Exception as error:  # A write to the draft has failed, as for lack of memory.
             self._replies = [report_stop(self._methods, error, self._rules.warn)] * len(self._calls)
             self._effects = {}
-            self.is_spoiled = True
+            self.needs_rewind = True
         reply = codec.encode(self._replies)
         name = self._methods.sha
         nothing = ScriptEffects()
-        if list(self._effects) == [last := len(self._replies) - 1]:
+        last = len(self._replies) - 1
+        if list(self._effects) == [last]:  # All calls share their writes.
             self.command = codec.encode(self._effects[last].as_command(name, reply))
         else:
-            each = (self._effects.get(at, nothing).as_command(name, one) for at, one in enumerate(self._replies))
-            self.command = together(list(map(codec.encode, each)))
+            parts = []
+            for place, call_reply in enumerate(self._replies):
+                effects = self._effects.get(place, nothing)
+                parts.append(codec.encode(effects.as_command(name, call_reply)))
+            self.command = together(parts)
         return reply
 
     def _run_some(self, database: Database) -> None:
         """Run the next calls, as long as they can share their writes, and execute these."""
         pending = PendingWrites(database)
-        states = dict[bytes, ObjectState]()
+        states: dict[bytes, ObjectState] = {}
         rules = self._rules
         left_bytes = TOGETHER_BYTES
         replies = self._replies
@@ -115,28 +131,26 @@ class CallBatch:
                 replies += replies_after_cut(len(self._calls) - len(replies), session.MAX_STORED_BYTES)
                 break
             began = perf_counter()
-            reply, writes, size_bytes = self._outcome_of(args, pending, states)
-            if (took_s := perf_counter() - began) >= rules.slow_log.threshold_s:
+            outcome = self._run_call(args, pending, states)
+            took_s = perf_counter() - began
+            if took_s >= rules.slow_log.threshold_s:
                 rules.slow_log.add(codec.encode(args), took_s)
-            left_bytes -= size_bytes + len(reply)
-            if left_bytes < 0 or not pending.can_merge(writes):
+            left_bytes -= outcome.size_bytes + len(outcome.reply)
+            if left_bytes < 0 or not pending.can_merge(outcome.writes):
                 if earlier := pending.writes():
                     self._execute(database, earlier)
-                replies.append(reply)
-                self._execute(database, writes)
+                replies.append(outcome.reply)
+                self._execute(database, outcome.writes)
                 return
-            replies.append(reply)
-            pending.add(writes)
+            replies.append(outcome.reply)
+            pending.add(outcome.writes)
         self._execute(database, pending.writes())
 
-    def _outcome_of(
-        self, args: list[bytes], pending: PendingWrites, states: dict[bytes, ObjectState]
-    ) -> tuple[bytes, Writes, int]:
-        """The reply to a call, its writes, and their size."""
+    def _run_call(self, args: list[bytes], pending: PendingWrites, states: dict[bytes, ObjectState]) -> _CallOutcome:
         rules = self._rules
         began = rules.clock()
         if self._replies and began > rules.ends_at:
-            return TOO_LATE, [], 0
+            return _CallOutcome(TOO_LATE, writes=[], size_bytes=0)
         try:
             reply, writes, commands = self._methods.call(pending, args, rules.shortage(), states)
             size_bytes = sum(map(len, commands))
@@ -145,9 +159,9 @@ class CallBatch:
         except Exception as error:
             states.clear()
             rules.shared.stopped_s += rules.clock() - began
-            return report_stop(self._methods, error, rules.warn), [], 0
+            return _CallOutcome(report_stop(self._methods, error, rules.warn), writes=[], size_bytes=0)
         rules.shared.finished_s += rules.clock() - began
-        return reply, writes, size_bytes
+        return _CallOutcome(reply, writes, size_bytes)
 
     def _execute(self, database: Database, writes: Writes) -> None:
         self._effects[len(self._replies) - 1] = effects_of(database, writes)

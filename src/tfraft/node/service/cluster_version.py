@@ -75,14 +75,14 @@ class ClusterVersion:
     Raises ForeignData if the log of `node` has a newer version than this server supports."""
 
     def __init__(self, node: NodeParts, store: Store) -> None:
-        self._raft = raft = node.raft
-        self._sessions = sessions = node.sessions
+        self._raft = node.raft
+        self._sessions = node.sessions
         self._store = store
         self._peers = node.peers
         self._events = node.events
         self._time = node.loop.time
         self._schedule_turn = node.schedule_turn
-        newest = sessions.newest_version
+        newest = node.sessions.newest_version
         self.own = Support(newest, min(node.settings.max_cluster_version or newest, newest))
         self.members: dict[ServerId, Support | None] = {}
         """The answers in the latest round of questions; None for members that have not answered."""
@@ -96,11 +96,11 @@ class ClusterVersion:
         self._too_old: set[ServerId] = set()
         self._patience_ends_at = inf
         self.update()
-        sessions.check_version(self.logged)
+        node.sessions.check_version(self.logged)
         self._reported = self.logged
         self.observers.append(self._report)
         if self.own.accepted > LAST_UNLOGGED_VERSION:
-            raft.state.first_version = self.own.accepted
+            node.raft.state.first_version = self.own.accepted
 
     @property
     def current(self) -> int:
@@ -117,20 +117,23 @@ class ClusterVersion:
     @property
     def is_pending(self) -> bool:
         """Whether it is too early to refuse a command, because the answers of the members may still allow it."""
-        is_ruled_out = any(
-            one is not None and one.accepted <= self.allowed for one in [self.own, *self.members.values()]
-        )
-        return not (self.logged or is_ruled_out) and self._time() < self._patience_ends_at
+        if self.logged:
+            return False
+        for support in [self.own, *self._answered.values()]:
+            if support.accepted <= self.allowed:
+                return False
+        return self._time() < self._patience_ends_at
 
     @property
     def _answered(self) -> dict[ServerId, Support]:
-        return {server: one for server, one in self.members.items() if one is not None}
+        return {server: support for server, support in self.members.items() if support is not None}
 
     def update(self) -> None:
         """Follow the log. Call this after each turn, unless `is_newest`."""
         log = self._raft.state.log
         index = log.last_index_with(EntryKind.VERSION)
-        logged = max(self._sessions.version, int(log.entry(index).data) if index else 0)
+        version_in_log = int(log.entry(index).data) if index else 0
+        logged = max(self._sessions.version, version_in_log)
         is_newest = self._sessions.version >= self.own.newest
         if (logged, is_newest) != (self.logged, self.is_newest):
             self.logged = logged
@@ -148,12 +151,15 @@ class ClusterVersion:
 
     def added_to(self, status: NodeStatus) -> NodeStatus:
         """`status` with the versions."""
+        member_versions = {}
+        if not self.is_newest:
+            member_versions = {server: support.newest for server, support in self._answered.items()}
         return replace(
             status,
             cluster_version=self.current,
             newest_version=self.own.newest,
             accepted_version=self.own.accepted,
-            member_versions={} if self.is_newest else {server: one.newest for server, one in self._answered.items()},
+            member_versions=member_versions,
         )
 
     # --- Checks ---
@@ -161,7 +167,8 @@ class ClusterVersion:
     def check_received(self, entries: Entries) -> None:
         """Raise ForeignData if `entries` contain a version that this server does not support."""
         if EntryKind.VERSION in entries.kinds:
-            self._sessions.check_version(int(entries.data[entries.kinds.rindex(EntryKind.VERSION)]))
+            last_position = entries.kinds.rindex(EntryKind.VERSION)
+            self._sessions.check_version(int(entries.data[last_position]))
 
     def objection(self, requests: Iterable[ClientCall]) -> Answer | None:
         """Why `requests` may not be sent to the log: REFUSED, or NOT_LEADER if they should be tried again soon."""
@@ -178,13 +185,10 @@ class ClusterVersion:
     def reason(self, name: str, needed: int) -> str:
         """Why the command `name`, which needs this version, is refused, and what to do about it."""
         answered = self._answered or {self._raft.state.server_id: self.own}
-        steps = {
-            "upgrade": [server for server, one in answered.items() if one.newest < needed],
-            "start": [server for server in self.members if server not in answered],
-            "raise max_cluster_version on": [
-                server for server, one in answered.items() if one.accepted < needed <= one.newest
-            ],
-        }
+        too_old = [server for server, support in answered.items() if support.newest < needed]
+        silent = [server for server in self.members if server not in answered]
+        held_back = [server for server, support in answered.items() if support.accepted < needed <= support.newest]
+        steps = {"upgrade": too_old, "start": silent, "raise max_cluster_version on": held_back}
         remedy = "; ".join(f"{step} {' and '.join(servers)}" for step, servers in steps.items() if servers)
         return f"{name} needs a newer version on all servers (cluster version {needed}): {remedy or 'try again'}"
 
@@ -203,12 +207,13 @@ class ClusterVersion:
         raft = self._raft.state
         servers = raft.configuration.members
         self._patience_ends_at = min(self._patience_ends_at, self._time() + PATIENCE_S)
-        self.members = dict(zip(servers, await asyncio.gather(*map(self._ask, servers)), strict=True))
+        answers = await asyncio.gather(*map(self._ask, servers))
+        self.members = dict(zip(servers, answers, strict=True))
         answered = self._answered
         self._note_too_old(answered)
         if len(answered) < len(servers) or raft.configuration.members != servers:
             return
-        agreed = min(one.accepted for one in [self.own, *answered.values()])
+        agreed = min(support.accepted for support in [self.own, *answered.values()])
         if agreed <= LAST_UNLOGGED_VERSION:
             self._unlogged = agreed
             return
@@ -223,13 +228,16 @@ class ClusterVersion:
     async def _ask(self, server: ServerId) -> Support | None:
         if server == self._raft.state.server_id:
             return self.own
-        return Support.in_answer(await self._peers.connection_to(server).request(QUESTION, ANSWER_TIMEOUT_S))
+        answer = await self._peers.connection_to(server).request(QUESTION, ANSWER_TIMEOUT_S)
+        return Support.in_answer(answer)
 
     def _note_too_old(self, answered: dict[ServerId, Support]) -> None:
         """Remember the members that support only version 1, also while they do not answer."""
-        too_old = {server for server, one in answered.items() if one.newest == 1}
-        for server in sorted(too_old - self._too_old) if self.current > 1 else ():
-            logger.error("%s supports only cluster version 1, but the cluster has version %d", server, self.current)
-        self._too_old = too_old | {server for server in self._too_old if self.members.get(server, self.own) is None}
+        too_old = {server for server, support in answered.items() if support.newest == 1}
+        if self.current > 1:
+            for server in sorted(too_old - self._too_old):
+                logger.error("%s supports only cluster version 1, but the cluster has version %d", server, self.current)
+        silent = {server for server, support in self.members.items() if support is None}
+        self._too_old = too_old | (self._too_old & silent)
         if too_old:
             self._unlogged = 1

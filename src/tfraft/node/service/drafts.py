@@ -60,7 +60,8 @@ class Draft:
     def add(self, entry: CommandEnvelope, *, is_executed: bool) -> None:
         """Note an entry that is appended to the log. Unless it `is_executed`, that is left to `catch_up`."""
         self._entries.append(entry)
-        self._executed += is_executed
+        if is_executed:
+            self._executed += 1
 
     def catch_up(self) -> None:
         """Execute the remaining entries."""
@@ -97,7 +98,8 @@ class Draft:
             self.store.advance(entry.time_ms)
         session = self._sessions.get(entry.client_id)
         if session is None:
-            session = self._sessions[entry.client_id] = self._real.draft(self.store, self._time_ms, [entry.client_id])
+            session = self._real.draft(self.store, self._time_ms, [entry.client_id])
+            self._sessions[entry.client_id] = session
         session.time_ms = self._time_ms
         self._outcome = session.apply(entry.encode())
 
@@ -180,9 +182,12 @@ class DraftStage:
     def can_advance(self, *, is_stopping: bool = False) -> bool:
         """Whether `advance` would do anything."""
         raft = self._raft.state
-        delays_proposals = raft.transfer is not None or not raft.has_vote
-        has_state = self._is_applied() or (self._draft is not None and self._draft_position == self._position())
-        return raft.role is not Role.LEADER or is_stopping or (has_state and not delays_proposals and self._may_begin())
+        if raft.role is not Role.LEADER or is_stopping:
+            return True
+        if raft.transfer is not None or not raft.has_vote:  # The core delays proposals.
+            return False
+        can_continue_draft = self._draft is not None and self._draft_position == self._position()
+        return (self._is_applied() or can_continue_draft) and self._may_begin()
 
     def _may_begin(self) -> bool:
         return not self._breaks.is_on or self.is_plain_write_next or self._breaks.allows(SliceKind.WRITE)
@@ -193,7 +198,7 @@ class DraftStage:
         return bool(self.held) and self.held[0].prepare is None
 
     def before_applying(self) -> None:
-        """The commit of a round has taken an iteration of the event loop, so the requests from its time are here."""
+        """Drop the draft. The commit took an iteration of the event loop, so the sockets were read after the round."""
         self.drop_draft()
         self.backlog.note_sockets_read()
 
@@ -210,11 +215,12 @@ class DraftStage:
             while self.held:
                 raft.settle(self._writes.take().on_answer, AnswerStatus.NOT_LEADER)
             while self._others:
-                raft.settle(self._others.pop()[1], AnswerStatus.NOT_LEADER)
+                _, on_answer, _ = self._others.pop()
+                raft.settle(on_answer, AnswerStatus.NOT_LEADER)
         elif self.held and not self._run_round():
             return
-        for proposal in self._others:
-            self._raft.propose(*proposal)
+        for data, on_answer, kind in self._others:
+            self._raft.propose(data, on_answer, kind)
         self._others.clear()
 
     def _is_applied(self) -> bool:
@@ -251,7 +257,9 @@ class DraftStage:
         return True
 
     def _end_turn(self) -> None:
-        """This waits for the next round, so that the writes that have arrived during the last one go first, too."""
+        """Move the client that used up the last round to the back of the queue.
+
+        This is done only when the next round begins, so that writes that arrived during the last one go first, too."""
         if self._served is not None:
             self.backlog.end_turn_of(self._served.client)
             self._served = None
@@ -267,11 +275,14 @@ class DraftStage:
             write = writes.take()
             has_begun = has_begun or write.prepare is not None
             # Writes behind the end of a round need no draft. Their deadlines must not count from before a slow script.
-            is_open &= self._append(draft, write, time_ms if is_open else self._now_ms())
+            entry_time_ms = time_ms if is_open else self._now_ms()
+            if not self._append(draft, write, entry_time_ms):
+                is_open = False
             took_s = self._clock() - began
             if is_open and took_s > self._left_s:
                 self._served = write
-            is_open &= took_s <= self._left_s and not overload_reason(self._raft.state)
+            if took_s > self._left_s or overload_reason(self._raft.state):
+                is_open = False
             if writes.unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
                 if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._others:
                     break

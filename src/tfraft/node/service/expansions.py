@@ -29,7 +29,7 @@ class Expansions:
     def __init__(self, may_expand: Callable[[], bool]) -> None:
         self._may_expand = may_expand
         self.commands: dict[bytes, tuple[int, list[bytes]]] = {}
-        """The place of its part and the words of each command, by the argument of its TF.EVAL."""
+        """Maps the argument of each TF.EVAL to the index of its part, and to the words of the command it replaces."""
         self._admitted: set[bytes] = set()
         self._refused: set[int] = set()
         self._parts: list[bytes] = []
@@ -41,7 +41,11 @@ class Expansions:
             replace_parts(part, partial(self._numbered, place), contains_expanding)
             for place, part in enumerate(self._parts)
         ]
-        return command if not self.commands else parts[0] if self._parts == [command] else together(parts)
+        if not self.commands:
+            return command
+        if self._parts == [command]:
+            return parts[0]
+        return together(parts)
 
     def _numbered(self, place: int, args: list[bytes]) -> list[bytes]:
         if not is_expanding(args):

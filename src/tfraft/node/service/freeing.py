@@ -1,6 +1,5 @@
 """Frees the memory of large values and flushed databases in steps, so that turns can run in between."""
 
-from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Final
 
@@ -13,19 +12,22 @@ class LazyFreeing:
 
     def __init__(self, call_soon: Callable[..., object]) -> None:
         self._call_soon = call_soon
-        self.pending = self.done = 0
+        self.pending = 0
+        self.done = 0
 
     def free(self, steps: Iterator[None]) -> None:
         """Run the first of the steps that free something now, and the others later."""
         if self.pending >= MAX_PENDING:
-            self.done += len(deque(steps, maxlen=1))
+            remaining_steps = list(steps)  # This runs all of them.
+            if remaining_steps:
+                self.done += 1
         elif self._advance(steps):
             self.pending += 1
 
     def _continue(self, steps: Iterator[None]) -> None:
         if not self._advance(steps):
-            self.pending = self.pending - 1
-            self.done = self.done + 1
+            self.pending -= 1
+            self.done += 1
 
     def _advance(self, steps: Iterator[None]) -> bool:
         """Run one step. Returns whether there may be more."""

@@ -28,7 +28,7 @@ MAX_WAIT_MS: Final = 60_000
 
 @dataclass(slots=True, eq=False)
 class HeldQuery:
-    """What all kinds of queries have."""
+    """The base class of held queries."""
 
     on_answer: OnAnswer
 
@@ -45,7 +45,7 @@ class HeldQueries(ABC, Generic[Q]):
     """The queries of one kind on one node."""
 
     feature: ClassVar[str]
-    """What the error for a cluster with an older version calls them."""
+    """The name of these queries in the error for a cluster whose version is too old."""
     needs_leader: ClassVar[bool] = True
     """Whether they are confirmed as linearizable reads, whatever consistency the client has chosen."""
 
@@ -82,8 +82,11 @@ class HeldQueries(ABC, Generic[Q]):
         except CommandError as error:
             on_answer(Answer(AnswerStatus.REFUSED, reason=str(error)))
         else:
-            mode = () if self.needs_leader else (request.consistency, request.max_staleness_s)
-            self._raft.query(Read(None, partial(self._on_confirmed, query)), self._loop.time(), *mode)
+            read = Read(None, partial(self._on_confirmed, query))
+            if self.needs_leader:
+                self._raft.query(read, self._loop.time())
+            else:
+                self._raft.query(read, self._loop.time(), request.consistency, request.max_staleness_s)
 
     def _on_confirmed(self, query: Q, answer: Answer) -> None:
         version = self._version

@@ -30,7 +30,7 @@ Numbers = tuple[int, int]
 
 @dataclass(slots=True, eq=False, kw_only=True)
 class HeldWrite(QueuedRequest, Generic[P]):
-    """A write, with what turns it into its effects; None if it needs no draft."""
+    """A held write. `prepare` turns it into its effects, and is None if it needs no draft."""
 
     request: ClientRequest
     prepare: P | None
@@ -57,7 +57,7 @@ class HeldWrites(Generic[P]):
         numbers = request.client_id, request.sequence_num
         is_copy = self._sessions.has_outcome(*numbers)
         is_urgent = is_copy or (not request.in_order and is_independent(request.command))
-        if self._is_full(share=2 if is_urgent else 1):
+        if self._is_full(limit_factor=2 if is_urgent else 1):
             reason = f"{len(self.backlog.requests)} proposals are already waiting"
             self._raft.settle(on_answer, AnswerStatus.OVERLOADED, reason)
             return
@@ -70,14 +70,15 @@ class HeldWrites(Generic[P]):
         write.is_first = is_urgent
         self.backlog.add(write)
         self.size_bytes += len(request.command)
-        self.unprepared += prepare is not None
+        if prepare is not None:
+            self.unprepared += 1
         if request.client_id:
             self._latest[numbers] = write
 
-    def _is_full(self, share: int) -> bool:
+    def _is_full(self, limit_factor: int) -> bool:
         config = self._raft.config
-        has_too_many = len(self.backlog.requests) >= share * config.max_waiting
-        return has_too_many or self.size_bytes >= share * config.max_uncommitted_bytes
+        has_too_many = len(self.backlog.requests) >= limit_factor * config.max_waiting
+        return has_too_many or self.size_bytes >= limit_factor * config.max_uncommitted_bytes
 
     def take(self) -> HeldWrite[P]:
         """Remove and return the next write."""
@@ -106,7 +107,8 @@ class HeldWrites(Generic[P]):
     def _forget(self, write: HeldWrite[P]) -> Numbers:
         request = write.request
         self.size_bytes -= len(request.command)
-        self.unprepared -= write.prepare is not None
+        if write.prepare is not None:
+            self.unprepared -= 1
         numbers = request.client_id, request.sequence_num
         if self._latest.get(numbers) is write:
             del self._latest[numbers]

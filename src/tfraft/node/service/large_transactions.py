@@ -39,7 +39,9 @@ def prepare_or_refuse(prepare: Preparer, draft: Draft, entry: CommandEnvelope) -
     """Like `prepare`, with a refusal in place of each transaction that would lose a reply."""
     while True:  # Each repetition has one transaction fewer.
         prepared = prepare(draft, entry)
-        place = None if prepared.refusal else next(_with_lost_replies(entry.command, draft.take_response()), None)
+        if prepared.refusal:
+            return prepared
+        place = next(_with_lost_replies(entry.command, draft.take_response()), None)
         if place is None:
             return prepared
         draft.rewind()
@@ -53,8 +55,8 @@ def _with_lost_replies(command: bytes, response: bytes) -> Iterator[int]:
     if replies.TOO_LARGE not in response:
         return
     # A session may have stored the response to another command with the same number, so only it can tell its format.
-    each = [response] if response[:1].isascii() else replies_in(response)
-    for place, (part, reply) in enumerate(zip(apart(command), each, strict=False)):
+    part_replies = [response] if response[:1].isascii() else replies_in(response)
+    for place, (part, reply) in enumerate(zip(apart(command), part_replies, strict=False)):
         if is_transaction(part) and replies.with_lines(reply, _without_error) != reply:
             yield place
 

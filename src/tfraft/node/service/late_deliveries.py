@@ -51,7 +51,10 @@ class LateDeliveries:
             return
         step_s = 0.0 if self._raft.leader_id is None else min(now - self._swept_at, MAX_STEP_S)
         self._swept_at = now
-        self._ages_s = {ticket: self._ages_s.get(ticket, -step_s) + step_s for ticket in self._store.served_tickets}
+        previous_s = self._ages_s
+        self._ages_s = {}
+        for ticket in self._store.served_tickets:
+            self._ages_s[ticket] = previous_s[ticket] + step_s if ticket in previous_s else 0.0
         late = [ticket for ticket, age_s in self._ages_s.items() if self._is_abandoned(ticket, age_s)]
         if late and not self._is_sent:
             self._is_sent = True

@@ -42,7 +42,7 @@ CHECK_EVERY_BYTES: Final = 1 << 20
 ANSWER_TIMEOUT_S: Final = 1.0
 FORGET_AFTER_S: Final = 5.0
 """The last answer of a server counts for this long, as it may only be busy."""
-WORTH_BYTES: Final = 1 << 20
+MIN_LOG_BYTES: Final = 1 << 20
 """A smaller log is no reason for an early snapshot."""
 TRANSFER_FACTOR: Final = 2
 """While a snapshot is being sent, the log may be this many times as large as the room that is left."""
@@ -127,7 +127,9 @@ class Limits:
         """The number of changes of the store when the last early snapshot began."""
         self._idle_at = self._time()
         """When no snapshot was last seen in progress."""
-        self._snapshot_at = self._retry_at = self._trimmed_at = -inf
+        self._snapshot_at = -inf
+        self._retry_at = -inf
+        self._trimmed_at = -inf
 
     def limit_memory(self, max_bytes: int) -> None:
         """Change the memory limit, with immediate effect."""
@@ -153,11 +155,13 @@ class Limits:
 
     def may_expand(self) -> bool:
         """Whether there is memory for another command that may add far more than its size."""
-        return not (self.is_over_memory_limit() or (self.is_near_system_limit and self.is_near_system_limit()))
+        if self.is_over_memory_limit():
+            return False
+        return self.is_near_system_limit is None or not self.is_near_system_limit()
 
     def samples(self) -> Iterator[Sample]:
         """Whether this server is the reason for refusing writes, per resource."""
-        missing = self._own_shortage and self._own_shortage.resource
+        missing = None if self._own_shortage is None else self._own_shortage.resource
         for resource in ("disk", "memory"):
             yield "writes_refused", {"reason": resource}, int(resource == missing)
 
@@ -178,7 +182,8 @@ class Limits:
         self._room = Room(memory_bytes, self._disk_room(self.gauge), raft.last_applied)
         if self._taker is not None:
             self._taker.note_room(self._room_for_log())
-        self.shortage = self._own_shortage = self._shortage_of(raft.server_id, self._room)
+        self._own_shortage = self._shortage_of(raft.server_id, self._room)
+        self.shortage = self._own_shortage
         self.is_reserve_used = self._lacks_reserve(self._room)
         for server in self._other_voters():
             room, answered_at = self._answers.get(server, (self._room, -inf))
@@ -270,7 +275,8 @@ class Limits:
         changes = self._store.changes
         is_retry = taker.failure is not None and now >= self._retry_at and self._has_spare_disk
         is_due = now >= self._snapshot_at or (is_retry and taker.did_not_fit)  # All writes are refused until it fits.
-        if is_due and (is_retry or self._may_help(taker, changes)) and taker.take_early():
+        should_take = is_due and (is_retry or self._may_help(taker, changes))
+        if should_take and taker.take_early():
             self._changes = changes
             self._retry_at = now + RETRY_S
             self._snapshot_at = now if self.shortage is None else now + SHORT_PAUSE_S
@@ -282,16 +288,16 @@ class Limits:
     def _may_help(self, taker: SnapshotTaker, changes: int) -> bool:
         """Whether a snapshot may end a shortage, or prevent one."""
         raft = self._raft
-        log = self._raft.log
+        log = raft.log
         if taker.failure is not None and not taker.did_not_fit:
             return False
         if self.shortage is None:
             room_bytes = min(self._room.memory_bytes, self._room.disk_bytes // 2)
             # A transfer to a follower must start again after a snapshot, so it gets more of the room.
-            return taker.unsaved_bytes >= max(
-                room_bytes * (TRANSFER_FACTOR if active_transfers(raft) else 1), WORTH_BYTES
-            )
-        if changes == self._changes and (taker.did_not_fit or taker.unsaved_bytes < WORTH_BYTES):
+            if active_transfers(raft):
+                room_bytes *= TRANSFER_FACTOR
+            return taker.unsaved_bytes >= max(room_bytes, MIN_LOG_BYTES)
+        if changes == self._changes and (taker.did_not_fit or taker.unsaved_bytes < MIN_LOG_BYTES):
             return False
         log_bytes = log.size_bytes(log.base_index + 1, log.last_index)
-        return self.shortage.resource == "disk" or log_bytes >= raft.config.keep_bytes + WORTH_BYTES
+        return self.shortage.resource == "disk" or log_bytes >= raft.config.keep_bytes + MIN_LOG_BYTES

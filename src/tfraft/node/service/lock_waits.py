@@ -22,7 +22,7 @@ from tfraft.store.state.changes import ChangeRecords
 from tfraft.store.store import Store
 
 OWNER: Final = codec.encode([b"TF.OWNER", *[b""] * 4])[:-8]
-"""The start of an encoded query."""
+"""The start of an encoded query: its four empty arguments, of two bytes each, are cut off."""
 
 
 @dataclass(slots=True, eq=False)
@@ -55,7 +55,8 @@ class LockWaits(HeldQueries[_OwnerQuery]):
         self._check(query.key)
         owner = owner_of(self._store.first_database, query.key)
         if owner.token in query.tokens:
-            self.locks.setdefault(query.key, _WatchedLock(owner.token, {})).queries[query] = None
+            lock = self.locks.setdefault(query.key, _WatchedLock(owner.token, {}))
+            lock.queries[query] = None
             self._hold(query, self._loop.time() + query.wait_s)
         else:
             query.on_answer(_answer_with(owner))
@@ -70,12 +71,17 @@ class LockWaits(HeldQueries[_OwnerQuery]):
 
     def _on_changes(self, records: ChangeRecords) -> None:
         keys = records.keys()
-        for key in sorted(self.locks.keys() & keys if all(keys) else self.locks):  # The empty key stands for all.
+        affects_all = not all(keys)  # The empty key stands for all keys.
+        changed = self.locks if affects_all else self.locks.keys() & keys
+        for key in sorted(changed):
             self._check(key)
 
     def _check(self, key: bytes) -> None:
         lock = self.locks.get(key)
-        if lock is not None and (token := owner_of(self._store.first_database, key).token) != lock.token:
+        if lock is None:
+            return
+        token = owner_of(self._store.first_database, key).token
+        if token != lock.token:
             lock.token = token
             self._answer(key, [query for query in lock.queries if token not in query.tokens])
 

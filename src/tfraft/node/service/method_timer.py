@@ -41,7 +41,7 @@ class Interruptible:
             _receive_interruption()
 
     def interrupt(self) -> None:
-        """Raise Overdue in the `current` work. Hold the `lock` from before you look at that."""
+        """Raise Overdue in the `current` work. The caller must hold `lock` while it reads `current` and calls this."""
         ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self._thread_id), ctypes.py_object(Overdue))
 
 
@@ -78,7 +78,9 @@ class MethodTimer:
         raise ScriptStopped(f"it ran for more than {self._limit_s:g} s (script_time_limit_s)")
 
     def _count(self, seconds: float) -> None:
-        self._clock.waited_s = self._busy.waited_s = self._busy.waited_s + seconds
+        waited_s = self._busy.waited_s + seconds
+        self._clock.waited_s = waited_s
+        self._busy.waited_s = waited_s
 
     def _watch(self) -> None:
         seen = None

@@ -86,7 +86,7 @@ class ServedObjects:
             self._methods.start_migration = partial(start_migration, node.settings.migration_time_limit_s, node.busy)
 
     def tick(self, now: float, store: Store) -> None:
-        """Time has passed."""
+        """Do the periodic work: forget finished migrations, and as the leader, note the end of a deploy."""
         if self._methods.migrations:
             self._methods.forget_migrations(store.first_database)
         if self._methods.types and self._node.raft.state.role is Role.LEADER:
@@ -120,7 +120,8 @@ class ServedObjects:
                     self._run(self._ask_preferred(probe, preferred))
 
     async def _ask_preferred(self, probe: bytes, preferred: list[ServerId]) -> None:
-        if all(answer.response == replies.OK for answer in await self._ask(probe, preferred)):
+        answers = await self._ask(probe, preferred)
+        if all(answer.response == replies.OK for answer in answers):
             self._common = probe
         await asyncio.sleep(SEARCH_PAUSE_S)
 
@@ -170,8 +171,9 @@ class ServedObjects:
     async def _ask(self, probe: bytes, servers: list[ServerId]) -> list[Answer]:
         question = ClientQuery(probe, Consistency.STALE, 1e9)
         connection_to = self._node.peers.connection_to
-        return await asyncio.gather(*(connection_to(one).request(question, ANSWER_TIMEOUT_S) for one in servers))
+        return await asyncio.gather(*(connection_to(server).request(question, ANSWER_TIMEOUT_S) for server in servers))
 
     def _run(self, search: Coroutine[Any, Any, None]) -> None:
-        self.searches.add(task := asyncio.create_task(search))
+        task = asyncio.create_task(search)
+        self.searches.add(task)
         task.add_done_callback(self.searches.discard)

@@ -55,7 +55,7 @@ class Service:
         self.slow_log = DurationLog()
         self.slow_reads = ReadHolder()
         self.own_queries: tuple[bytes, ...] = ()
-        """How the queries begin that go to `query` instead of the state machine."""
+        """The prefixes of the queries that go to `query` instead of the state machine."""
         self.pending_writes: Sized = ()
         """The writes that `before_turn` has yet to propose. While there are any, each input is followed by a turn."""
 
@@ -66,7 +66,9 @@ class Service:
         if (objection := self._order.objection(request)) is not None:
             self.node.raft.state.settle(on_answer, objection.status, objection.reason)
             return None
-        return replace(request, in_order=False) if request.in_order else request, on_answer
+        if request.in_order:
+            request = replace(request, in_order=False)
+        return request, on_answer
 
     def register(self, data: bytes, on_answer: OnAnswer) -> None:
         """Propose the entry that opens a session (§6.3)."""
@@ -117,7 +119,7 @@ class Service:
         return 0
 
     def added_to(self, status: NodeStatus) -> NodeStatus:
-        """`status` with the fields that the service knows."""
+        """`status` with the fields that the service provides."""
         return status
 
     def samples(self) -> Iterable[Sample]:

@@ -107,17 +107,18 @@ class Scripts:
         if entry.in_order:
             request.allow_cut()
         while True:  # Each repetition has one more script whose outcome is known, or one more refused part.
-            request.is_spoiled = False
+            request.needs_rewind = False
             draft.store.run_scripts_with(partial(self._run_timed, request))
             draft.execute(replace(entry, command=request.command))
             draft.store.run_scripts_with(lambda database, number: None)
-            if not request.is_spoiled:
+            if not request.needs_rewind:
                 break
             draft.rewind()
             if expansions is not None and expansions.refuses_all:
                 return Prepared(b"", refusal=NO_MEMORY.reason)
         command = request.with_effects()
-        return Prepared(command, partial(self._publish, request.messages) if request.messages else None)
+        on_commit = partial(self._publish, request.messages) if request.messages else None
+        return Prepared(command, on_commit)
 
     def _prepare_calls(
         self, draft: Draft, entry: CommandEnvelope, calls: list[list[bytes]], shared: SharedTime
@@ -136,27 +137,30 @@ class Scripts:
         draft.store.run_scripts_with(batch.run)
         draft.execute(replace(entry, command=batch.command))
         draft.store.run_scripts_with(lambda database, number: None)
-        if batch.is_spoiled:
+        if batch.needs_rewind:
             draft.rewind()
             draft.execute(replace(entry, command=batch.command))
         return Prepared(batch.command)
 
     def _shortage_error(self) -> bytes:
         """The error for the next script if it adds data. The scripts before it may have used up the memory."""
-        shortage = self._limits.shortage or (NO_MEMORY if self._limits.is_over_memory_limit() else None)
+        shortage = self._limits.shortage
+        if shortage is None and self._limits.is_over_memory_limit():
+            shortage = NO_MEMORY
         return b"" if shortage is None else shortage.error
 
     def _run_timed(self, request: "_Request", database: Database, number: bytes) -> bytes | None:
         began = perf_counter()
         reply = request.run(database, number)
-        if (took_s := perf_counter() - began) >= self._slow_log.threshold_s and reply and number in request.scripts:
+        took_s = perf_counter() - began
+        if took_s >= self._slow_log.threshold_s and reply and number in request.scripts:
             self._slow_log.add(codec.encode(request.scripts[number]), took_s)
         return reply
 
     def _answer(self, store: Store, query: bytes, now_ms: int) -> bytes | None:
         """The reply to a query with scripts, which run at log time. None if that must advance to `now_ms` first, as it
         would for one of their commands alone."""
-        request = _Request(query, self, bytes, is_query=True)
+        request = _Request(query, self, shortage=lambda: b"", is_query=True)
         draft = store.draft(0)
         is_early = False
 
@@ -203,7 +207,7 @@ class _Request:
         is_query: bool = False,
     ) -> None:
         self._expansions = expansions
-        self._runner = runner = node.runner
+        self._runner = node.runner
         self._methods = node.methods
         self._warn = node.server.warn
         self._shortage = shortage
@@ -215,7 +219,7 @@ class _Request:
         self.command = replace_scripts(command, self._numbered)
         self.messages: list[list[bytes]] = []
         """What the scripts in the result of `with_effects` have published."""
-        self.is_spoiled = False
+        self.needs_rewind = False
         """Whether the draft may have writes of a script that was stopped, or of a part that was refused."""
         self.has_stopped_script = False
         self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - FRAME_BYTES * len(self.scripts)
@@ -229,9 +233,9 @@ class _Request:
         """The scripts that are known not to be the first of their part."""
         if expansions is not None:
             self.command = expansions.take_out(self.command)
-        self.began = began = runner.clock()
-        self.ends_at = began + LIMITS_PER_REQUEST * runner.limits.time_s
-        self._methods_end_at = began + methods_s
+        self.began = self._runner.clock()
+        self.ends_at = self.began + LIMITS_PER_REQUEST * self._runner.limits.time_s
+        self._methods_end_at = self.began + methods_s
 
     def share_time(self, shared: SharedTime) -> None:
         """Count the time of this request together with that of the requests that arrived with it."""
@@ -239,20 +243,20 @@ class _Request:
         self.ends_at -= shared.stopped_s
 
     def allow_cut(self) -> None:
-        """Leave the parts of a TF.EACH unexecuted from the first for whose scripts there is no time or no room."""
+        """Allow a TF.EACH to be cut short at the first part whose scripts have no time or no room left."""
         self._may_cut = True
         if len(self.scripts) > 1:
             self._shared_bytes = SHARED_BYTES
             self._room_bytes -= session.MAX_STORED_BYTES
 
     def _numbered(self, args: list[bytes]) -> list[bytes]:
-        if not is_script(args):
-            if not has_script(args):
-                return args
-            return [b"TF.REFUSE", repeats.REASON] if is_repetitive(args) else _MISPLACED
-        number = b"%d" % len(self.scripts)
-        self.scripts[number] = args
-        return [b"TF.EVAL", number]
+        if is_script(args):
+            number = b"%d" % len(self.scripts)
+            self.scripts[number] = args
+            return [b"TF.EVAL", number]
+        if not has_script(args):
+            return args
+        return [b"TF.REFUSE", repeats.REASON] if is_repetitive(args) else _MISPLACED
 
     def with_effects(self) -> bytes:
         """The command for the log."""
@@ -263,26 +267,26 @@ class _Request:
             return args
         number = args[-1]
         if self._expansions is not None and number in self._expansions.commands:
-            return self._expansions.commands[number][1]
+            _, original = self._expansions.commands[number]
+            return original
         self.messages += self._messages.get(number, ())
         return self._effects.get(number, args)
 
     def run(self, database: Database, number: bytes) -> bytes | None:
         """Execute a TF.EVAL."""
-        if self.is_spoiled:
+        if self.needs_rewind:
             return None
         if number not in self.scripts:
             return self._expand(database, number)
         if number in self._effects:
             return apply_effects(database, self._effects[number])
-        runner = self._methods if self.scripts[number][0].upper().startswith(b"EVALMETHOD") else self._runner
+        runner = self._methods if self._is_method(number) else self._runner
         shared = self._shared_time
         if self._may_cut and shared.is_slice_over and self._end_slice_before(number):
             return None
         now = self._runner.clock()
-        if now > self.ends_at or (
-            now > self._methods_end_at and runner is self._methods and self._is_later_part(number)
-        ):
+        is_late_method = now > self._methods_end_at and runner is self._methods
+        if now > self.ends_at or (is_late_method and self._is_later_part(number)):
             return self._record(number, ScriptResult(b"", TOO_LATE, ScriptEffects()))
         try:
             reply = self._record(number, runner.run(database, self.scripts[number], self._shortage()))
@@ -293,9 +297,13 @@ class _Request:
             return reply
         shared.stopped_s += self._runner.clock() - now
         self.has_stopped_script = True
-        self.is_spoiled = not self._is_query
+        self.needs_rewind = not self._is_query
         self._effects[number] = ScriptEffects().as_command(runner.sha, reply)
         return reply
+
+    def _is_method(self, number: bytes) -> bool:
+        name = self.scripts[number][0]
+        return name.upper().startswith(b"EVALMETHOD")
 
     def _is_later_part(self, number: bytes) -> bool:
         """Whether a script is a part of a TF.EACH, other than the first script, and outside of any transaction."""
@@ -307,7 +315,7 @@ class _Request:
         reply = self._expansions.run(database, number)
         if reply is None:
             self.command = self._expansions.without_refused(self.command)
-            self.is_spoiled = True
+            self.needs_rewind = True
         return reply
 
     def _record(self, number: bytes, result: ScriptResult) -> bytes:
@@ -339,13 +347,14 @@ class _Request:
 
     def _cut_before(self, number: bytes) -> bool:
         """Cut the request short before the part with this script, unless that is the first part with scripts."""
-        if self.scripts[number][0].upper().startswith(b"EVALMETHOD"):  # Servers up to 0.3.0 send runs of them.
+        if self._is_method(number):  # Servers up to 0.3.0 send runs of them.
             return False
         if number in self._in_first_part:
             return False
         parts = apart(self.command)
         place = _place_of(number, parts)
-        if b"0" in (numbers := _numbers_in(parts[place])):
+        numbers = _numbers_in(parts[place])
+        if b"0" in numbers:
             self._in_first_part = set(numbers)
             return False
         self._cut(parts, place)
@@ -353,7 +362,7 @@ class _Request:
 
     def _cut(self, parts: list[bytes], place: int) -> None:
         self.command = cut_short(parts, place, session.MAX_STORED_BYTES)
-        self.is_spoiled = True
+        self.needs_rewind = True
 
 
 def _place_of(number: bytes, parts: list[bytes]) -> int:

@@ -54,7 +54,8 @@ class SlowLog(DurationLog):
         self.commands: deque[SlowCommand] = deque(maxlen=MAX_COMMANDS)
         self.spikes: dict[int, int] = {}
         self.longest_ms = 0
-        self.threshold_s = self._slow_s = THRESHOLD_US / 1e6
+        self._slow_s = THRESHOLD_US / 1e6
+        self.threshold_s = self._slow_s
         self._spike_s = inf
         self._wall_clock = wall_clock
         self._count = 0
@@ -62,14 +63,15 @@ class SlowLog(DurationLog):
     def configure(self, threshold_us: int, max_length: int, spike_ms: int = 0) -> None:
         """Change the settings. With a negative threshold, nothing is logged, and with a `spike_ms` of 0, no spikes."""
         self._slow_s = threshold_us / 1e6 if threshold_us >= 0 else inf
-        self._spike_s = spike_ms / 1000 or inf
+        self._spike_s = spike_ms / 1000 if spike_ms else inf
         self.threshold_s = min(self._slow_s, self._spike_s)
         self.commands = deque(list(self.commands)[:max_length], maxlen=max_length)
 
     def add(self, command: bytes, duration_s: float) -> None:
-        """Log an encoded command, unless it is none that a client has sent to the store."""
+        """Log an encoded command, if it is one that a client has sent to the store."""
+        thresholds = duration_s / self.threshold_s if self.threshold_s else inf
         try:
-            name, words = _describe(codec.decode(command), duration_s / self.threshold_s if self.threshold_s else inf)
+            name, words = _describe(codec.decode(command), thresholds)
         except CommandError:
             return
         if name:
@@ -99,8 +101,9 @@ class SlowLog(DurationLog):
 
     def samples(self) -> Iterator[Sample]:
         """The longest duration of each command in the log."""
-        by_duration = sorted(self.commands, key=lambda one: one.duration_s)
-        for name, duration_s in {one.name: one.duration_s for one in by_duration}.items():
+        by_duration = sorted(self.commands, key=lambda command: command.duration_s)
+        longest_s = {command.name: command.duration_s for command in by_duration}  # The last of each name remains.
+        for name, duration_s in longest_s.items():
             yield "slow_command_seconds", {"command": name}, duration_s
 
 
@@ -119,14 +122,21 @@ def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[st
         name = command.name.encode().removeprefix(AS_TWIN)
         if name not in registry.COMMANDS:
             return "", []
-        return name.decode(), [name, *words[1:]] if command.internal else words
+        if command.internal:
+            words = [name, *words[1:]]
+        return name.decode(), words
     if command.name.encode() == EACH and thresholds < len(words) - 1:
         words = [EACH, *filterfalse(_is_fast, words[1:])]
-    parts = command.wraps(words)
-    described = [one for one in (_describe(part, thresholds, depth + 1) for part in parts) if one[0]]
+    described = []
+    for part in command.wraps(words):
+        part_name, part_words = _describe(part, thresholds, depth + 1)
+        if part_name:
+            described.append((part_name, part_words))
+    if not described:
+        return "", []
     is_transaction = command.name.encode() == EXEC
-    if len(described) <= 1 and not (described and is_transaction):
-        return described[0] if described else ("", [])
+    if len(described) == 1 and not is_transaction:
+        return described[0]
     name = b"EXEC" if is_transaction else b"BATCH"
     return name.decode(), [name, *(b" ".join(_shorten(part)) for _, part in described)]
 
@@ -135,15 +145,19 @@ def _is_fast(encoded: bytes) -> bool:
     """Whether a command has few arguments, and a duration that does not depend on the data.
 
     It is not decoded, which would add half to the time of a large batch of SETs."""
-    return encoded[:1] in _FEW_WORDS and encoded[3 : 3 + int.from_bytes(encoded[2:3])].upper() in _FAST
+    if encoded[:1] not in _FEW_WORDS:
+        return False
+    name_length = int.from_bytes(encoded[2:3])
+    return encoded[3 : 3 + name_length].upper() in _FAST
 
 
 def _shorten(words: list[bytes]) -> list[bytes]:
     if len(words) > MAX_WORDS:
         words = [*words[: MAX_WORDS - 1], b"... (%d more arguments)" % (len(words) - MAX_WORDS + 1)]
-    return [
-        b"%b... (%d more bytes)" % (word[:MAX_WORD_BYTES], len(word) - MAX_WORD_BYTES)
-        if len(word) > MAX_WORD_BYTES
-        else word
-        for word in words
-    ]
+    return [_shorten_word(word) for word in words]
+
+
+def _shorten_word(word: bytes) -> bytes:
+    if len(word) <= MAX_WORD_BYTES:
+        return word
+    return b"%b... (%d more bytes)" % (word[:MAX_WORD_BYTES], len(word) - MAX_WORD_BYTES)

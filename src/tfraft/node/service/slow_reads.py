@@ -20,8 +20,8 @@ from tfraft.ports import OnAnswer
 from tfraft.store.scripting.finding import contains_script
 
 SLICE_S: Final = 0.11
-"""It is followed by a break, and is longer than `busy.BEAT_S` and `LATE_S` together. So followers know that their reads
-are being worked off."""
+"""The time slice for reads. It is longer than `busy.BEAT_S` and `LATE_S` together, so the node sends busy notices, and
+followers keep waiting for their reads. Each slice is followed by a break."""
 
 
 @dataclass(slots=True, eq=False, kw_only=True)
@@ -65,13 +65,15 @@ class SlowReads(ReadHolder):
         if self._spent_s >= SLICE_S and not self.is_active:
             self._breaks.note_slice(SliceKind.READ, self._time() - self._spent_s)
 
-    def holds(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
+    def try_hold(self, query: bytes, on_answer: OnAnswer, timeout: ReadTimeout, execute: Callable[[int], None]) -> bool:
         """See `ReadHolder`."""
         sender = sender_of(on_answer)
         has_script = contains_script(query)
-        if not (has_script or (sender and sender in self._counts)):
+        follows_held_read = sender and sender in self._counts
+        if not has_script and not follows_held_read:
             return False
-        if (count := len(self.backlog.requests)) >= self._raft.config.max_waiting:
+        count = len(self.backlog.requests)
+        if count >= self._raft.config.max_waiting:
             on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{count} reads are already waiting"))
             return True
         arrived_at, timeout_s = timeout or (self._time(), 0.0)

@@ -81,13 +81,13 @@ class StoreService(Service):
             QUESTION.query: lambda _, on_answer: on_answer(Answer(AnswerStatus.OK, self.version.own.encode())),
         }
         if equipment.resources is not None:
-            self._queries[ROOM_QUESTION.query] = self._tell_room
+            self._queries[ROOM_QUESTION.query] = self._answer_room
         self.own_queries = tuple(self._queries)
         self._version_watch: asyncio.Task[None] | None = None
 
     @staticmethod
     def of(service: Service) -> "StoreService":
-        """`service`, for those who need its parts.
+        """`service` as a `StoreService`, for callers that need its parts.
 
         A node with another state machine may have Redis clients, too. They get the idle service of an empty store."""
         return service if isinstance(service, StoreService) else StoreService(service.node, Store(), Equipment())
@@ -98,9 +98,11 @@ class StoreService(Service):
         self.drafts.propose(data, on_answer, EntryKind.REGISTER_CLIENT)
 
     def query(self, request: ClientQuery, on_answer: OnAnswer) -> None:
-        self._queries[next(filter(request.query.startswith, self._queries))](request, on_answer)
+        prefix = next(prefix for prefix in self._queries if request.query.startswith(prefix))
+        handler = self._queries[prefix]
+        handler(request, on_answer)
 
-    def _tell_room(self, request: ClientQuery, on_answer: OnAnswer) -> None:
+    def _answer_room(self, request: ClientQuery, on_answer: OnAnswer) -> None:
         on_answer(Answer(AnswerStatus.OK, self.limits.measure_room().encode()))
 
     def check_received(self, entries: Entries) -> None:

@@ -27,7 +27,7 @@ from tfraft.store.state.changes import ChangeRecords
 from tfraft.store.store import Store
 
 AWAIT: Final = codec.encode([b"TF.AWAIT", b"", b""])[:-4]
-"""The start of an encoded query."""
+"""The start of an encoded query: its two empty arguments, of two bytes each, are cut off."""
 SWEEP_S: Final = 0.2
 SWEPT_PER_S: Final = 20_000
 """With many waiters, the interval of the search for lost clients grows: checking this many takes about 5 ms."""
@@ -93,7 +93,8 @@ class Waits(HeldQueries[_TicketQuery]):
     def _end(self, query: _TicketQuery) -> None:
         self._release(query)
         del self._by_ticket[query.ticket]
-        query.on_answer(Answer(AnswerStatus.OK, replies.integer(int(query.ticket in self._store.waiting_tickets))))
+        still_waits = query.ticket in self._store.waiting_tickets
+        query.on_answer(Answer(AnswerStatus.OK, replies.integer(1 if still_waits else 0)))
 
     def end_all(self) -> None:
         """See `HeldQueries`."""
@@ -104,7 +105,8 @@ class Waits(HeldQueries[_TicketQuery]):
     def sweep(self, now: float) -> None:
         """Answer the queries of dismissed tickets, and dismiss those whose clients are gone. Call this often."""
         tickets = self._store.waiting_tickets
-        if now < self._next_sweep or not (tickets or self.held or self._lock_waits.held):
+        has_waiters = tickets or self.held or self._lock_waits.held
+        if now < self._next_sweep or not has_waiters:
             return
         self._next_sweep = now + max(SWEEP_S, len(tickets) / SWEPT_PER_S)
         if self._raft.state.role is not Role.LEADER:

@@ -32,7 +32,7 @@ from tfraft.store.store import Store
 from tfraft.store.watching import SEARCHED_AT_ONCE, Found, KeyPattern, changes_after, page_of_contents
 
 POLL: Final = codec.encode([b"TF.CHANGES", *[b""] * 5])[:-10]
-"""The start of an encoded poll."""
+"""The start of an encoded poll: its five empty arguments, of two bytes each, are cut off."""
 MAX_WAITING: Final = 100_000
 _CHANGES_PER_POLL: Final = 1_000
 """While other keys change, a poll ends after this many changes for each waiting one. This keeps the cursors of clients
@@ -60,8 +60,11 @@ class _WaitingPolls:
 
     def add(self, poll: _Poll) -> None:
         pattern = poll.pattern
-        by_prefix = self._by_length.setdefault(None if pattern.is_key else len(pattern.prefix), {})
-        by_prefix.setdefault(pattern.prefix, {}).setdefault(pattern.text, {})[poll] = None
+        length = None if pattern.is_key else len(pattern.prefix)
+        by_prefix = self._by_length.setdefault(length, {})
+        by_text = by_prefix.setdefault(pattern.prefix, {})
+        polls = by_text.setdefault(pattern.text, {})
+        polls[poll] = None
 
     def remove(self, poll: _Poll) -> None:
         pattern = poll.pattern
@@ -80,7 +83,9 @@ class _WaitingPolls:
         """The polls for any of these keys."""
         found: dict[_Poll, None] = {}
         for length, by_prefix in self._by_length.items():
-            if by_prefix.keys().isdisjoint(keys if length is None else map(itemgetter(slice(length)), keys)):
+            # Most keys are not watched. Rule them out without a loop in Python: this is `key[:length]` for each.
+            prefixes = keys if length is None else map(itemgetter(slice(length)), keys)
+            if by_prefix.keys().isdisjoint(prefixes):
                 continue
             for key in keys:
                 for polls in by_prefix.get(key[:length], {}).values():
@@ -106,8 +111,9 @@ class Watches(HeldQueries[_Poll]):
         self._checked = 0
         """Up to this revision, there are no changes for the waiting polls."""
         self._woken: deque[_Poll] = deque()
-        self._latest: tuple[tuple[bytes, int, int], Found | None] | None = None
-        """The last search, by pattern and revisions: many clients often wait for the same."""
+        self._last_search: tuple[bytes, int, int] | None = None
+        """The pattern and the two revisions of the last search. Its result is kept, as many clients repeat it."""
+        self._last_found: Found | None = None
         self._leader_id: str | None = None
         self._feed = store.feed
         self._replay_ends_at = raft.state.log.last_index
@@ -146,7 +152,11 @@ class Watches(HeldQueries[_Poll]):
         database = self._store.first_database
         position = poll.position
         found = self._search(poll) if poll.cluster_id in (b"", self.cluster_id) else None
-        groups, revision = (None, database.revision) if found is None else found
+        if found is None:
+            groups = None
+            revision = database.revision
+        else:
+            groups, revision = found
         if groups is not None and revision == database.revision:
             if position >= 0:
                 page, position = page_of_contents(database, poll.pattern, position)
@@ -159,23 +169,29 @@ class Watches(HeldQueries[_Poll]):
         self._answer(poll, revision, groups, position)
 
     def _answer(self, poll: _Poll, revision: int, groups: list[bytes] | None, position: int) -> None:
-        self.resets += groups is None
-        encoded = replies.NIL if groups is None else replies.array(groups)
+        if groups is None:
+            self.resets += 1
+            encoded = replies.NIL
+        else:
+            encoded = replies.array(groups)
         fields = replies.bulk(self.cluster_id), replies.integer(revision), encoded, replies.integer(position)
         poll.on_answer(Answer(AnswerStatus.OK, replies.array(fields)))
 
     def _search(self, poll: _Poll) -> Found | None:
         database = self._store.first_database
         search = poll.pattern.text, poll.revision, database.revision
-        if self._latest is None or self._latest[0] != search:
-            self._latest = search, changes_after(database, poll.pattern, poll.revision)
-        return self._latest[1]
+        if search != self._last_search:
+            self._last_found = changes_after(database, poll.pattern, poll.revision)
+            self._last_search = search
+        return self._last_found
 
     # --- Waiting ---
 
     def _on_changes(self, records: ChangeRecords) -> None:
         keys = records.keys()
-        for poll in self._waiting.matching(keys) if all(keys) else list(self.held):  # The empty key stands for all.
+        affects_all = not all(keys)  # The empty key stands for all keys.
+        polls = list(self.held) if affects_all else self._waiting.matching(keys)
+        for poll in polls:
             self._wake(poll)
         self._checked = self._store.first_database.revision
         oldest = next(iter(self.held), None)

@@ -51,19 +51,36 @@ class Compaction:
         self._events = events
         self._fail = fail
         self._stopped = False
-        self._call_soon = call_soon = loop.call_soon
+        self._call_soon = loop.call_soon
         self._schedule_turn = schedule_turn
         self._installing: Iterator[None] | None = None
         self.watch = SnapshotWatch(loop.time)
         self.taker = SnapshotTaker(
-            self._create, machine, raft, settings, call_soon, self._on_taken, self._on_refused, fail, pace
+            create=self._create,
+            machine=machine,
+            raft=raft,
+            settings=settings,
+            call_soon=loop.call_soon,
+            on_taken=self._on_taken,
+            on_refused=self._on_refused,
+            on_error=fail,
+            pace=pace,
         )
-        self._receiver = SnapshotReceiver(self._create, raft, loop, schedule_turn, self._on_not_received, fail)
+        self._receiver = SnapshotReceiver(
+            create=self._create,
+            raft=raft,
+            loop=loop,
+            on_progress=schedule_turn,
+            on_refused=self._on_not_received,
+            on_error=fail,
+        )
 
     @property
     def is_stuck(self) -> bool:
-        """Whether the log has used up its room beside a snapshot that hangs. The server then takes no more entries, and
-        does not want to lead: it would run out of memory, and the cluster would refuse writes for its sake."""
+        """Whether a snapshot hangs, and the log has grown as far as it may meanwhile.
+
+        The server then accepts no more entries, and transfers leadership. Otherwise it would run out of memory, and the
+        cluster would refuse all writes."""
         return self.taker.is_busy and self._pace.is_behind and self.watch.hanging_s > 0
 
     def _create(self, base: Base) -> WatchedWriter:
@@ -113,7 +130,7 @@ class Compaction:
         if steps is not self._installing:
             return
         try:
-            for _ in steps:
+            for _ in steps:  # Runs one step, if any is left.
                 self._call_soon(self._install_next, steps, snapshot)
                 return
         except TfRaftError as error:

@@ -38,13 +38,14 @@ class LogPace:
         self._loop = loop
         self._max_wait_s = min(MAX_WAIT_S, raft.config.election_timeout_s / 4)
         self.is_active = False
-        """Whether input must be offered to `takes` first."""
+        """Whether input must be offered to `try_hold` first."""
         self._held: deque[tuple[int, Callable[[], None]]] = deque()
         self._timer: ScheduledCall | None = None
         self._is_releasing = False
         self._grown_bytes = 0
         self._allowed_bytes = inf
-        self._earned_bytes = self._bytes_per_written = 0.0
+        self._earned_bytes = 0.0
+        self._bytes_per_written = 0.0
 
     @property
     def is_behind(self) -> bool:
@@ -56,7 +57,8 @@ class LogPace:
 
         `grown_bytes` are already in the log after the last entry of the snapshot."""
         self._grown_bytes = grown_bytes
-        self._allowed_bytes = self._earned_bytes = FREE_SHARE * room_bytes
+        self._earned_bytes = FREE_SHARE * room_bytes
+        self._allowed_bytes = self._earned_bytes
         self._bytes_per_written = EARNED_SHARE * room_bytes / max(expected_bytes, 1)
         self.is_active = not self._is_releasing
 
@@ -81,8 +83,8 @@ class LogPace:
         """Pass on all input at once, so that a node that has stopped refuses it."""
         self._allow(inf)
 
-    def takes(self, received: Message | NodeRequest, process: Callable[[], None]) -> bool:
-        """Whether this is input that adds to the log. If so, `process` is called when it may continue."""
+    def try_hold(self, received: Message | NodeRequest, process: Callable[[], None]) -> bool:
+        """Returns True for input that adds to the log. In that case, `process` is called when it may continue."""
         size_bytes = _size_of(received)
         if size_bytes is None:
             return False
@@ -120,9 +122,11 @@ class LogPace:
 
     def _on_overdue(self) -> None:
         self._timer = None
-        # A follower that waited until a large entry is made up for would miss its leader.
-        is_follower = self._raft.role is not Role.LEADER
-        self._allow((self._grown_bytes if is_follower else self._allowed_bytes) + OVERDUE_BYTES)
+        if self._raft.role is Role.LEADER:
+            self._allow(self._allowed_bytes + OVERDUE_BYTES)
+        else:
+            # A follower must not wait until the snapshot has made up for a large entry: it would miss heartbeats.
+            self._allow(self._grown_bytes + OVERDUE_BYTES)
 
     def _cancel_timer(self) -> None:
         if self._timer is not None:

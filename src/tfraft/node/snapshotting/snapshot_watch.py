@@ -27,7 +27,9 @@ class SnapshotWatch:
     @property
     def hanging_s(self) -> float:
         """For how long the disk has not responded, if that is too long; otherwise 0."""
-        waited_s = self._time() - self._since if self._waiting and self._since is not None else 0.0
+        if not self._waiting or self._since is None:
+            return 0.0
+        waited_s = self._time() - self._since
         return waited_s if waited_s >= HANGS_AFTER_S else 0.0
 
     def wait_for(self, writer: SnapshotWriter, on_done: Callable[[T], None]) -> Callable[[T], None]:

@@ -151,9 +151,9 @@ class SnapshotTaker:
             self.take()
 
     def _is_due(self) -> bool:
-        return self._is_own_time() and (self._has_grown(MAX_GROWTH) or not active_transfers(self._raft.state))
+        return self._is_scheduled_now() and (self._has_grown(MAX_GROWTH) or not active_transfers(self._raft.state))
 
-    def _is_own_time(self) -> bool:
+    def _is_scheduled_now(self) -> bool:
         """Whether enough entries were applied since the last snapshot, and it is this server's turn."""
         settings = self._settings
         state = self._raft.state
@@ -191,8 +191,10 @@ class SnapshotTaker:
         base = state.base_at(state.last_applied)
         if self._writer is not None or base.index == 0 or not base.configuration.members or not _has_log(self._raft):
             return
-        self._entries = self._bytes = 0
-        self._began_at, self._changes_at_start = perf_counter(), self._machine.changes
+        self._entries = 0
+        self._bytes = 0
+        self._began_at = perf_counter()
+        self._changes_at_start = self._machine.changes
         self._writer = self._create(base)
         self._pieces = self._machine.snapshot()
         self._begin_pacing()
@@ -225,7 +227,8 @@ class SnapshotTaker:
         """Abort the snapshot in progress, if there is one, and pass an error to all waiting callbacks."""
         if self._writer is not None:
             self._writer.abort()
-        self._writer = self._pieces = None
+        self._writer = None
+        self._pieces = None
         self._pace.end()
         self._promised += self._waiting
         self._waiting = []
@@ -303,7 +306,8 @@ class SnapshotTaker:
     def _finished(self, writer: SnapshotWriter, outcome: Snapshot | TfRaftError) -> None:
         if writer is not self._writer:
             return
-        self._writer = self._pieces = None
+        self._writer = None
+        self._pieces = None
         self._pace.end()
         if isinstance(outcome, Snapshot):
             self.took_s = perf_counter() - self._began_at
@@ -450,4 +454,6 @@ def next_snapshot_index(server: ServerId, configuration: Configuration, interval
     members = configuration.members
     place = members.index(server) if server in members else 0
     earliest = taken_at + interval // 2
-    return earliest + (interval * place // max(len(members), 1) - earliest) % interval
+    offset = interval * place // max(len(members), 1)
+    # The first index from `earliest` on that is `offset` beyond a multiple of the interval.
+    return earliest + (offset - earliest) % interval

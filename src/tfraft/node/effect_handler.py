@@ -1,0 +1,103 @@
+"""Performs the I/O that the core asks for in one turn. The order is part of Raft's safety argument:
+
+1. Send the messages that do not depend on the disk, so that followers write in parallel with the leader (§10.2.1).
+2. Start to save the term, the vote and new log entries. Replies that depend on them are sent once they are durable.
+3. Record the end of a repair, after which the server votes again.
+4. Write the received pieces of a snapshot, and start to install a complete one.
+5. Apply the committed entries, and answer their clients.
+6. Answer the reads that the state machine can now serve, then all other finished requests.
+"""
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from tfraft.core.effects import Effects, Envelope, Save
+from tfraft.errors import TfRaftError
+from tfraft.node.applying import Applier
+from tfraft.node.repair_monitor import RepairMonitor
+from tfraft.node.service.plain import Service
+from tfraft.node.snapshotting.compaction import Compaction
+from tfraft.ports import StateManager
+from tfraft.trace.watch import HasRaft
+
+
+class EffectHandler:
+    """Handles the `Effects` of one node. `after_save` is called when a save is durable, and `fail` if it has failed."""
+
+    def __init__(
+        self,
+        node: HasRaft,
+        service: Service,
+        state: StateManager,
+        applier: Applier,
+        repair: RepairMonitor,
+        compaction: Compaction | None,
+        *,
+        after_save: Callable[[], None],
+        fail: Callable[[TfRaftError], None],
+    ) -> None:
+        self._node = node  # Tracing replaces `node.raft` at run time, so that must be looked up for each call.
+        self._service = service
+        self._peers = service.node.peers
+        self._busy = service.node.busy
+        self._state = state
+        self._applier = applier
+        self._repair = repair
+        self._compaction = compaction
+        self._after_save = after_save
+        self._fail = fail
+        self._is_stopped = False
+
+    def handle(self, effects: Effects) -> Effects:
+        """Handle the effects in the order of their fields, as `Effects` requires.
+
+        Returns those that were handled: the last entries and the reads may be left for the next turn."""
+        if effects.messages:
+            self._peers.send(effects.messages)
+        if effects.save is not None:
+            self._save_then_reply(effects.save, effects.replies)
+        elif effects.replies:
+            self._peers.send(effects.replies)
+        if effects.repaired:
+            self._repair.repaired()
+        compaction = self._compaction
+        if compaction is not None and (effects.pieces or effects.installed is not None):
+            compaction.received(effects)
+        committed = effects.committed
+        if committed is not None:
+            self._service.before_applying()
+            unapplied = self._applier.apply(committed)
+            if unapplied is not None:
+                self._node.raft.requeue(unapplied, effects.reads)
+                applied_count = unapplied.first_index - committed.first_index
+                committed = committed.first(applied_count)
+                effects = replace(effects, committed=committed, reads=[])
+            if compaction is not None:
+                compaction.applied(committed)
+        for reads in effects.reads:
+            last_applied = self._node.raft.state.last_applied
+            assert reads.read_index <= last_applied, "the read index must be applied first"
+            self._applier.answer(reads, last_applied)
+        for settled in effects.settled:
+            settled.token(settled.answer)  # The token of a request is the callback for its answer.
+        return effects
+
+    def stop(self) -> None:
+        """Ignore the outcome of the save in progress, if there is one."""
+        self._is_stopped = True
+
+    def _save_then_reply(self, save: Save, replies: list[Envelope]) -> None:
+        def on_saved(error: TfRaftError | None) -> None:
+            if self._is_stopped:
+                return
+            if error is not None:
+                self._fail(error)
+                return
+            self._node.raft.saved(save.current_term, save.last_index)
+            self._peers.send(replies)
+            self._after_save()
+
+        self._busy.on_save(save)
+        self._state.save(save, on_saved)
+        if replies:
+            self._state.wait()
