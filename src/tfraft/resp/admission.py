@@ -61,7 +61,8 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
         return None
     if client.subscriptions.are_any and client.in_resp2 and "while_subscribed" not in command.flags:
         code = b"EXECABORT Transaction discarded because of: " if command.name == "EXEC" else b"ERR "
-        raise RefusedRequest(replies.error(code + _ONLY_THESE % command.name.lower().replace(" ", "|").encode()))
+        name = command.name.lower().replace(" ", "|")
+        raise RefusedRequest(replies.error(code + _ONLY_THESE % name.encode()))
     if isinstance(command, ConnectionCommand):
         if client.transaction is not None and "no_multi" in command.flags:
             raise RefusedRequest(_NOT_IN_TRANSACTION)
@@ -76,7 +77,8 @@ def _during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[byt
         return checked
     if checked.startswith(b"-"):
         raise RefusedRequest(checked)
-    return ConnectionCommand(command.name, lambda client, args: checked, Rank.READ, ("not_queued",)), args
+    fixed_reply = ConnectionCommand(command.name, lambda client, args: checked, rank=Rank.READ, flags=("not_queued",))
+    return fixed_reply, args
 
 
 def _resolve(args: list[bytes]) -> AnyCommand:
@@ -92,10 +94,12 @@ def _is_authorized(client: ClientState, authentication: Authentication, command:
     if not isinstance(command, ConnectionCommand):
         if authentication.rank >= Rank.WRITE:  # No command of the store requires more.
             return True
-    elif command.login is not None and (login := command.login(args)) is not None:
-        if client.transaction is not None:
-            raise RefusedRequest(_NOT_IN_TRANSACTION, "AUTH")
-        return authentication.is_checked(login)
+    elif command.login is not None:
+        login = command.login(args)
+        if login is not None:
+            if client.transaction is not None:
+                raise RefusedRequest(_NOT_IN_TRANSACTION, "AUTH")
+            return authentication.is_checked(login)
     if authentication.rank >= required_rank(command, args):
         return True
     if authentication.user is None:
@@ -127,7 +131,8 @@ def may_change_data(client: ClientState, command: Command, args: list[bytes]) ->
     store = client.server.gateway.store
     match command.name:
         case "EVAL" | "EVALSHA":
-            return not declares_no_writes(args[1] if command.name == "EVAL" else store.script_text(args[1].lower()))
+            script = args[1] if command.name == "EVAL" else store.script_text(args[1].lower())
+            return not declares_no_writes(script)
         case "FCALL":
             return b"no-writes" not in store.function_flags(args[1])
         case name:

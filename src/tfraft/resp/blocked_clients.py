@@ -47,7 +47,7 @@ class BlockedClients:
         self.reports = TicketReports(gateway, loop)
         self.is_stopped = False
         self.holds_confirmations = False
-        """See `ticket_reports`."""
+        """Whether the confirmations of popped items are delayed (see `ticket_reports`)."""
         self.commands: dict[bytes, BlockingCommand] = {}
         """The commands in progress by their tickets. Those with `is_blocked` wait."""
         self._server_id = gateway.status().server_id
@@ -74,8 +74,12 @@ class BlockedClients:
         self._last_number += 1
         start = name + AFTER_NAME if name else self.server_token
         ticket = b"%b%d@%b" % (start, self._last_number, self._server_id.encode())
-        once = any(glob.matches(key) for glob in self._at_most_once for key, _ in command.keys_with_access(args))
-        blocking = client.blocking = self.commands[ticket] = BlockingCommand(self, client, command, args, ticket, once)
+        at_most_once = any(
+            glob.matches(key) for glob in self._at_most_once for key, _ in command.keys_with_access(args)
+        )
+        blocking = BlockingCommand(self, client, command, args, ticket, at_most_once)
+        client.blocking = blocking
+        self.commands[ticket] = blocking
         blocking.send()
 
     def end_all(self, cause: str = "") -> None:
@@ -106,7 +110,8 @@ class BlockedClients:
         """See `WaitListener`."""
         if tickets is None:
             self.loop.call_soon(self._check_restored)
-        for ticket in list(self.commands) if tickets is None else tickets:
+            tickets = list(self.commands)
+        for ticket in tickets:
             if ticket in self.commands:
                 self.commands[ticket].call()
             else:
@@ -153,17 +158,24 @@ class BlockedClients:
         by_server: dict[bytes, list[bytes]] = {}
         for ticket in tickets:
             if ticket not in self.commands:
-                by_server.setdefault(ticket.partition(b"@")[2], []).append(ticket)
+                _, _, name = ticket.partition(b"@")
+                by_server.setdefault(name, []).append(ticket)
         if own.encode() in by_server and self.gateway.status().is_behind:
             by_server = {}  # Our store is outdated: the leader may have removed these waiters long ago.
         for name, found in by_server.items():
             server = name.decode(errors="replace")
-            # Tickets without a server belong to Python clients (see `node/service/waits.py`).
-            if server not in self._leaving and (server == own or (server and self.gateway.is_absent(server))):
+            if server not in self._leaving and self._has_lost_clients(server):
                 self._leaving.add(server)
                 self.gateway.write([codec.encode([LEAVE, *found])], partial(self._on_left, server))
         if tickets:
             self._check_later(max(CHECK_S, len(tickets) / CHECKED_PER_S))
+
+    def _has_lost_clients(self, server: str) -> bool:
+        """Whether the waiters of `server` that are not among the `commands` have lost their clients."""
+        if server == self._server_id:
+            return True
+        # Tickets without a server belong to Python clients (see `node/service/waits.py`).
+        return server != "" and self.gateway.is_absent(server)
 
     def _on_left(self, server: str, answer: Answer) -> None:
         self._leaving.discard(server)

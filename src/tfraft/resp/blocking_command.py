@@ -14,8 +14,8 @@ import asyncio
 from typing import Final, Protocol
 
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.resp.gateway.fail_fast import ClientGateway
 from tfraft.resp.gateway.gateway import Gateway
-from tfraft.resp.gateway.impatient import ClientGateway
 from tfraft.resp.protocol.answers import UNKNOWN, cluster_down, reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.reply_queue import ReplySlot
@@ -83,16 +83,17 @@ class BlockingCommand:
         command: Command,
         args: list[bytes],
         ticket: bytes,
-        once: bool,
+        at_most_once: bool,
     ) -> None:
         self._server = server
         self._client = client
         self._command = command
         self._args = args
-        has_twin = command.in_resp2 and command.in_resp2 != AS_NULL_ARRAY  # Null arrays are created here.
-        self._words = args_for_store(command, args, client.in_resp2, 0) if has_twin else args
+        # This class creates null arrays itself.
+        has_resp2_form = command.in_resp2 and command.in_resp2 != AS_NULL_ARRAY
+        self._words = args_for_store(command, args, client.in_resp2, database=0) if has_resp2_form else args
         self._ticket = ticket
-        self._at_most_once = once
+        self._at_most_once = at_most_once
         self._slot = client.slot()
         self.sender = self._slot.sender
         self._timer: asyncio.TimerHandle | None = None
@@ -117,21 +118,24 @@ class BlockingCommand:
         if self._is_sent or self._is_finished:
             return
         gateway = self._server.gateway
-        is_old = not self._attempts and gateway.cluster_version < SERVED_WAITERS_SINCE
-        if is_old and gateway.upgrade is not None and gateway.upgrade.is_pending:
+        is_old_cluster = not self._attempts and gateway.cluster_version < SERVED_WAITERS_SINCE
+        if is_old_cluster and gateway.upgrade is not None and gateway.upgrade.is_pending:
             self._retry_later()  # TF.WAIT promises less, so it is only for clusters that are known to be old.
             return
-        self._is_sent, self._is_called, values = True, False, values_returned(self._words)
-        if not is_old:
+        values = values_returned(self._words)
+        self._is_sent = True
+        self._is_called = False
+        if is_old_cluster:
+            words = [WAIT, *self._words, self._ticket]
+        else:
             self._attempts += 1
             mode = AT_MOST_ONCE if self._at_most_once else AT_LEAST_ONCE
             words = [BLOCK, *self._words, self._ticket, b"%d" % self._attempts, mode]
-        else:
-            words = [WAIT, *self._words, self._ticket]
-        self._client.gateway.write([codec.encode(in_database(self._client.database, words))], self._on_answer, values)
+        encoded = codec.encode(in_database(self._client.database, words))
+        self._client.gateway.write([encoded], self._on_answer, values)
 
     def call(self) -> None:
-        """Continue soon, as the store has news for this client."""
+        """Continue soon, because the store has applied an entry that concerns this command."""
         if not self._is_called:
             self._is_called = True
             # As in Redis, the reply precedes the invalidations and notifications that the command causes.
@@ -200,7 +204,7 @@ class BlockingCommand:
             self._finish(reply_to_write(answer))
         elif self._is_ending:
             self._leave(has_failed=True)
-        elif answer.status in _NO_LEADER:  # This server may hear the leader, but cannot reach it.
+        elif answer.status in _NO_LEADER:  # This server may get heartbeats, but cannot reach the leader.
             self.abandon(answer.reason)
         else:
             self._retry_later()
@@ -221,7 +225,8 @@ class BlockingCommand:
 
     def _block(self) -> bool:
         """Begin to wait. Returns False if the command does not wait with these arguments."""
-        self.wait = wait = self._command.wait(self._args) if self._command.wait is not None else None
+        wait = self._command.wait(self._args) if self._command.wait is not None else None
+        self.wait = wait
         if wait is None:
             return False
         self.is_blocked = True
@@ -253,7 +258,8 @@ class BlockingCommand:
         """Send the client its reply, if it is still there."""
         has_taken = needs_confirmation(self._command, self._args, reply) and (self._attempts or is_pop(self._command))
         is_held = self._server.holds_confirmations and is_pop(self._command) and not self._at_most_once
-        if has_taken and (self._client.is_closing or (is_held and self._server.is_stopped)):
+        cannot_deliver = self._client.is_closing or (is_held and self._server.is_stopped)
+        if has_taken and cannot_deliver:
             self._finish(None)
             self._server.reports.give_back(self._ticket)
             return
@@ -282,5 +288,7 @@ class BlockingCommand:
             self._timer.cancel()
         if reply is None:
             self._slot.skip()
+        elif reply == replies.NIL and self._client.in_resp2:
+            self._slot.fill(NIL_ARRAY)
         else:
-            self._slot.fill(NIL_ARRAY if reply == replies.NIL and self._client.in_resp2 else reply)
+            self._slot.fill(reply)

@@ -19,8 +19,8 @@ from tfraft.adapters.network.request_budget import SMALL_BYTES, Share
 from tfraft.core.requests import Consistency
 from tfraft.resp.blocking_command import BlockingCommand
 from tfraft.resp.dispatch import dispatch
+from tfraft.resp.fast_path import dispatch_single_request
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
-from tfraft.resp.lone_requests import dispatch_alone
 from tfraft.resp.protocol.framing import ForeignProtocol, ProtocolError
 from tfraft.resp.protocol.reading import RequestReader
 from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
@@ -46,15 +46,16 @@ class Connection(asyncio.Protocol):
         self._reader = RequestReader(server.limits)
         self._replies = ReplyQueue(server.statistics, self._on_reply, server.gateway.write)
         self._replies.disconnects_on_outage = server.limits.disconnect_on_outage
-        self._replies.postpones = self._postpones
+        self._replies.try_postpone = self._try_postpone
         self._transport: asyncio.Transport | None = None
         self._client: ClientState | None = None
-        self._is_scheduled = False
+        self._is_send_scheduled = False
+        """Whether `_finish_processing` is about to run, and will send the replies that are ready."""
         self._is_paused = False
         self._is_finishing = False
         """Whether the server is shutting down: the connection is closed as soon as no request is in progress."""
-        self.is_sent_away = False
-        """The same if the server is cut off from the leader, which may end."""
+        self.is_closing_for_outage = False
+        """Like `_is_finishing`, for a server that is cut off from the leader. It is reset when the outage ends."""
         self._is_half_closed = False
         """Whether the client has closed its sending side."""
         self.is_full = False
@@ -63,7 +64,7 @@ class Connection(asyncio.Protocol):
         self._waiting_bytes = 0
         """The size of the requests that are incomplete or unanswered. It falls only when all others are answered."""
         self._share: Share | None = None
-        """Its share of the server's budget, while it needs one."""
+        """This connection's share of the server's memory for large requests, while it needs one."""
         self._incomplete_since_s: float | None = None
         self._lingers_until_s = inf
 
@@ -75,19 +76,18 @@ class Connection(asyncio.Protocol):
             server.statistics.rejected_connections += 1
             self._transport.write(_TOO_MANY_CLIENTS)
             self._transport.close()
-            if (
-                transport.get_extra_info("ssl_object") is not None
-            ):  # It would wait for the client, and no limit counts it.
+            if transport.get_extra_info("ssl_object") is not None:
+                # Closing a TLS connection waits for the client, and no limit counts this connection meanwhile.
                 server.loop.call_later(LINGER_S, self._abort)
             return
         server.statistics.connections += 1
         self._transport.set_write_buffer_limits(high=OUTPUT_HIGH_WATER_BYTES)
-        address, local = (_text_of(transport.get_extra_info(name)) for name in ("peername", "sockname"))
+        address = _format_address(transport.get_extra_info("peername"))
+        local_address = _format_address(transport.get_extra_info("sockname"))
         descriptor = transport.get_extra_info("socket").fileno()
-        identity = ConnectionInfo(server.next_id(), address, local, server.loop.time(), descriptor)
-        self._client = server.clients[identity.connection_id] = ClientState(
-            server, identity, self._replies, self._abort
-        )
+        identity = ConnectionInfo(server.next_id(), address, local_address, server.loop.time(), descriptor)
+        self._client = ClientState(server, identity, self._replies, self._abort)
+        server.clients[identity.connection_id] = self._client
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Remove the client. Its open requests continue, and their answers are discarded."""
@@ -96,7 +96,8 @@ class Connection(asyncio.Protocol):
             self._client.close()
             self._client.replies.has_left = True
             self._server.blocked_clients.reports.on_disconnected(self._client)
-        self._transport = self._client = None
+        self._transport = None
+        self._client = None
         self._server.reply_budget.forget(self)
         self._release_share()
 
@@ -115,28 +116,33 @@ class Connection(asyncio.Protocol):
         self._waiting_bytes += size
         if self._share is not None:
             self._share.count_received(size)
-        self._is_scheduled = True  # All replies that are ready after dispatching are sent below, in one write.
+        self._is_send_scheduled = True  # All replies that are ready after dispatching are sent below, in one write.
         requests = reader.feed(data)
         slots = queue.slots
-        if len(requests) != 1 or client.unprocessed or slots or not dispatch_alone(client, requests[0]):
+        is_only_request = len(requests) == 1 and not client.unprocessed and not slots
+        is_dispatched = is_only_request and dispatch_single_request(client, requests[0])
+        if not is_dispatched:
             client.unprocessed += requests
             self._dispatch_unprocessed(client)
         if reader.is_between_requests:
             self._incomplete_since_s = None
-            is_alone = queue.pending == 1 and not client.unprocessed and self._waiting_bytes <= SMALL_BYTES
-            if is_alone and slots[0].reply is None and reader.failure is None and not queue.dropped:
-                self._is_scheduled = False  # The usual case: there is nothing to do until the reply comes.
+            has_one_small_request = queue.pending == 1 and not client.unprocessed and self._waiting_bytes <= SMALL_BYTES
+            awaits_reply = has_one_small_request and slots[0].reply is None
+            if awaits_reply and reader.failure is None and not queue.dropped:
+                self._is_send_scheduled = False  # The usual case: there is nothing to do until the reply comes.
                 return
         elif self._incomplete_since_s is None or requests:
             self._incomplete_since_s = client.last_received_s
         self._finish_processing(client)
 
     def eof_received(self) -> bool:
-        """The client sends nothing more. Its requests are answered up to the first that would wait, as BLPOP does: it
-        may be gone. Then the connection is closed."""
+        """The client has closed its sending side. Answer its requests, then close the connection.
+
+        This stops at the first request that would block, such as BLPOP, because the client may be gone."""
         self._is_half_closed = True
         if self._client is not None:
-            self._client.is_closing = self._replies.has_left = True
+            self._client.is_closing = True
+            self._replies.has_left = True
             self._client.unblock()
             self._process_soon()
         # TLS closes both directions together, and asyncio logs a warning if this returns True.
@@ -160,9 +166,9 @@ class Connection(asyncio.Protocol):
         self._is_finishing = True
         self._process_soon()
 
-    def send_away(self) -> None:
-        """Like `finish`, until `is_sent_away` is reset."""
-        self.is_sent_away = True
+    def close_for_outage(self) -> None:
+        """Like `finish`, until `is_closing_for_outage` is reset."""
+        self.is_closing_for_outage = True
         self._process_soon()
 
     @property
@@ -182,16 +188,10 @@ class Connection(asyncio.Protocol):
 
     def check(self, now_s: float) -> None:
         """Close the connection if it has been idle for too long, or takes too long to send a request."""
-        limits = self._server.limits
         client = self._client
         if client is None:
             return
-        is_slow = self._incomplete_since_s is not None and now_s - self._incomplete_since_s > limits.request_timeout_s
-        may_be_idle = (
-            not limits.timeout_s or bool(self._replies.slots or client.unprocessed) or client.subscriptions.are_any
-        )
-        is_idle = not may_be_idle and now_s - client.last_received_s > limits.timeout_s
-        if not self._is_paused and (is_slow or is_idle):
+        if not self._is_paused and (self._is_request_overdue(now_s) or self._is_idle(client, now_s)):
             self._abort()
         elif self._lingers_until_s < inf and self._transport is not None:
             if self._transport.get_write_buffer_size() and not self._is_finishing:
@@ -199,16 +199,31 @@ class Connection(asyncio.Protocol):
             elif now_s > self._lingers_until_s:
                 self._transport.close()
         self._resume_if_stuck()
-        if (self._is_paused or self._share is not None) and (wait := _wait_of(client)):
-            self._read_during(wait, client)
+        if self._is_paused or self._share is not None:
+            blocked = _blocked_command(client)
+            if blocked is not None:
+                self._read_while_blocked(blocked, client)
 
-    def _read_during(self, wait: BlockingCommand, client: ClientState) -> None:
-        """Read on while the client waits for an item, or end the wait. Otherwise, the end of the connection would go
-        unnoticed behind its other requests, and an item would be taken for a client that has left."""
-        self._waiting_bytes = sum(map(len, chain.from_iterable(client.unprocessed))) + self._reader.incomplete_bytes
+    def _is_request_overdue(self, now_s: float) -> bool:
+        since_s = self._incomplete_since_s
+        return since_s is not None and now_s - since_s > self._server.limits.request_timeout_s
+
+    def _is_idle(self, client: ClientState, now_s: float) -> bool:
+        timeout_s = self._server.limits.timeout_s
+        if not timeout_s or self._replies.slots or client.unprocessed or client.subscriptions.are_any:
+            return False
+        return now_s - client.last_received_s > timeout_s
+
+    def _read_while_blocked(self, blocked: BlockingCommand, client: ClientState) -> None:
+        """Keep reading from a client that is blocked, as in BLPOP. If there is no room for that, end the command.
+
+        Otherwise, the end of the connection would go unnoticed behind its other requests, and an item would be taken
+        for a client that has left."""
+        unprocessed_bytes = sum(map(len, chain.from_iterable(client.unprocessed)))
+        self._waiting_bytes = unprocessed_bytes + self._reader.incomplete_bytes
         self._pause_or_resume_reading()
         if self._is_paused and not self.is_full:
-            wait.end(_TOO_MUCH_BEHIND_WAIT)
+            blocked.end(_TOO_MUCH_BEHIND_WAIT)
 
     def _resume_if_stuck(self) -> None:
         """Read again from a client that reads nothing. It may send all its requests before it reads, and would
@@ -236,11 +251,15 @@ class Connection(asyncio.Protocol):
         except BaseException:
             self._abort()  # The request may have no slot, and the next one would take its place.
             raise
-        client.follows_writes = (client.follows_writes or queue.open_writes > 0) if unprocessed else False
         if not unprocessed:
+            client.follows_writes = False
             client.gateway = self._server.gateway
-        if self._is_half_closed and (pause := self._server.pause) and client.connection_id in pause.blocked_ids:
-            client.close()
+        elif queue.open_writes > 0:
+            client.follows_writes = True
+        if self._is_half_closed:
+            pause = self._server.pause
+            if pause and client.connection_id in pause.blocked_ids:
+                client.close()
 
     def _fail(self, client: ClientState, failure: ProtocolError | ForeignProtocol) -> None:
         """Close the connection after a protocol error. A client that speaks RESP gets an error reply first."""
@@ -248,15 +267,14 @@ class Connection(asyncio.Protocol):
             self._server.log_foreign_protocol(client.identity.address)
             self._abort()
             return
-        slot = ReplySlot(self._replies, "", client.in_resp2, client.reply_mode is not ReplyMode.ON)
+        slot = ReplySlot(self._replies, "", client.in_resp2, is_silent=client.reply_mode is not ReplyMode.ON)
         slot.fill(replies.error(b"ERR " + str(failure).encode()))
         client.close()
 
     def _on_reply(self) -> None:
-        """Send the reply to a single command or run at once, if nothing else is pending. Everything else is left to the
-        next iteration of the event loop.
+        """Send a reply at once if it is the only one in the queue. Otherwise, wait for the next iteration of the loop.
 
-        That includes subscribers: they may get many messages in one iteration, which are better sent together."""
+        Subscribers always wait: they may get many messages in one iteration, which are better sent together."""
         client = self._client
         transport = self._transport
         queue = self._replies
@@ -264,14 +282,14 @@ class Connection(asyncio.Protocol):
         if transport is None or client is None:
             if queue.unsent_bytes > OUTPUT_HIGH_WATER_BYTES:
                 queue.clear()
-        elif (
-            self._is_scheduled
+        elif (  # Any of these needs the general path.
+            self._is_send_scheduled
             or transport.is_closing()
             or len(slots) != 1
             or client.unprocessed
             or client.is_closing
             or self._is_finishing
-            or self.is_sent_away
+            or self.is_closing_for_outage
             or self._is_paused
             or self._share is not None
             or self._reader.failure is not None
@@ -280,14 +298,18 @@ class Connection(asyncio.Protocol):
             self._process_soon()
         elif (reply := slots[0].reply) is not None:  # Like `_send_replies`, without its loop.
             slots.clear()
-            self._waiting_bytes = queue.pending = queue.unsent_bytes = 0
+            queue.pending = 0
+            queue.unsent_bytes = 0
+            self._waiting_bytes = 0
             self._server.statistics.output_bytes += len(reply)
             transport.write(reply)
             if transport.get_write_buffer_size():
                 self._send_replies(transport)
 
-    def _postpones(self, read: ReplySlot, size_bytes: int) -> bool:
-        """See `ReplyQueue`. The repeated read is linearizable, which would fail a stale one that needs no leader."""
+    def _try_postpone(self, read: ReplySlot, size_bytes: int) -> bool:
+        """Postpone a read if there is no memory for its reply. Returns whether it was postponed.
+
+        A stale read is never postponed: its repetition would be linearizable, and fail without a leader."""
         client = self._client
         budget = self._server.reply_budget
         if client is None or client.read_mode.consistency is Consistency.STALE or budget.admit(self):
@@ -303,7 +325,8 @@ class Connection(asyncio.Protocol):
         ready = []
         while slots and (reply := slots[0].reply) is not None:
             ready.append(reply)
-            queue.pending -= slots.popleft().count
+            slot = slots.popleft()
+            queue.pending -= slot.count
         if ready:
             data = b"".join(ready) if len(ready) > 1 else ready[0]
             queue.unsent_bytes -= len(data)
@@ -314,8 +337,8 @@ class Connection(asyncio.Protocol):
             self._disconnect_slow_client()
 
     def _process_soon(self) -> None:
-        if not self._is_scheduled:
-            self._is_scheduled = True
+        if not self._is_send_scheduled:
+            self._is_send_scheduled = True
             self._server.loop.call_soon(self._process)
         elif self._replies.unsent_bytes > self._max_unread_bytes():
             # Now, since one iteration may bring a thousand replies of several megabytes.
@@ -333,9 +356,11 @@ class Connection(asyncio.Protocol):
         transport = self._transport
         was_full = queue.is_full
         failure = self._reader.failure
-        if failure is not None and not client.unprocessed and client.blocking is None and not client.is_closed:
-            self._fail(client, failure)
-        self._is_scheduled = False
+        if failure is not None:
+            earlier_requests_wait = client.unprocessed or client.blocking is not None
+            if not earlier_requests_wait and not client.is_closed:
+                self._fail(client, failure)
+        self._is_send_scheduled = False
         if transport is None or transport.is_closing():
             return
         self._send_replies(transport)
@@ -355,7 +380,7 @@ class Connection(asyncio.Protocol):
             self._lingers_until_s = min(self._lingers_until_s, self._server.loop.time() + LINGER_S)
         elif client.is_closing or (self._is_finishing and self._reader.is_between_requests):
             transport.close()
-        elif self.is_sent_away and self._reader.is_between_requests and not self._is_paused:
+        elif self.is_closing_for_outage and self._reader.is_between_requests and not self._is_paused:
             transport.close()  # While reading is paused, the socket may hold the rest of a pipeline.
 
     def _must_linger(self, transport: asyncio.Transport) -> bool:
@@ -385,20 +410,22 @@ class Connection(asyncio.Protocol):
             return
         waiting = self._replies.pending + len(client.unprocessed)
         # Resume at half the limit, so that reading is not paused and resumed for each command.
-        most = limits.max_waiting_commands // 2 if self._is_paused else limits.max_waiting_commands
-        if waiting > most and _wait_of(client):
-            most = (limits.max_waiting_bytes - self._waiting_bytes) // _REQUEST_BYTES
-        is_busy = self.is_full or waiting > most or (bool(waiting) and self._waiting_bytes > limits.max_waiting_bytes)
-        if self._waiting_bytes > SMALL_BYTES or self._share is not None or client.transaction is not None:
-            is_busy |= self._waits_for_budget(client)
-        if is_busy and not self._is_paused:
+        max_waiting = limits.max_waiting_commands // 2 if self._is_paused else limits.max_waiting_commands
+        if waiting > max_waiting and _blocked_command(client):
+            max_waiting = (limits.max_waiting_bytes - self._waiting_bytes) // _REQUEST_BYTES
+        has_too_many_bytes = waiting > 0 and self._waiting_bytes > limits.max_waiting_bytes
+        must_pause = self.is_full or waiting > max_waiting or has_too_many_bytes
+        may_need_budget = self._waiting_bytes > SMALL_BYTES or self._share is not None or client.transaction is not None
+        if may_need_budget and self._update_budget(client):
+            must_pause = True
+        if must_pause and not self._is_paused:
             self._transport.pause_reading()
-        elif self._is_paused and not is_busy:
+        elif self._is_paused and not must_pause:
             self._transport.resume_reading()
             self._incomplete_since_s = None if self._reader.is_between_requests else self._server.loop.time()
-        self._is_paused = is_busy
+        self._is_paused = must_pause
 
-    def _waits_for_budget(self, client: ClientState) -> bool:
+    def _update_budget(self, client: ClientState) -> bool:
         """Report the memory for the client's requests to the budget. Returns whether reading has to pause."""
         queued_bytes = 0 if client.transaction is None else client.transaction.size_bytes
         held_bytes = self._waiting_bytes + queued_bytes
@@ -412,7 +439,8 @@ class Connection(asyncio.Protocol):
 
     def _is_executing(self, client: ClientState) -> bool:
         """Whether requests are in progress that end without the help of this or another client."""
-        if self.is_full or client.delay is not None or (client.blocking is not None and client.blocking.is_blocked):
+        is_blocked = client.blocking is not None and client.blocking.is_blocked
+        if self.is_full or client.delay is not None or is_blocked:
             return False
         return bool(self._replies.open_writes or self._replies.open_reads or client.unprocessed)
 
@@ -437,13 +465,13 @@ class Connection(asyncio.Protocol):
             transport.abort()
 
 
-def _wait_of(client: ClientState) -> BlockingCommand | None:
+def _blocked_command(client: ClientState) -> BlockingCommand | None:
     """The command with which the client waits for an item, if it does."""
     blocking = client.blocking
     return blocking if isinstance(blocking, BlockingCommand) and blocking.is_blocked else None
 
 
-def _text_of(address: object) -> str:
+def _format_address(address: object) -> str:
     """The address as host:port, as in CLIENT LIST."""
     if isinstance(address, tuple) and len(address) >= 2:
         host = address[0]

@@ -8,7 +8,7 @@ from tfraft.resp.admission import AnyCommand, RefusedRequest, admit, may_change_
 from tfraft.resp.commands.declaration import NOTHING, ClusterReply, ConnectionCommand, Order
 from tfraft.resp.commands.registry import find
 from tfraft.resp.lookups import LIKE_GET, keys_looked_up, keys_missed
-from tfraft.resp.pipelined_writes import execute_run, open_values_like
+from tfraft.resp.pipelined_writes import execute_run, max_open_values
 from tfraft.resp.reading_scripts import is_between_writes, seems_to_read, send_as_query
 from tfraft.resp.reply_queue import OPEN_BYTES, Then
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, QueuedTransaction
@@ -22,12 +22,12 @@ from tfraft.store.registry import find as find_in_store
 from tfraft.store.reply_sizes import COUNTERS, values_returned
 from tfraft.store.selection import in_database
 
-_OF_ANOTHER_PROTOCOL = (b"POST", b"HOST:")
+_HTTP_WORDS = (b"POST", b"HOST:")
 _GET = COMMANDS[b"GET"]
-_FEW = 4
+_FEW_WRITES = 4
 _LOGGED_BYTES = 32 * 1024
-"""Behind more than `_FEW` open writes, a read of longer strings waits instead of going through the log."""
-_SAMPLED = frozenset((2, 8, 32, 128, 512))
+"""Behind more than `_FEW_WRITES` open writes, a read of longer strings waits instead of going through the log."""
+_SAMPLED_READ_COUNTS = frozenset((2, 8, 32, 128, 512))
 """The numbers of open reads at which the size of the next one is checked. Checking each would slow down pipelines."""
 
 
@@ -50,8 +50,10 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if client.transaction is not None:
         _queue(client, client.transaction, args, command)
         return True
-    if client.tracking is not None and (is_sent := _track(client, client.tracking, command, args)) is not None:
-        return is_sent
+    if client.tracking is not None:
+        is_sent = _track(client, client.tracking, command, args)
+        if is_sent is not None:
+            return is_sent
     if command.wait is not None and (command.writes or command.wait(args) is not None):
         return _dispatch_blocking(client, command, args)
     queue = client.replies
@@ -68,7 +70,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         if client.unprocessed and client.tracking is None and execute_run(client, args):
             return True
     else:
-        is_checked = queue.open_writes > _FEW or len(queue.open_reads) in _SAMPLED
+        is_checked = queue.open_writes > _FEW_WRITES or len(queue.open_reads) in _SAMPLED_READ_COUNTS
         if is_checked and _reads_too_much(client, args):
             return False
         if command is not _GET and len(queue.open_reads) + queue.open_writes >= queue.read_window:
@@ -83,7 +85,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     encoded = codec.encode(args)
     if writes:
         queue.open_writes += 1
-        client.gateway.write([encoded], slot.on_write, values_returned(args) if command.name in COUNTERS else 0)
+        values = values_returned(args) if command.name in COUNTERS else 0
+        client.gateway.write([encoded], slot.on_write, values)
     else:
         client.send_read(encoded, slot)
     return True
@@ -112,7 +115,7 @@ def _must_wait_for_replies(client: ClientState, command: Command, args: list[byt
     values = COUNTERS[command.name](args) if command.name in COUNTERS else 0
     if (values or "runs_lua" in command.flags) and not client.replies.admits_large_write():
         return True
-    return values > 0 and values * client.replies.pending > open_values_like(client, args)
+    return values > 0 and values * client.replies.pending > max_open_values(client, args)
 
 
 def _reads_too_much(client: ClientState, args: list[bytes]) -> bool:
@@ -120,7 +123,9 @@ def _reads_too_much(client: ClientState, args: list[bytes]) -> bool:
     once, however fast its client reads. Behind writes, it goes through the log, and all servers keep its reply."""
     size = client.server.gateway.store.string_bytes(client.database, args[1:])
     queue = client.replies
-    return size > _LOGGED_BYTES if queue.open_writes else size * len(queue.open_reads) > OPEN_BYTES
+    if queue.open_writes:
+        return size > _LOGGED_BYTES
+    return size * len(queue.open_reads) > OPEN_BYTES
 
 
 def _on_reply_to_read(client: ClientState, database: int, command: Command, args: list[bytes], reply: bytes) -> bytes:
@@ -129,7 +134,8 @@ def _on_reply_to_read(client: ClientState, database: int, command: Command, args
     client.replies.adjust_read_window(len(reply), is_too_small=bool(client.unprocessed))
     keys = keys_looked_up(command, args)
     if command.name == "MGET" and len(reply) < replies.LARGE_BYTES and not server.notifier.has_misses:
-        server.statistics.lookups.add(command.name, len(keys), min(reply.count(b"\n_\r"), len(keys)))
+        nil_count = reply.count(b"\n_\r")
+        server.statistics.lookups.add(command.name, len(keys), min(nil_count, len(keys)))
         return reply
     missing = keys_missed(server.gateway.store, database, command, keys, reply)
     if command.name in LIKE_GET:  # The slot counts these.
@@ -182,7 +188,8 @@ def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) 
     began = perf_counter()
     slow_log = client.server.gateway.slow_log
     result = command.run(client, args)
-    if (took_s := perf_counter() - began) >= slow_log.threshold_s and "unmonitored" not in command.flags:
+    took_s = perf_counter() - began
+    if took_s >= slow_log.threshold_s and "unmonitored" not in command.flags:
         slow_log.add_words(command.name.replace("|", " "), command.redact(args), took_s, client.address_and_name)
     if isinstance(result, bytes):
         if "pushes" in command.flags:
@@ -228,12 +235,14 @@ def _ask_cluster(client: ClientState, order: Order, ask: ClusterReply) -> None:
 
 def _refuse(client: ClientState, args: list[bytes], error: bytes, name: str = "") -> None:
     """Reply with an error. A transaction that is being queued will be discarded."""
-    if args[0].upper() in _OF_ANOTHER_PROTOCOL:
+    if args[0].upper() in _HTTP_WORDS:
         client.server.log_foreign_protocol(client.identity.address)
         client.abort()
         return
     known = find(args) or find_in_store(args)
-    client.refuse(name or ("" if known is None else known.name), error)
+    if not name and known is not None:
+        name = known.name
+    client.refuse(name, error)
 
 
 def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes], command: AnyCommand) -> None:
@@ -259,10 +268,8 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
             transaction.lookups.append((command.name, transaction.database, keys))
         transaction.changes_data = transaction.changes_data or may_change_data(client, command, args)
         transaction.size_bytes += len(queued.encoded)
-    if (
-        len(transaction.commands) >= client.server.limits.max_queued_commands
-        or transaction.size_bytes > MAX_COMMAND_BYTES
-    ):
+    has_too_many = len(transaction.commands) >= client.server.limits.max_queued_commands
+    if has_too_many or transaction.size_bytes > MAX_COMMAND_BYTES:
         _refuse(client, args, TOO_LARGE)
         return
     transaction.commands.append(queued)

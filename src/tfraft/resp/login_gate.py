@@ -35,8 +35,8 @@ class LoginGate(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Pass the transport to the connection, which may refuse the client."""
-        self._transport = stream = cast(asyncio.Transport, transport)
-        self._timeout = HandshakeTimeout(self._limit, stream, LOGIN_S)
+        self._transport = cast(asyncio.Transport, transport)
+        self._timeout = HandshakeTimeout(self._limit, self._transport, LOGIN_S)
         self._connection.connection_made(transport)
         if self._client is not None:
             self._authentication(self._client).on_checked = self._pass_requests
@@ -100,8 +100,9 @@ class LoginGate(asyncio.Protocol):
                 return
             if args is None:
                 return
-            request = b"*%d\r\n" % len(args) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in args)
-            self._connection.data_received(request)
+            header = b"*%d\r\n" % len(args)
+            body = b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in args)
+            self._connection.data_received(header + body)
             self._request_count += 1
 
     def _hand_over(self, transport: asyncio.Transport) -> None:

@@ -13,23 +13,28 @@ from tfraft.store.command import Command
 from tfraft.store.store import Store
 
 LIKE_GET: Final = frozenset(("GET", "GETDEL", "GETEX", "GETSET"))
-"""These read one key, and return nil only if it is missing. So that a hit costs nothing, it is not counted."""
-_shows_the_key: Final = re.compile(rb"[$:~%][1-9]|,|\+(?!none)|\*[1-9]\d*\r\n\$(?!1\r\n0\r\n\*0)").match
+"""These read one key, and return nil only if it is missing. Their hits are derived from their calls and misses, which
+costs nothing per command."""
+_proves_key_exists: Final = re.compile(rb"[$:~%][1-9]|,|\+(?!none)|\*[1-9]\d*\r\n\$(?!1\r\n0\r\n\*0)").match
 """Matches replies that prove that a key exists: neither empty ones, nor arrays of nils, nor the end of a scan."""
 
 
 def keys_looked_up(command: Command, args: list[bytes]) -> list[bytes]:
     """The keys in a call that count as hits or misses. Those that a script reads are counted when it does."""
-    if (command.writes and command.name not in LIKE_GET) or command.keys is None:
+    if command.keys is None:
         return []
-    return [key for key, _ in command.keys_with_access(args)] if command.keys.are_counted else command.keys_in(args)
+    if command.writes and command.name not in LIKE_GET:
+        return []
+    if command.keys.are_counted:
+        return [key for key, _ in command.keys_with_access(args)]
+    return command.keys_in(args)
 
 
 def keys_missed(store: Store, database: int, command: Command, keys: list[bytes], reply: bytes) -> list[bytes]:
     """Those of the `keys` of a call that did not exist, given its reply."""
     if command.name in LIKE_GET:
         return keys if reply == replies.NIL else []
-    if len(keys) == 1 and _shows_the_key(reply):
+    if len(keys) == 1 and _proves_key_exists(reply):
         return []
     return store.missing_keys(database, keys)
 
@@ -41,7 +46,9 @@ class Lookups:
 
     def __init__(self, calls: Mapping[str, int]) -> None:
         self._calls = calls
-        self._others = self._reported_hits = self.misses = 0
+        self._others = 0
+        self._reported_hits = 0
+        self.misses = 0
 
     @property
     def hits(self) -> int:
@@ -52,5 +59,6 @@ class Lookups:
 
     def add(self, name: str, count: int, missing: int) -> None:
         """Note that the command `name` has read `count` keys."""
-        self._others += 0 if name in LIKE_GET else count
+        if name not in LIKE_GET:
+            self._others += count
         self.misses += missing

@@ -42,7 +42,8 @@ def normal_classes(text: str) -> str | None:
     if not _VALID.fullmatch(text):
         return None
     text = text.replace("A", _ALL)
-    return "".join(letter for letter in _ALL + "nKEm" if letter in text).replace(_ALL, "A")
+    ordered = "".join(letter for letter in _ALL + "nKEm" if letter in text)
+    return ordered.replace(_ALL, "A")
 
 
 class KeyspaceNotifier:
@@ -64,8 +65,10 @@ class KeyspaceNotifier:
     def _configure(self) -> None:
         feed = self._store.feed
         stored = self._store.settings.get(NOTIFIED_EVENTS.encode())
-        self.classes = normal_classes(self._setting if stored is None else stored.decode(errors="replace")) or ""
-        letters = self.classes.replace("A", _ALL) if "K" in self.classes or "E" in self.classes else ""
+        setting = self._setting if stored is None else stored.decode(errors="replace")
+        self.classes = normal_classes(setting) or ""
+        has_channel = "K" in self.classes or "E" in self.classes
+        letters = self.classes.replace("A", _ALL) if has_channel else ""
         if self._events:
             feed.listeners.remove(self._publish)
         self._events = frozenset(event for letter in letters for event in _EVENTS.get(letter, b"").split())
@@ -77,7 +80,9 @@ class KeyspaceNotifier:
     def publish_misses(self, database: int, keys: list[bytes]) -> None:
         """Publish that these keys were read and did not exist."""
         kind = SubscriptionKind.CHANNEL
-        for key in keys if self.has_misses else ():
+        if not self.has_misses:
+            return
+        for key in keys:
             for channel, message in self._messages(database, key, b"keymiss"):
                 self._subscribers.publish(kind, channel, message)
                 self._gateway.query_peers(codec.encode([b"PUBLISH", kind.value, channel, message]), lambda _: None)
@@ -91,9 +96,8 @@ class KeyspaceNotifier:
     def _publish(self, records: ChangeRecords) -> None:
         subscribers = self._subscribers
         kind = SubscriptionKind.CHANNEL
-        if self._store.feed.is_replaying or not (
-            subscribers.names(kind) or subscribers.names(SubscriptionKind.PATTERN)
-        ):
+        has_subscribers = subscribers.names(kind) or subscribers.names(SubscriptionKind.PATTERN)
+        if self._store.feed.is_replaying or not has_subscribers:
             return
         for _, _, database, key, _, event in records:
             if event in self._events:

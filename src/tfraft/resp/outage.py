@@ -1,4 +1,4 @@
-"""Sends clients away from a server that cannot serve them, so that they look for one that can.
+"""Disconnects the clients of a server that cannot serve them, so that they look for one that can.
 
 A server is *cut off* once it has had no leader, or has not kept up with it (see `node/lag.py`), for as long as a
 request waits for one. It cannot tell whether the others have a leader, so it assumes that they do:
@@ -25,7 +25,7 @@ _ASK_THE_LEADER: Final = frozenset(("EXEC", "WATCH", "SESSION"))
 
 
 class OutageWatch:
-    """Sends the clients of `server` away while it is cut off. Call `check` regularly."""
+    """Disconnects the clients of `server` while it is cut off. Call `check` regularly."""
 
     def __init__(self, server: ServerState) -> None:
         self._server = server
@@ -38,13 +38,13 @@ class OutageWatch:
             for connection in connections:
                 client = connection.client
                 if client is not None and _must_leave(client, has_just_begun=not self._was_cut_off):
-                    connection.send_away()
+                    connection.close_for_outage()
             self._server.blocked_clients.end_all(self._server.leader_contact.cause)
             if not self._was_cut_off:
                 self._server.blocked_clients.reports.give_back_held()
         elif self._was_cut_off:
             for connection in connections:
-                connection.is_sent_away = False
+                connection.is_closing_for_outage = False
         self._was_cut_off = is_cut_off
 
 

@@ -31,28 +31,38 @@ _Shape = tuple[bytes, int]
 
 _MAX_ARGS: Final = 20
 
-ORDINARY_WRITES: Final[dict[_Shape, str]] = {
-    (name, count + 1): command.name
-    for name, command in COMMANDS.items()
-    if command.writes and not (command.is_read or command.wait or command.needs_draft) and b" " not in name
-    for count in range(command.min_args, _MAX_ARGS + 1)
-    if command.takes(count) and (not command.in_resp2 or count < command.in_resp2_from)
-}
+
+def _ordinary_writes() -> dict[_Shape, str]:
+    names = {}
+    for name, command in COMMANDS.items():
+        is_special = command.is_read or command.wait or command.needs_draft
+        is_subcommand = b" " in name
+        if not command.writes or is_special or is_subcommand:
+            continue
+        for count in range(command.min_args, _MAX_ARGS + 1):
+            differs_in_resp2 = command.in_resp2 and count >= command.in_resp2_from
+            if command.takes(count) and not differs_in_resp2:
+                names[name, count + 1] = command.name
+    return names
+
+
+ORDINARY_WRITES: Final = _ordinary_writes()
 """The names of the writes that a run can contain. Those with more arguments are executed alone, and so are
 scripts: the leader may cut a batch short before each of them."""
 RETURNING_SHAPES: Final = {
     shape: COUNTERS[name] for shape, name in ORDINARY_WRITES.items() if name in COUNTERS and shape != (b"SET", 3)
 }
-"""Those that may return values, and what counts these."""
+"""The ordinary writes that may return stored values, each with the function that counts these values in a call."""
 
 # An error, or a type that differs between RESP2 and RESP3. A match within a value only costs time.
-_UNUSUAL: Final = re.compile(rb"\n[-*_#%~,(=]").search
+_find_unusual_reply: Final = re.compile(rb"\n[-*_#%~,(=]").search
 
 
-def open_values_like(client: ClientState, args: list[bytes]) -> int:
-    """How many values like those that this write returns a client may have requested, and not yet got."""
+def max_open_values(client: ClientState, args: list[bytes]) -> int:
+    """How many values a client may be waiting for, if all are as large as those that this write returns."""
     key = args[2] if args[0].upper() == b"LMPOP" else args[1]
-    return OPEN_BYTES // (client.server.gateway.store.item_bytes(client.database, key) or 1)
+    item_bytes = client.server.gateway.store.item_bytes(client.database, key)
+    return OPEN_BYTES // (item_bytes or 1)
 
 
 def execute_run(client: ClientState, first: list[bytes]) -> bool:
@@ -77,7 +87,7 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
     client.record_commands(names)
     run = PipelineSlot(client.replies, names, client.in_resp2)
     client.replies.open_writes += 1
-    client.replies.more_in_runs += run.count - 1
+    client.replies.extra_writes_in_runs += run.count - 1
     first = in_database(client.database, first) if client.database else first
     client.gateway.write([codec.encode(first), *commands], run.on_write, values)
     return True
@@ -89,7 +99,7 @@ def _following_writes(client: ClientState, values: int) -> tuple[list[str], list
     Their total size is so small that each is within all limits, and that they fit into one batch."""
     names: list[str] = []
     commands: list[bytes] = []
-    left = SHORT_BYTES
+    left_bytes = SHORT_BYTES
     database = client.database
     encode = codec.encode
     admits_each = client.server.gateway.upgrade is not None
@@ -100,22 +110,27 @@ def _following_writes(client: ClientState, values: int) -> tuple[list[str], list
     max_values = None
     for args in islice(client.unprocessed, MAX_OPEN_COMMANDS - client.replies.pending - 1):
         if args[0] != word or len(args) != length:
-            word, length = shape = args[0], len(args)
+            word = args[0]
+            length = len(args)
+            shape = (word, length)
             name = ORDINARY_WRITES.get(shape, "")
             counter = RETURNING_SHAPES.get(shape)
         if not name or (admits_each and not _is_admitted_unchanged(client, args)):
             break
-        if counter and (own := counter(args)):
+        returned_values = counter(args) if counter else 0
+        if returned_values:
             if max_values is None:
                 if not client.replies.admits_large_write():
                     break
-                max_values = min(BATCH_VALUES, open_values_like(client, args) + own * (1 - client.replies.pending))
-            if values + own > max_values:
+                # Assume that all but one of the pending replies have as many values as this one.
+                pending_values = returned_values * (client.replies.pending - 1)
+                max_values = min(BATCH_VALUES, max_open_values(client, args) - pending_values)
+            if values + returned_values > max_values:
                 break
-            values += own
+            values += returned_values
         command = encode(in_database(database, args) if database else args)
-        left -= len(command)
-        if left < 0:
+        left_bytes -= len(command)
+        if left_bytes < 0:
             break
         names.append(name)
         commands.append(command)
@@ -142,9 +157,11 @@ class PipelineSlot(ReplySlot):
 
     def _in_client_protocol(self, reply: bytes, command: str) -> bytes:
         """Convert the replies, given joined."""
-        return b"".join(self._each(reply)) if _UNUSUAL(b"\n" + reply) else reply
+        if not _find_unusual_reply(b"\n" + reply):
+            return reply
+        return b"".join(self._convert_each(reply))
 
-    def _each(self, joined: bytes) -> Iterator[bytes]:
+    def _convert_each(self, joined: bytes) -> Iterator[bytes]:
         at = 0
         for name in self._names:
             end = end_of_reply(joined, at)
@@ -154,11 +171,12 @@ class PipelineSlot(ReplySlot):
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to the whole run. An answer other than OK applies to each command."""
         self._queue.open_writes -= 1
-        self._queue.more_in_runs -= self.count - 1
+        self._queue.extra_writes_in_runs -= self.count - 1
         self._queue.adjust_write_window(len(answer.response), self.count)
         self._queue.has_failed_write = answer.status is not AnswerStatus.OK
         if not self._queue.has_failed_write:
             self.fill(answer.response)
         else:
             error = reply_to_write(answer)
-            self.fill(type(error)(error * self.count))
+            error_type = type(error)  # Repeating an `OutageError` gives plain bytes.
+            self.fill(error_type(error * self.count))

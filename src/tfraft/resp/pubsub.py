@@ -100,9 +100,10 @@ class Subscribers:
         subscribers = self.clients(kind, name)
         if subscribers:
             members = [replies.bulk(word) for word in words]
-            forms = push(members), replies.array(members)
+            in_resp3 = push(members)
+            in_resp2 = replies.array(members)
             for client in subscribers:
-                client.replies.push(forms[client.in_resp2])
+                client.replies.push(in_resp2 if client.in_resp2 else in_resp3)
         return len(subscribers)
 
 
@@ -134,11 +135,9 @@ class Subscriptions:
         if name in names:
             return True
         size_bytes = self._size_bytes + len(name) + _BYTES_EACH
-        if (
-            len(name) > MAX_KEY_BYTES
-            or size_bytes > MAX_SUBSCRIBED_BYTES
-            or (kind is SubscriptionKind.PATTERN and len(names) >= MAX_PATTERNS)
-        ):
+        if len(name) > MAX_KEY_BYTES or size_bytes > MAX_SUBSCRIBED_BYTES:
+            return False
+        if kind is SubscriptionKind.PATTERN and len(names) >= MAX_PATTERNS:
             return False
         self._size_bytes = size_bytes
         names[name] = None
@@ -174,7 +173,7 @@ ALL_COMMANDS: Final = b""
 """The name under which monitors are subscribed."""
 
 _UNPRINTABLE: Final = re.compile(rb'[^ -~]|["\\]')
-_SHORT: Final = {
+_SHORT_ESCAPES: Final = {
     b"\n": b"\\n",
     b"\r": b"\\r",
     b"\t": b"\\t",
@@ -193,4 +192,9 @@ def monitor_line(time_us: int, database: int, address: str, args: list[bytes]) -
 
 
 def _quoted(word: bytes) -> bytes:
-    return b'"%b"' % _UNPRINTABLE.sub(lambda found: _SHORT.get(found[0]) or b"\\x%02x" % found[0][0], word)
+    return b'"%b"' % _UNPRINTABLE.sub(_escape, word)
+
+
+def _escape(found: re.Match[bytes]) -> bytes:
+    character = found[0]
+    return _SHORT_ESCAPES.get(character) or b"\\x%02x" % ord(character)

@@ -13,17 +13,20 @@ LOOK_AHEAD: Final = 16
 
 
 def seems_to_read(client: ClientState, args: list[bytes]) -> bool:
-    """Whether a write only calls a script that cannot write, as far as this server knows. The leader decides."""
+    """Whether a write only calls a script that cannot write, judging by this server's store. The leader decides."""
     gateway = client.server.gateway
     return gateway.cluster_version >= READING_SCRIPTS_SINCE and len(args) > 1 and not gateway.store.may_write(args)
 
 
 def is_between_writes(client: ClientState) -> bool:
     """Whether the current request has writes before and after it. Waiting for each would undo the pipelining."""
-    later = ((registry.find(args), args) for args in islice(client.unprocessed, LOOK_AHEAD))
-    return bool(client.replies.open_writes) and any(
-        command is not None and command.writes and not seems_to_read(client, args) for command, args in later
-    )
+    if not client.replies.open_writes:
+        return False
+    for args in islice(client.unprocessed, LOOK_AHEAD):
+        command = registry.find(args)
+        if command is not None and command.writes and not seems_to_read(client, args):
+            return True
+    return False
 
 
 def send_as_query(client: ClientState, command: bytes, slot: ReplySlot) -> None:

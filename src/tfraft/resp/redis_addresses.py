@@ -1,4 +1,4 @@
-"""The addresses that Redis clients are given: this server's own, and those of the others, which are asked for them."""
+"""The addresses to advertise to Redis clients: this server's own, and those that the other servers report."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
@@ -20,7 +20,7 @@ OnAddresses = Callable[[Mapping[ServerId, str]], None]
 
 @record
 class Advertised:
-    """What CLUSTER and SENTINEL report about this server. Without `host` or `port`, those where it listens.
+    """What CLUSTER and SENTINEL report about this server. `host` and `port` default to where it listens.
 
     With TLS, `host` must be in its certificate. `master` is the name of the leader for Sentinel clients. With
     `answers_any_name`, they also get the leader if they ask for another."""
@@ -64,9 +64,10 @@ class RedisAddresses:
             self._timer = loop.call_later(PATIENCE_S, self._answer_waiting)
 
     async def _fetch(self, servers: dict[ServerId, str]) -> None:
-        answers = await asyncio.gather(*(self._ask(*server) for server in servers.items()))
+        answers = await asyncio.gather(*(self._ask(server, address) for server, address in servers.items()))
         self.known = {server: answer for server, answer in zip(servers, answers, strict=True) if answer}
-        self._asked, self._fetched_at_s = set(servers), asyncio.get_running_loop().time()
+        self._asked = set(servers)
+        self._fetched_at_s = asyncio.get_running_loop().time()
         self._task = None
         self._answer_waiting()
 

@@ -7,9 +7,9 @@ A client matches replies to requests only by their order. So a request that ends
 connection: its slot is *dropped*. It then stays empty for ever, so that nothing behind it can be sent, and no further
 request is executed. The connection is closed when the replies before it are sent.
 
-With `disconnect_on_outage`, that also replaces CLUSTERDOWN and UNKNOWN: client libraries are built for a Redis that
-restarts, and know neither. The same goes for a full disk, unless later requests are already on their way. OOM is always
-sent, since Redis has it, too.
+With `disconnect_on_outage`, a closed connection also replaces CLUSTERDOWN and UNKNOWN: client libraries are built for a
+Redis that restarts, and handle neither error. The same goes for a full disk, unless later requests are already on their
+way. OOM is always sent, since Redis has it, too.
 
 The queue also counts unanswered requests, to keep reads and writes in order. A write could overtake open reads, so it
 is not sent until they are answered. A read that arrives while writes are open goes through the log after them.
@@ -39,7 +39,7 @@ from tfraft.store.replies import NIL
 
 _OK: Final = AnswerStatus.OK
 """Enum members are slow to look up in Python 3.11. Per request, that adds 5 % to the instructions of pipelined GETs."""
-_USUAL: Final = frozenset(b"+:$")
+_PLAIN_REPLY_TYPES: Final = frozenset(b"+:$")
 """First bytes of replies that are no errors and are the same in RESP2 and RESP3."""
 _ERROR: Final = ord("-")
 _SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL", "EXEC")
@@ -64,7 +64,7 @@ class ReplyQueue:
     `on_change` is called when the head may be ready to send, when the last open read is answered, and when much is
     unsent. `pending` is the number of replies for which there are slots, `unsent_bytes` the size of the replies that
     are ready and not yet sent. `open_reads` are the slots of the reads without a reply, and `open_writes` is the number
-    of unanswered writes. `write` is that of the gateway. `on_drop` is called when a slot is dropped, and must stop the
+    of unanswered writes. `write` is `Gateway.write`. `on_drop` is called when a slot is dropped, and must stop the
     execution of requests."""
 
     __slots__ = (
@@ -72,24 +72,24 @@ class ReplyQueue:
         "_write_window",
         "disconnects_on_outage",
         "dropped",
+        "extra_writes_in_runs",
         "has_failed_write",
         "has_left",
         "held",
         "is_window_used",
         "largest_bytes",
-        "more_in_runs",
         "on_change",
         "on_drop",
         "on_outage",
         "open_reads",
         "open_writes",
         "pending",
-        "postpones",
         "published_bytes",
         "read_index",
         "read_window",
         "slots",
         "statistics",
+        "try_postpone",
         "unsent_bytes",
         "waiting",
     )
@@ -104,8 +104,8 @@ class ReplyQueue:
         self.on_drop = on_change
         self.on_outage: Callable[[], None] = lambda: None
         """Called when a reply is CLUSTERDOWN or UNKNOWN."""
-        self.postpones: Callable[[ReplySlot, int], bool] = lambda read, size_bytes: False
-        """Whether a read with a reply of this size is repeated later, for lack of memory (see `reply_budget`)."""
+        self.try_postpone: Callable[[ReplySlot, int], bool] = lambda read, size_bytes: False
+        """Postpones a read if there is no memory for a reply of this size (see `reply_budget`), and returns True."""
         self.dropped: set[ReplySlot] = set()
         """The first slot that was dropped, and those behind it."""
         self.waiting: ReplySlot | None = None
@@ -124,8 +124,8 @@ class ReplyQueue:
         self.read_window = FIRST_READ_WINDOW
         """Reads whose replies may have any size wait while this many requests are open."""
         self.open_writes = 0
-        self.more_in_runs = 0
-        """A run counts as one open write. This is the number of their other commands."""
+        self.extra_writes_in_runs = 0
+        """A run of pipelined writes counts as one in `open_writes`. This counts the other commands of all runs."""
         self._write_window = FIRST_WRITE_WINDOW
         self.is_window_used = False
         """Whether a write has waited for that window since no write was open."""
@@ -133,7 +133,7 @@ class ReplyQueue:
         self.published_bytes = 0
         """The size of the messages of this client that are on their way to other nodes."""
         self.largest_bytes = 0
-        """The size of the largest reply so far, among those that have left much unsent."""
+        """The size of the largest reply that has arrived while the unsent output was above its high-water mark."""
 
     @property
     def is_done(self) -> bool:
@@ -147,21 +147,26 @@ class ReplyQueue:
 
     def adjust_read_window(self, reply_bytes: int, *, is_too_small: bool) -> None:
         """Adapt `read_window` to a reply. As in TCP, the window starts small, and grows quickly while it is used."""
-        window = self.read_window + WINDOW_GROWTH * is_too_small
+        window = self.read_window
+        if is_too_small:
+            window += WINDOW_GROWTH
         self.read_window = max(2, min(window, MAX_OPEN_COMMANDS, OPEN_BYTES // reply_bytes))
 
     def admits_large_write(self) -> bool:
         """Whether a write whose reply may have any size can be sent now. The writes of a node's other clients queue
         behind those that are sent, and its session passes only about 1 MiB of replies per round trip."""
-        if self.open_writes + self.more_in_runs < self._write_window:
+        if self.open_writes + self.extra_writes_in_runs < self._write_window:
             return True
         self.is_window_used = True
         return False
 
     def adjust_write_window(self, reply_bytes: int, count: int) -> None:
         """Like `adjust_read_window`, for the replies to `count` writes."""
-        window = self._write_window + WINDOW_GROWTH * count * self.is_window_used
-        self._write_window = max(2, min(window, MAX_OPEN_COMMANDS, OPEN_BYTES * count // (reply_bytes or 1)))
+        window = self._write_window
+        if self.is_window_used:
+            window += WINDOW_GROWTH * count
+        replies_that_fit = OPEN_BYTES * count // (reply_bytes or 1)
+        self._write_window = max(2, min(window, MAX_OPEN_COMMANDS, replies_that_fit))
         self.is_window_used = self.is_window_used and self.open_writes > 0
 
     def clear(self) -> None:
@@ -175,9 +180,9 @@ class ReplyQueue:
         """Send a push message after the replies to all requests received so far, except one that is `waiting`."""
         slots = self.slots
         overtakes = bool(slots) and slots[-1] is self.waiting and not self.dropped
-        slot = ReplySlot(self, "", False, False)
+        slot = ReplySlot(self, "", in_resp2=False, is_silent=False)
         if overtakes:
-            slots[-2], slots[-1] = slot, slots[-2]
+            slots[-2], slots[-1] = slots[-1], slots[-2]
         slot.fill(message)
 
     def hold(self, read: "ReplySlot", answer: Answer) -> None:
@@ -197,7 +202,8 @@ class ReplyQueue:
             del self.held[reads[0]]
             self.unsent_bytes -= len(answer.response)
             self.read_index = max(self.read_index, answer.index)
-            reads.popleft().fill(reply_to_read(answer))
+            read = reads.popleft()
+            read.fill(reply_to_read(answer))
         if not reads:
             self.read_index = 0
         if self.slots and (not reads or self.unsent_bytes > OUTPUT_HIGH_WATER_BYTES):
@@ -211,7 +217,8 @@ class ReplyQueue:
             read = self.open_reads.popleft()
             query = read.query
             read.query = b""
-            self._write([query], read.on_write if read.command in _SCRIPT_CALLS else read.on_logged_read)
+            on_answer = read.on_write if read.command in _SCRIPT_CALLS else read.on_logged_read
+            self._write([query], on_answer)
 
 
 def _outdated_if_write(answer: Answer) -> Answer:
@@ -240,13 +247,14 @@ class ReplySlot:
         queue.pending += self.count
         statistics = queue.statistics
         if statistics.timed is None and command:
-            statistics.timed, statistics.timed_since_s = self, perf_counter()
+            statistics.timed = self
+            statistics.timed_since_s = perf_counter()
 
     def fill(self, reply: bytes) -> None:
         """Set the reply, given in RESP3."""
         queue = self._queue
-        statistics = self._queue.statistics
-        if self._is_silent or self.count > 1 or reply[0] not in _USUAL:
+        statistics = queue.statistics
+        if self._is_silent or self.count > 1 or reply[0] not in _PLAIN_REPLY_TYPES:
             if reply is NO_REPLY or (queue.disconnects_on_outage and self._is_outage(reply)):
                 self.skip()
                 return
@@ -268,13 +276,13 @@ class ReplySlot:
             queue.on_change()
 
     def _is_outage(self, reply: bytes) -> bool:
-        """Whether the end of the connection is to replace `reply`. If so, its error is counted as usual."""
+        """Whether to close the connection instead of sending `reply`. If so, its error is counted as usual."""
         queue = self._queue
         is_last = self.count == 1 and bool(queue.slots) and queue.slots[-1] is self
-        if type(reply) is not OutageError and not (is_last and is_disk_full(reply)):
-            return False
-        queue.statistics.count_error(reply, self.command)
-        return True
+        is_outage = type(reply) is OutageError or (is_last and is_disk_full(reply))
+        if is_outage:
+            queue.statistics.count_error(reply, self.command)
+        return is_outage
 
     @property
     def has_left(self) -> bool:
@@ -299,10 +307,12 @@ class ReplySlot:
     def let_pushes_pass(self, may_pass: bool) -> None:
         """Set whether push messages are sent before this reply, including those that are queued behind it."""
         queue = self._queue
-        slots = self._queue.slots
+        slots = queue.slots
         queue.waiting = self if may_pass else None
+        if not may_pass or queue.dropped:
+            return
         # No request is executed during a wait, so all later slots are push messages.
-        if may_pass and slots and slots[-1] is not self and not queue.dropped and self in slots:
+        if slots and slots[-1] is not self and self in slots:
             slots.remove(self)
             slots.append(self)
             queue.on_change()
@@ -312,7 +322,8 @@ class ReplySlot:
         queue = self._queue
         self.stop_timing()
         if self not in queue.dropped:
-            queue.dropped.update(dropwhile(lambda slot: slot is not self, queue.slots))
+            this_and_later = dropwhile(lambda slot: slot is not self, queue.slots)
+            queue.dropped.update(this_and_later)
             queue.on_drop()
 
     def _in_client_protocol(self, reply: bytes, command: str) -> bytes:
@@ -329,7 +340,8 @@ class ReplySlot:
         if len(answer.response) >= LARGE_REPLY_BYTES and self._is_postponed(answer):
             return
         reads = queue.open_reads
-        if not reads or reads[0] is not self or answer.status is not _OK or answer.index < queue.read_index:
+        is_next = reads and reads[0] is self
+        if not is_next or answer.status is not _OK or answer.index < queue.read_index:
             queue.hold(self, answer)
             return
         reads.popleft()
@@ -339,7 +351,7 @@ class ReplySlot:
             queue.release_reads()
 
     def _is_postponed(self, answer: Answer) -> bool:
-        return bool(self.query) and self._queue.postpones(self, len(answer.response))
+        return bool(self.query) and self._queue.try_postpone(self, len(answer.response))
 
     def on_repeated_read(self, answer: Answer) -> None:
         """Like `on_read`, for a read that was postponed."""
@@ -355,8 +367,12 @@ class ReplySlot:
         queue.open_writes -= 1
         if queue.is_window_used or len(answer.response) > _SMALL_REPLY_BYTES:
             queue.adjust_write_window(len(answer.response), 1)
-        has_failed = queue.has_failed_write = answer.status is not _OK
-        self.fill(reply_to_write(answer) if has_failed else answer.response)
+        if answer.status is _OK:
+            queue.has_failed_write = False
+            self.fill(answer.response)
+        else:
+            queue.has_failed_write = True
+            self.fill(reply_to_write(answer))
 
     def on_logged_read(self, answer: Answer) -> None:
         """Handle the answer to a read that went through the log and was counted as an open write."""

@@ -41,10 +41,9 @@ def answer_script(server: ServerState, words: list[bytes]) -> bytes:
     command = registry.resolve(registry.CONNECTION_COMMANDS[words[0].upper()], words)
     if isinstance(command, bytes):
         return FORBIDDEN if command.startswith(b"-ERR unknown") else WRONG_COUNT
-    identity = ConnectionInfo(0, "", "", server.loop.time())
-    client = ClientState(
-        server, identity, ReplyQueue(server.statistics, lambda: None, server.gateway.write), lambda: None
-    )
+    identity = ConnectionInfo(connection_id=0, address="", local_address="", connected_at_s=server.loop.time())
+    queue = ReplyQueue(server.statistics, on_change=lambda: None, write=server.gateway.write)
+    client = ClientState(server, identity, queue, abort=lambda: None)
     client.transaction = QueuedTransaction()
     return command.run_at_once(client, words)
 
@@ -54,6 +53,7 @@ def record_script_command(server: ServerState, database: Database, command: Comm
     name = command.name.removeprefix("TF.")  # The form of the command for RESP2.
     server.statistics.calls[name] += 1
     if keys := keys_looked_up(command, words):
-        server.record_lookups(name, database.number, len(keys), [key for key in keys if database.get(key) is None])
+        missing = [key for key in keys if database.get(key) is None]
+        server.record_lookups(name, database.number, len(keys), missing)
     if server.subscribers.has_monitors:
         server.show_to_monitors(database.number, "lua", [words[0].removeprefix(b"TF."), *words[1:]])

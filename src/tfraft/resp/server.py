@@ -32,7 +32,8 @@ class RespServer:
 
     `durable` says whether the state of this node outlives the process; clients can query it. `redis_addresses`
     finds the addresses of the other servers for Redis clients. `guard` has the users, the access rules and the TLS
-    settings. `advertised` is what clients are told about this server. Large requests wait for the `budget`."""
+    settings. `advertised` is what CLUSTER and SENTINEL report about this server. Large requests wait for the
+    `budget`."""
 
     def __init__(
         self,
@@ -70,7 +71,7 @@ class RespServer:
     async def start(self) -> None:
         """Start to serve clients. Raises SettingError if the address is not available."""
         loop = asyncio.get_running_loop()
-        state = self._state = ServerState(
+        state = ServerState(
             self._gateway,
             self._limits,
             loop,
@@ -79,6 +80,7 @@ class RespServer:
             subscribers=self.subscribers,
             budget=self._budget,
         )
+        self._state = state
         self._server, self.port = await listen(
             lambda: self._new_protocol(state), self.host, self.port, self._guard, TLS_CLOSING_S
         )
@@ -162,7 +164,8 @@ class RespServer:
         now_s = state.loop.time()
         for connection in list(self.connections):
             connection.check(now_s)
-            if (client := connection.client) and client.authentication and not client.authentication.is_current:
+            client = connection.client
+            if client and client.authentication and not client.authentication.is_current:
                 client.abort()
         state.statistics.sample(now_s)
         if state.tracked.clients:

@@ -29,5 +29,6 @@ class SessionRun:
 
     def on_answer(self, answer: Answer) -> None:
         """Pass on the answer. The first attempt may have had a mark for tracking, even if this one has none."""
-        has_mark = answer.response.startswith(_TWO_REPLIES)
-        self.slot.on_write(replace(answer, response=replies_in(answer.response)[1]) if has_mark else answer)
+        if answer.response.startswith(_TWO_REPLIES):  # The first is the reply to the mark.
+            answer = replace(answer, response=replies_in(answer.response)[1])
+        self.slot.on_write(answer)

@@ -14,12 +14,13 @@ from tfraft.adapters.network.access.log_limit import LogLimit
 from tfraft.adapters.network.reply_budget import ReplyBudget
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.core.requests import ClientCall, ClientQuery, ClientRequest, Consistency
+from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
 from tfraft.resp.blocked_clients import BlockedClients
 from tfraft.resp.blocking_command import Blocker
+from tfraft.resp.gateway.fail_fast import ClientGateway, FailFastGateway
 from tfraft.resp.gateway.gateway import Gateway
-from tfraft.resp.gateway.impatient import ClientGateway, ImpatientGateway
 from tfraft.resp.gateway.leader_contact import LeaderContact
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.notifications import KeyspaceNotifier
@@ -134,7 +135,8 @@ class ServerState:
             only_writes = only_writes and before.only_writes
             before.timer.cancel()
         blocked_ids = set() if before is None else before.blocked_ids
-        self.pause = ClientPause(ends_at_s, only_writes, self.loop.call_at(ends_at_s, self.resume_clients), blocked_ids)
+        timer = self.loop.call_at(ends_at_s, self.resume_clients)
+        self.pause = ClientPause(ends_at_s, only_writes, timer, blocked_ids)
         self.gateway.hold_log_time(True)
 
     def resume_clients(self) -> None:
@@ -152,7 +154,7 @@ class ServerState:
             logger.warning("closed a connection from %s: it uses HTTP or TLS on the port for Redis clients", address)
 
     def show_to_monitors(self, database: int, address: str, args: list[bytes]) -> None:
-        """Tell the clients that have sent MONITOR about a command of the client at `address`."""
+        """Send a command of the client at `address` to the clients that have sent MONITOR."""
         line = monitor_line(self.wall_clock_us(), database, address, args)
         for monitor in self.subscribers.clients(SubscriptionKind.MONITOR, ALL_COMMANDS):
             monitor.replies.push(line)
@@ -309,7 +311,8 @@ class ClientState:
     ) -> None:
         self.server = server
         self.gateway: ClientGateway = server.gateway
-        """Executes its commands. It is impatient from an outage error until no request is `unprocessed`."""
+        """Executes its commands. After an outage error, this is a `FailFastGateway` until no request is
+        `unprocessed`."""
         self.identity = identity
         self.replies = queue
         self.abort = abort
@@ -377,7 +380,8 @@ class ClientState:
 
     def close(self) -> None:
         """Execute no further requests, and close the connection when all replies are sent."""
-        self.is_closing = self.is_closed = True
+        self.is_closing = True
+        self.is_closed = True
         self.unprocessed.clear()
         self.subscriptions.unsubscribe_all()
         self.stop_tracking()
@@ -389,15 +393,20 @@ class ClientState:
     def _on_drop(self) -> None:
         """Execute nothing behind a dropped reply, including the writes that still wait for a leader."""
         queue = self.replies
+
+        def is_dropped(on_answer: OnAnswer) -> bool:
+            slot = getattr(on_answer, "__self__", None)  # The callback of a write is a method of its slot.
+            return slot in queue.dropped
+
         self.close()
         if queue.open_writes:
-            self.server.gateway.withdraw_writes(lambda on_answer: getattr(on_answer, "__self__", None) in queue.dropped)
+            self.server.gateway.withdraw_writes(is_dropped)
 
     def _on_outage(self) -> None:
         """The `unprocessed` requests have waited for a leader together with the one that has failed."""
         server = self.server
         if self.unprocessed:
-            self.gateway = ImpatientGateway(server.gateway, server.leader_contact, server.loop)
+            self.gateway = FailFastGateway(server.gateway, server.leader_contact, server.loop)
 
     def stop_tracking(self) -> None:
         """Send no more messages about changed keys."""

@@ -73,9 +73,12 @@ class Statistics:
     def count_error(self, reply: bytes, name: str) -> None:
         """Count an error reply to the command `name`, by its error code."""
         self.failed[name] += 1
-        self.refusals += is_refusal(reply, name)
+        if is_refusal(reply, name):
+            self.refusals += 1
         code = reply[1:40].split(None, 1)[0].decode(errors="replace")
-        self.errors[code if code in self.errors or len(self.errors) < _SHOWN_ERRORS else "OTHER"] += 1
+        if code not in self.errors and len(self.errors) >= _SHOWN_ERRORS:
+            code = "OTHER"
+        self.errors[code] += 1
 
     def sample(self, now_s: float) -> None:
         """Update `operations_per_s` to the rate since the last call."""

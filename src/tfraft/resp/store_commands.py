@@ -26,5 +26,8 @@ def args_for_store(command: Command, args: list[bytes], in_resp2: bool, database
     """The arguments to send to the store for `args`, so that they refer to the database that the client has selected,
     and that the reply can be sent in its protocol."""
     if in_resp2 and command.in_resp2 and len(args) > command.in_resp2_from:
-        args = [command.in_resp2, *(args if command.in_resp2 == AS_NULL_ARRAY else args[1:])]
+        if command.in_resp2 == AS_NULL_ARRAY:  # This wraps the command.
+            args = [command.in_resp2, *args]
+        else:  # This replaces its name.
+            args = [command.in_resp2, *args[1:]]
     return in_database(database, args)

@@ -1,16 +1,19 @@
-"""Tells the cluster how the blocking commands of a server have ended (see `store.commands.serving`).
+"""Reports to the cluster how the blocking commands of a server have ended (see `store.commands.serving`).
 
 Celery pops a job, then stores a copy, and loses the job if that fails. So with `disconnect_on_outage`, the confirmation
-of a popped item is *held* until its client waits again, or for `HOLD_S`. The item is put back, although the client may
-have processed it, if the server meanwhile fails, stops or sends its clients away, if it then finds no leader, or if it
-refuses a request, as at the memory limit, and the client then disconnects.
+of a popped item is *held* until its client waits again, or for `HOLD_S`. In these cases the item is put back, although
+the client may have processed it:
+
+* The server fails, stops or disconnects its clients meanwhile.
+* The server finds no leader when the time is over.
+* The server refuses a request, as at the memory limit, and the client then disconnects.
 """
 
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.gateway.gateway import Gateway
@@ -24,6 +27,12 @@ RETRY_S: Final = 0.1
 """The pause after an attempt that has failed."""
 
 
+class _HeldTicket(NamedTuple):
+    ticket: bytes
+    timer: asyncio.TimerHandle
+    refusals_before: int
+
+
 class TicketReports:
     """Sends the internal commands that end tickets, for many tickets at once, and again until they are executed."""
 
@@ -35,8 +44,8 @@ class TicketReports:
         """The tickets whose reports are held, unsent, or on their way."""
         self.count_refusals: Callable[[], int] = lambda: 0
         """The number of requests that this server has refused for lack of a leader or of room."""
-        self._held: dict[object, tuple[bytes, asyncio.TimerHandle, int]] = {}
-        """The held ticket of each client, its timer, and the number of refusals before it."""
+        self._held: dict[object, _HeldTicket] = {}
+        """The held ticket of each client."""
         self._doubtful: set[bytes] = set()
         """Tickets that are being confirmed only because their time is over."""
         self.unanswered = 0
@@ -51,20 +60,22 @@ class TicketReports:
     def hold(self, client: object, ticket: bytes) -> None:
         """Confirm a ticket at `release`, or after a while."""
         self.open.add(ticket)
-        self._held[client] = ticket, self._loop.call_later(HOLD_S, self._end_hold, client), self.count_refusals()
+        timer = self._loop.call_later(HOLD_S, self._end_hold, client)
+        self._held[client] = _HeldTicket(ticket, timer, self.count_refusals())
 
     def release(self, client: object) -> None:
         """Send the held confirmation of this client, if there is one."""
         if held := self._held.pop(client, None):
-            held[1].cancel()
-            self.confirm(held[0])
+            held.timer.cancel()
+            self.confirm(held.ticket)
 
     def on_disconnected(self, client: object) -> None:
         """Put the item of a held ticket back, if a refusal may be the reason why its client has left."""
-        if (held := self._held.get(client)) and held[2] != self.count_refusals():
+        held = self._held.get(client)
+        if held is not None and held.refusals_before != self.count_refusals():
             del self._held[client]
-            held[1].cancel()
-            self.give_back(held[0])
+            held.timer.cancel()
+            self.give_back(held.ticket)
 
     def give_back_held(self) -> None:
         """Put the items of all held tickets back, as their clients are about to lose their connections."""
@@ -75,7 +86,7 @@ class TicketReports:
             self.give_back(ticket)
 
     def _end_hold(self, client: object) -> None:
-        self._doubtful.add(self._held[client][0])
+        self._doubtful.add(self._held[client].ticket)
         self.release(client)
 
     def give_back(self, ticket: bytes) -> None:

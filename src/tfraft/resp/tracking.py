@@ -17,7 +17,7 @@ A server that has lost the leader does not notice changes, so it then invalidate
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from itertools import islice
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.protocol.resp2 import NIL as NIL_IN_RESP2
@@ -58,7 +58,9 @@ class Tracking:
     @property
     def wants_reads(self) -> bool:
         """Whether the keys that the current command or transaction reads are tracked."""
-        return not self.is_broadcast and self.is_chosen is (self.choice == OPT_IN)
+        if self.is_broadcast:
+            return False
+        return self.is_chosen if self.choice == OPT_IN else not self.is_chosen
 
     def begin_command(self, last_command: str) -> None:
         """Call this before each command outside a transaction. As in Redis, a choice outlasts only CLIENT commands."""
@@ -81,6 +83,14 @@ class TrackingClient(Subscriber, Protocol):
     @property
     def connection_id(self) -> int:
         """The id of its connection."""
+
+
+class TrackingSizes(NamedTuple):
+    """The size of the tracking table, for INFO."""
+
+    keys: int
+    readers: int
+    prefixes: int
 
 
 class TrackedKeys:
@@ -129,7 +139,7 @@ class TrackedKeys:
         if not (reads or (writes and has_noloop)):
             return b""
         upgrade = self._gateway.upgrade
-        if self._gateway.cluster_version < FEED_SINCE and not (upgrade is not None and upgrade.is_pending):
+        if self._gateway.cluster_version < FEED_SINCE and (upgrade is None or not upgrade.is_pending):
             return b""
         name = self.name_of(client)
         return codec.encode([b"TF.CLIENT", name, b"READS"] if reads else [b"TF.CLIENT", name])
@@ -143,7 +153,8 @@ class TrackedKeys:
         for key in keys:
             readers = self._readers.get(key)
             if readers is None:
-                readers = self._readers[key] = set()
+                readers = set()
+                self._readers[key] = readers
                 self._size_bytes += len(key) + _KEY_BYTES
             if client.connection_id not in readers:
                 readers.add(client.connection_id)
@@ -161,17 +172,23 @@ class TrackedKeys:
 
     def trim(self, max_keys: int) -> None:
         """Invalidate the keys that were read first, until only `max_keys` are tracked; 0 is no limit."""
-        for key in list(islice(self._readers, max(len(self._readers) - max_keys, 0) if max_keys else 0)):
+        if not max_keys:
+            return
+        excess = max(len(self._readers) - max_keys, 0)
+        for key in list(islice(self._readers, excess)):
             if key in self._readers:  # Sending can disconnect the last client.
                 self._invalidate_readers(key, author=0)
 
-    def sizes(self) -> tuple[int, int, int]:
+    def sizes(self) -> TrackingSizes:
         """The numbers of tracked keys, of their readers, and of prefixes."""
-        return len(self._readers), sum(map(len, self._readers.values())), len(self._prefixes)
+        readers = sum(map(len, self._readers.values()))
+        return TrackingSizes(keys=len(self._readers), readers=readers, prefixes=len(self._prefixes))
 
     def _on_changes(self, records: ChangeRecords) -> None:
         """Send the messages for the changed keys: one for each key or, with BCAST, one for each prefix."""
-        marked_group = marked_id = flushed_group = 0
+        marked_group = 0
+        marked_id = 0
+        flushed_group = 0
         broadcast: dict[bytes, int] = {}  # For each key, the id of the client that alone has changed it, or 0.
         for _, group, _, key, _, event in records:
             author = marked_id if group == marked_group else 0
@@ -189,7 +206,8 @@ class TrackedKeys:
                 if key in self._readers:
                     self._invalidate_readers(key, author)
                 if self._prefixes:
-                    broadcast[key] = author if broadcast.get(key, author) == author else 0
+                    has_one_author = broadcast.get(key, author) == author
+                    broadcast[key] = author if has_one_author else 0
         self._broadcast(broadcast)
 
     def _invalidate_readers(self, key: bytes, author: int) -> None:
@@ -197,11 +215,13 @@ class TrackedKeys:
         self._size_bytes -= len(key) + _KEY_BYTES + len(readers) * _READER_BYTES
         for client_id in readers:
             client = self.clients.get(client_id)
-            if client is None or (tracking := client.tracking) is None or tracking.is_broadcast:
+            if client is None or client.tracking is None or client.tracking.is_broadcast:
                 continue
+            tracking = client.tracking
             is_own = tracking.has_noloop and client_id == author
             # The client may cache what it has written, or a reply that arrives after a redirected message.
-            if is_own or (tracking.redirect and (client.replies.open_reads or client.replies.open_writes)):
+            may_overtake_reply = tracking.redirect and (client.replies.open_reads or client.replies.open_writes)
+            if is_own or may_overtake_reply:
                 self.add(client, [key])
             if not is_own:
                 self._send_to(client, tracking, bulks([key]))
@@ -214,7 +234,8 @@ class TrackedKeys:
                     by_prefix.setdefault(key[:length], []).append(key)
         for prefix, keys in by_prefix.items():
             client_ids = self._prefixes.get(prefix, set())
-            writers = {one for one in client_ids.intersection(map(authors.get, keys)) if self._has_noloop(one)}
+            subscribed_authors = client_ids.intersection(map(authors.get, keys))
+            writers = {author for author in subscribed_authors if self._has_noloop(author)}
             self._invalidate(client_ids - writers, bulks(keys))
             for writer in writers:
                 if of_others := [key for key in keys if authors[key] != writer]:
@@ -249,7 +270,8 @@ class TrackedKeys:
             target.replies.push(replies.array((replies.bulk(b"message"), replies.bulk(_CHANNEL), value)))
 
     def _remove_prefixes(self, client: TrackingClient) -> None:
-        for prefix in () if client.tracking is None else client.tracking.prefixes:
+        prefixes = () if client.tracking is None else client.tracking.prefixes
+        for prefix in prefixes:
             clients = self._prefixes[prefix]
             clients.remove(client.connection_id)
             if not clients:

@@ -72,7 +72,7 @@ class UpgradeInProgress:
 
     @property
     def is_pending(self) -> bool:
-        """Whether this server has yet to learn the version, as after its first start."""
+        """Whether the cluster version is still unknown to this server, as after its first start."""
         return self._limit.is_pending
 
     def objection(self, name: str, needed: int) -> bytes:
@@ -99,8 +99,10 @@ class UpgradeInProgress:
             operation = self._scripts.get(args[1].lower())
             if operation is None:
                 return _NO_SCRIPT  # The client sends the text next.
-        count = parse_integer(args[2]) if operation is not None else None
-        if operation is None or count is None or not 0 < count < len(args) - 3:
+        if operation is None:
+            return replies.error(error)
+        key_count = parse_integer(args[2])
+        if key_count is None or not 0 < key_count < len(args) - 3:
             return replies.error(error)
         if operation == b"PROLONG" and args[-1] == b"1":  # redis-py: replace the remaining time.
             operation = b"RESTART"
@@ -108,7 +110,9 @@ class UpgradeInProgress:
 
     def _load(self, text: bytes) -> bytes:
         """Load the script of a lock, and return its SHA-1; empty if it is another script."""
-        plain = _COMMAND.sub(lambda name: name[0].lower(), b"".join(text.replace(b'"', b"'").split()))
+        single_quoted = text.replace(b'"', b"'")
+        without_spaces = b"".join(single_quoted.split())
+        plain = _COMMAND.sub(lambda name: name[0].lower(), without_spaces)
         operation = _OPERATIONS.get(sha1(plain, usedforsecurity=False).hexdigest())
         if operation is None:
             return b""

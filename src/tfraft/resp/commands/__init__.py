@@ -25,7 +25,24 @@ from tfraft.resp.commands import (
 
 # In the order of the reference.
 _MODULES = (
-    *(basics, login, client, clients, tracking, config, info, saving, replication, cluster, sentinel, read_mode),
-    *(sessions, transactions, debug, pubsub, slowlog, latency, docs),
+    basics,
+    login,
+    client,
+    clients,
+    tracking,
+    config,
+    info,
+    saving,
+    replication,
+    cluster,
+    sentinel,
+    read_mode,
+    sessions,
+    transactions,
+    debug,
+    pubsub,
+    slowlog,
+    latency,
+    docs,
 )
 registry.register(*(module.command for module in _MODULES))

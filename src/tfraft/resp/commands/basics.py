@@ -51,8 +51,10 @@ def select(client: ClientState, args: list[bytes]) -> bytes:
 def _database(client: ClientState, text: bytes) -> int:
     number = parse_database(text)
     upgrade = client.server.gateway.upgrade
-    if number and upgrade is not None and (reason := upgrade.objection("SELECT", ALL_COMMANDS[IN].since)):
-        raise CommandFailed(reason)
+    if number and upgrade is not None:
+        reason = upgrade.objection("SELECT", ALL_COMMANDS[IN].since)
+        if reason:
+            raise CommandFailed(reason)
     return number
 
 

@@ -49,15 +49,15 @@ def list_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     if len(options) == 2 and options[0].upper() == b"TYPE":
         if options[1].upper() not in _TYPES:
             raise CommandFailed(b"ERR Unknown client type '%b'" % options[1])
-        shown = [one for one in shown if _has_type(one, options[1])]
+        shown = [other for other in shown if _has_type(other, options[1])]
     elif len(options) > 1 and options[0].upper() == b"ID":
         if not all(map(_ID.fullmatch, options[1:])):
             raise CommandFailed(b"ERR Invalid client ID")
         found = (client.server.clients.get(int(option)) for option in options[1:])
-        shown = [one for one in found if one is not None]
+        shown = [other for other in found if other is not None]
     elif options:
         raise BadSyntax
-    lines = (_line(one, args if one is client else ()) + "\n" for one in list(shown))
+    lines = (_line(other, args if other is client else ()) + "\n" for other in list(shown))
     return DelayedReply(partial(_join_in_steps, client.server.loop, lines), lambda: verbatim("".join(lines)))
 
 
@@ -65,9 +65,9 @@ def _join_in_steps(
     loop: asyncio.AbstractEventLoop, lines: Iterator[str], on_reply: Callable[[bytes], None], so_far: str = ""
 ) -> None:
     """Pass the text of all lines to `on_reply`. Thousands take 40 ms, so other clients are served meanwhile."""
-    some = list(islice(lines, _LINES_PER_STEP))
-    so_far += "".join(some)
-    if len(some) < _LINES_PER_STEP:
+    step_lines = list(islice(lines, _LINES_PER_STEP))
+    so_far += "".join(step_lines)
+    if len(step_lines) < _LINES_PER_STEP:
         on_reply(verbatim(so_far))
     else:
         loop.call_soon(_join_in_steps, loop, lines, on_reply, so_far)
@@ -80,6 +80,8 @@ def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
     transaction = client.transaction
     unsent_bytes = client.replies.unsent_bytes
     queued_bytes = transaction.size_bytes if transaction else 0
+    # The reply that is being made does not count.
+    unsent_replies = client.replies.pending - 1 if args else client.replies.pending
     fields = {
         "id": identity.connection_id,
         "addr": identity.address,
@@ -102,7 +104,7 @@ def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
         "rbs": 0,  # There is no reply buffer apart from the unsent replies.
         "rbp": 0,
         "obl": 0,
-        "oll": max(client.replies.pending - bool(args), 0),  # Not the reply that is being made.
+        "oll": max(unsent_replies, 0),
         "omem": unsent_bytes,
         "tot-mem": size_of(args) + queued_bytes + unsent_bytes,
         "events": "r",
@@ -117,15 +119,24 @@ def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
 
 
 def _flags(client: ClientState) -> str:
-    listens = "O" if client.subscriptions.count(SubscriptionKind.MONITOR) else "P" * client.subscriptions.are_any
-    is_blocked = client.blocking is not None and client.blocking.is_blocked
-    tracks = "" if client.tracking is None else "t" + "B" * client.tracking.is_broadcast
-    return listens + "x" * (client.transaction is not None) + "b" * is_blocked + tracks or "N"
+    flags = ""
+    if client.subscriptions.count(SubscriptionKind.MONITOR):
+        flags += "O"
+    elif client.subscriptions.are_any:
+        flags += "P"
+    if client.transaction is not None:
+        flags += "x"
+    if client.blocking is not None and client.blocking.is_blocked:
+        flags += "b"
+    if client.tracking is not None:
+        flags += "tB" if client.tracking.is_broadcast else "t"
+    return flags or "N"
 
 
 def _has_type(client: ClientState, name: bytes) -> bool:
     """Whether the client has this type. No client is a master or replica here."""
-    return name.upper() == (b"PUBSUB" if "P" in _flags(client) else b"NORMAL")
+    client_type = b"PUBSUB" if "P" in _flags(client) else b"NORMAL"
+    return name.upper() == client_type
 
 
 @command("CLIENT KILL (address | option value …)", arity=-3, flags="admin noscript loading stale", rank=Rank.ADMIN)
@@ -135,13 +146,13 @@ def kill(client: ClientState, args: list[bytes]) -> bytes:
     With filters, it returns their number."""
     if len(args) == 3:
         address = args[2].decode(errors="replace")
-        found = [one for one in client.server.clients.values() if one.identity.address == address]
+        found = [other for other in client.server.clients.values() if other.identity.address == address]
         if not found:
             raise CommandFailed(b"ERR No such client")
         _end(client, found)
         return replies.OK
     filters = _filters(client, args[2:])
-    found = [one for one in client.server.clients.values() if all(chosen(one) for chosen in filters)]
+    found = [other for other in client.server.clients.values() if all(matches(other) for matches in filters)]
     _end(client, found)
     return replies.integer(len(found))
 
@@ -188,11 +199,11 @@ def unpause(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _end(client: ClientState, found: list[ClientState]) -> None:
-    for one in found:
-        if one is client:
+    for other in found:
+        if other is client:
             client.close()  # The caller still gets its reply.
         else:
-            one.abort()
+            other.abort()
 
 
 def _filters(client: ClientState, options: list[bytes]) -> list[Filter]:
@@ -208,7 +219,9 @@ def _filters(client: ClientState, options: list[bytes]) -> list[Filter]:
             may_end_caller = value.upper() == b"NO"
             continue
         filters.append(_filter(client, name.upper(), value))
-    return filters if may_end_caller else [*filters, lambda one: one is not client]
+    if not may_end_caller:
+        filters.append(lambda other: other is not client)
+    return filters
 
 
 def _filter(client: ClientState, name: bytes, value: bytes) -> Filter:
@@ -217,24 +230,24 @@ def _filter(client: ClientState, name: bytes, value: bytes) -> Filter:
         case b"ID":
             if not _ID.fullmatch(value):
                 raise CommandFailed(b"ERR client-id should be greater than 0")
-            return lambda one: one.connection_id == int(value)
+            return lambda other: other.connection_id == int(value)
         case b"TYPE":
             if value.upper() not in _TYPES:
                 raise CommandFailed(b"ERR Unknown client type '%b'" % value)
-            return lambda one: _has_type(one, value)
+            return lambda other: _has_type(other, value)
         case b"ADDR":
-            return lambda one: one.identity.address == text
+            return lambda other: other.identity.address == text
         case b"LADDR":
-            return lambda one: one.identity.local_address == text
+            return lambda other: other.identity.local_address == text
         case b"USER":
             if text not in names_of_users(client.server):
                 raise CommandFailed(b"ERR No such user '%b'" % value)
-            return lambda one: one.user_name == text
+            return lambda other: other.user_name == text
         case b"MAXAGE":
             seconds = to_integer(value, b"ERR maxage is not an integer or out of range")
             if seconds < 1:
                 raise CommandFailed(b"ERR maxage should be greater than 0")
             latest_s = client.server.loop.time() - seconds
-            return lambda one: one.identity.connected_at_s <= latest_s
+            return lambda other: other.identity.connected_at_s <= latest_s
         case _:
             raise BadSyntax

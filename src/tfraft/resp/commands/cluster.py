@@ -50,12 +50,13 @@ def info(client: ClientState, args: list[bytes]) -> bytes:
     """Return the state of the cluster."""
     status = client.server.gateway.status()
     is_up = status.leader_id and not is_cut_off(client.server)
+    slots_ok = SLOTS if is_up else 0
     lines = (
         f"cluster_state:{'ok' if is_up else 'fail'}",
-        f"cluster_slots_assigned:{_LAST_SLOT + 1}",
-        f"cluster_slots_ok:{_LAST_SLOT + 1 if is_up else 0}",
+        f"cluster_slots_assigned:{SLOTS}",
+        f"cluster_slots_ok:{slots_ok}",
         "cluster_slots_pfail:0",
-        f"cluster_slots_fail:{0 if is_up else _LAST_SLOT + 1}",
+        f"cluster_slots_fail:{SLOTS - slots_ok}",
         f"cluster_known_nodes:{len(status.voters) + len(status.learners)}",
         "cluster_size:1",
         f"cluster_current_epoch:{status.current_term}",
@@ -132,33 +133,34 @@ def reply_about_servers(show: Format, client: ClientState) -> DelayedReply:
 
 def servers_for(client: ClientState, status: NodeStatus, known: Mapping[ServerId, str]) -> list[ClusterNode]:
     """All servers with their addresses for `client`. The first one is the leader or, if it is unknown, this server."""
-    me = ClusterNode(node_id(status.server_id), *_address(client), is_me=True)
+    own_host, own_port = _address(client)
+    me = ClusterNode(node_id(status.server_id), own_host, own_port, is_me=True)
     others = {server: address for server, address in known.items() if server != status.server_id}
     shown = {status.server_id: me}
     for server, address in others.items():
         host, _, port = address.rpartition(":")
         shown[server] = ClusterNode(node_id(server), host.strip("[]"), int(port), is_me=False)
-    master = shown.pop(status.leader_id or "", None) or shown.pop(status.server_id)
+    master_id = status.leader_id if status.leader_id in shown else status.server_id
+    master = shown.pop(master_id)
     return [master, *shown.values()]
 
 
 def _nodes(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
     lines = []
-    for one in servers:
-        role = "master -" if one is servers[0] else f"slave {servers[0].node_id}"
-        slots = f" 0-{_LAST_SLOT}" if one is servers[0] else ""
-        me = "myself," if one.is_me else ""
-        place = f"{one.host}:{one.port}@{one.port}"
-        lines.append(f"{one.node_id} {place} {me}{role} 0 0 {status.current_term} connected{slots}\n")
+    master = servers[0]
+    for server in servers:
+        role = "master -" if server is master else f"slave {master.node_id}"
+        slots = f" 0-{_LAST_SLOT}" if server is master else ""
+        me = "myself," if server.is_me else ""
+        address = f"{server.host}:{server.port}@{server.port}"
+        lines.append(f"{server.node_id} {address} {me}{role} 0 0 {status.current_term} connected{slots}\n")
     return verbatim("".join(lines))
 
 
 def _slots(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
     shown = [
-        replies.array(
-            (text(one.host), replies.integer(one.port), text(one.node_id), replies.array([])),
-        )
-        for one in servers
+        replies.array((text(server.host), replies.integer(server.port), text(server.node_id), replies.array([])))
+        for server in servers
     ]
     return replies.array([replies.array([replies.integer(0), replies.integer(_LAST_SLOT), *shown])])
 
@@ -167,16 +169,16 @@ def _shards(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
     nodes = [
         map_of(
             {
-                "id": text(one.node_id),
-                "port": replies.integer(one.port),
-                "ip": text(one.host),
-                "endpoint": text(one.host),
-                "role": text("master" if one is servers[0] else "replica"),
+                "id": text(server.node_id),
+                "port": replies.integer(server.port),
+                "ip": text(server.host),
+                "endpoint": text(server.host),
+                "role": text("master" if server is servers[0] else "replica"),
                 "replication-offset": replies.integer(status.commit_index),
                 "health": text("online"),
             }
         )
-        for one in servers
+        for server in servers
     ]
     slots = replies.array([replies.integer(0), replies.integer(_LAST_SLOT)])
     return replies.array([map_of({"slots": slots, "nodes": replies.array(nodes)})])

@@ -53,8 +53,8 @@ class Number:
     """An integer setting that can be changed, stored in `field` of the limits. With `in_bytes` it may have a unit."""
 
     field: str
-    least: int
-    most: int
+    minimum: int
+    maximum: int
     in_bytes: bool = False
 
     def changed(self, limits: RespLimits, text: str) -> RespLimits | str:
@@ -67,8 +67,8 @@ class Number:
             return "argument couldn't be parsed into an integer"
         else:
             number = int(text)
-        if not self.least <= number <= self.most:
-            return f"argument must be between {self.least} and {self.most} inclusive"
+        if not self.minimum <= number <= self.maximum:
+            return f"argument must be between {self.minimum} and {self.maximum} inclusive"
         changes: dict[str, Any] = {self.field: number}
         return replace(limits, **changes)
 
@@ -82,7 +82,8 @@ class OutputLimit:
         words = text.split()
         if not words or len(words) % 4:
             return "Wrong number of arguments in buffer limit configuration."
-        for kind, hard, soft, seconds in zip(*[iter(words)] * 4, strict=True):
+        for start in range(0, len(words), 4):
+            kind, hard, soft, seconds = words[start : start + 4]
             if kind.lower() not in ("normal", "slave", "replica", "pubsub"):
                 return "Invalid client class specified in buffer limit configuration."
             hard_bytes = memory_bytes(hard)
@@ -110,7 +111,7 @@ CHANGEABLE: Final[dict[str, Number | OutputLimit]] = {
 
 def _output_limit(server: ServerState) -> str:
     limits = {"normal": server.limits.max_output_bytes, "pubsub": server.limits.max_pushed_bytes}
-    return " ".join(f"{kind} {0 if most == _LARGEST else most} 0 0" for kind, most in limits.items())
+    return " ".join(f"{kind} {0 if limit == _LARGEST else limit} 0 0" for kind, limit in limits.items())
 
 
 OWN: Final[dict[str, Callable[[ServerState], object]]] = {
@@ -186,7 +187,9 @@ REMEMBERED: Final = {
 """Settings without effect, with the default values of Redis."""
 
 ALIASES: Final = {
-    name.replace("listpack", "ziplist"): name for name in REMEMBERED if "listpack" in name and name[:4] != "set-"
+    name.replace("listpack", "ziplist"): name
+    for name in REMEMBERED
+    if "listpack" in name and not name.startswith("set-")
 } | {"lua-time-limit": "busy-reply-threshold"}
 """Alternative names of settings."""
 
@@ -199,7 +202,9 @@ def names() -> list[str]:
 def value_of(server: ServerState, name: str) -> str:
     """The current value of the setting `name`, which must exist."""
     name = ALIASES.get(name, name)
-    return str(OWN[name](server)) if name in OWN else server.remembered.get(name, REMEMBERED[name])
+    if name in OWN:
+        return str(OWN[name](server))
+    return server.remembered.get(name, REMEMBERED[name])
 
 
 class ConfigChange:
@@ -236,7 +241,7 @@ class ConfigChange:
         return None
 
     def _change_fixed(self, name: str, text: str) -> str | None:
-        """Accept what programs set when they start, and would fail without, unless it promises more than is true."""
+        """Accept and ignore some changes that programs make at their start, if ignoring them breaks no guarantee."""
         if name == "maxmemory-policy" and _EVICTING.fullmatch(text):
             logger.warning("maxmemory-policy %s is ignored: nothing is evicted, a full server refuses more data", text)
         elif self._server.durable and (name, text.lower()) in _LESS_DURABLE:
@@ -274,12 +279,12 @@ def _fault_in_count(text: str) -> str | None:
 
 def _fault_in(name: str, text: str) -> str | None:
     """The error message for the value of a setting without effect, or None. Its type follows from the default value."""
-    usual = REMEMBERED[name]
+    default = REMEMBERED[name]
     if name == "maxmemory-clients" and text.endswith("%") and _INTEGER.fullmatch(text[:-1]):
         return None if 0 <= int(text[:-1]) <= 100 else "percentage argument must be less or equal to 100"
-    if usual in ("yes", "no") and text.lower() not in ("yes", "no"):
+    if default in ("yes", "no") and text.lower() not in ("yes", "no"):
         return "argument must be 'yes' or 'no'"
-    if _INTEGER.fullmatch(usual) and not _INTEGER.fullmatch(text) and memory_bytes(text) is None:
+    if _INTEGER.fullmatch(default) and not _INTEGER.fullmatch(text) and memory_bytes(text) is None:
         return "argument couldn't be parsed into an integer"
     return None
 

@@ -31,8 +31,18 @@ from tfraft.store.failures import CommandFailed
 Group = Literal["connection", "server", "transactions", "cluster", "generic", "pubsub", "scripting"]
 
 _PUBLIC_FLAGS: Final = {
-    *("admin", "pubsub", "noscript", "blocking", "loading", "stale", "skip_slowlog", "fast", "no_auth", "allow_busy"),
-    *("write", "no_async_loading"),
+    "admin",
+    "pubsub",
+    "noscript",
+    "blocking",
+    "loading",
+    "stale",
+    "skip_slowlog",
+    "fast",
+    "no_auth",
+    "allow_busy",
+    "write",
+    "no_async_loading",
 }
 """The flags that COMMAND shows; they have no effect here. Client libraries depend on them, so they are those of Redis,
 in the same order."""
@@ -144,7 +154,9 @@ class ConnectionCommand:
     def run_at_once(self, client: ClientState, args: list[bytes]) -> bytes:
         """Like `run`, within a transaction, where the command cannot wait."""
         result = self.run(client, args)
-        return (result or replies.OK) if isinstance(result, bytes) else result.at_once()
+        if isinstance(result, bytes):
+            return result or replies.OK
+        return result.at_once()
 
     def takes(self, count: int) -> bool:
         """Whether the command accepts this number of arguments."""
@@ -189,13 +201,14 @@ class ConnectionDeclarations:
         name = "|".join(word for word in usage.split()[:2] if word[0].isupper())
 
         def declare(handler: _Handler) -> _Handler:
+            first_paragraph, _, _ = (handler.__doc__ or "").partition("\n\n")
             command = ConnectionCommand(
                 name=name,
                 handler=handler,
                 rank=rank,
                 flags=_parse_flags(flags),
                 usage=usage,
-                summary=" ".join((handler.__doc__ or "").partition("\n\n")[0].split()),
+                summary=" ".join(first_paragraph.split()),
                 min_args=abs(arity) - 1,
                 max_args=arity - 1 if arity > 0 else max_args,
                 **(self._defaults | options),

@@ -81,18 +81,20 @@ def docs(client: ClientState, args: list[bytes]) -> bytes:
 def list_(client: ClientState, args: list[bytes]) -> bytes:
     """Return the names of all commands."""
     options = args[2:]
-    every = [one for entry in _entries().values() for one in (entry, *entry.members)]
+    documented = []
+    for entry in _entries().values():
+        documented += [entry, *entry.members]
     if not options:
-        return replies.array([_text(one.name) for one in every])
+        return replies.array([_text(entry.name) for entry in documented])
     if len(options) != 3 or options[0].upper() != b"FILTERBY":
         raise BadSyntax
     match options[1].upper():
         case b"PATTERN":
             glob = compile_glob(options[2].lower())
-            return replies.array([_text(one.name) for one in every if glob.matches(one.name.encode())])
+            return replies.array([_text(entry.name) for entry in documented if glob.matches(entry.name.encode())])
         case b"ACLCAT":
             category = "@" + options[2].decode(errors="replace").lower()
-            return replies.array([_text(one.name) for one in every if category in one.categories])
+            return replies.array([_text(entry.name) for entry in documented if category in entry.categories])
         case b"MODULE":
             return replies.array([])
         case _:
@@ -146,12 +148,19 @@ def _entries_of_store(commands: Iterable[Command]) -> list[CommandDocs]:
         else:
             entries.append(entry)
     for first, members in families.items():
-        summary = f"A container for {members[0].group} commands."
-        flags = ()
-        categories = ("@slow",)
-        entries.append(
-            CommandDocs(first, -2, flags, (0, 0, 0), categories, summary, members[0].group, first, tuple(members))
+        group = members[0].group
+        container = CommandDocs(
+            name=first,
+            arity=-2,
+            flags=(),
+            keys=(0, 0, 0),
+            categories=("@slow",),
+            summary=f"A container for {group} commands.",
+            group=group,
+            usage=first,
+            members=tuple(members),
         )
+        entries.append(container)
     return entries
 
 
@@ -159,7 +168,10 @@ def _entry_of(declared: Command | ConnectionCommand) -> CommandDocs:
     words = declared.min_args + 1
     keys = declared.keys
     # If the position of the keys depends on the arguments, clients have to use COMMAND GETKEYS.
-    positions = (0, 0, 0) if keys is None or keys.are_counted or keys.after else (keys.first, keys.last, keys.step)
+    if keys is None or keys.are_counted or keys.after:
+        positions = (0, 0, 0)
+    else:
+        positions = (keys.first, keys.last, keys.step)
     members = declared.subcommands.values() if isinstance(declared, ConnectionCommand) else ()
     return CommandDocs(
         name=declared.name.lower().replace(" ", "|"),
@@ -198,9 +210,12 @@ def _info(entry: CommandDocs) -> bytes:
             _text(entry.name),
             replies.integer(entry.arity),
             _set(entry.flags),
-            *(replies.integer(first), replies.integer(last), replies.integer(step)),
+            replies.integer(first),
+            replies.integer(last),
+            replies.integer(step),
             _set(entry.categories),
-            *(_set(()), _set(())),  # No hints, and no key specifications beyond the positions above.
+            _set(()),  # No hints.
+            _set(()),  # No key specifications beyond the positions above.
             replies.array([_info(member) for member in entry.members]),
         ]
     )
@@ -208,7 +223,8 @@ def _info(entry: CommandDocs) -> bytes:
 
 def _docs(entry: CommandDocs) -> bytes:
     fields = [("summary", _text(entry.summary)), ("since", _text("1.0.0")), ("group", _text(entry.group))]
-    words = entry.usage.replace("…", "...").split()[1 + ("|" in entry.name) :]
+    words_in_name = 2 if "|" in entry.name else 1
+    words = entry.usage.replace("…", "...").split()[words_in_name:]
     if words:
         described = [_map([("name", _text(word)), ("type", _text("string"))]) for word in words]
         fields.append(("arguments", replies.array(described)))

@@ -39,13 +39,13 @@ def histogram(client: ClientState, args: list[bytes]) -> bytes:
     """Return for each command how many calls took up to so many microseconds, estimated from a sample."""
     statistics = client.server.statistics
     asked = {word.decode(errors="replace").lower() for word in args[2:]}
-    return replies.named(
-        {
-            shown.encode(): _histogram(statistics.times[name], max(statistics.calls.get(name, 0), 1))
-            for shown, name in timed_commands(statistics).items()
-            if not asked or asked & {shown, shown.partition("|")[0]}
-        }
-    )
+    histograms = {}
+    for shown, name in timed_commands(statistics).items():
+        container, _, _ = shown.partition("|")
+        if not asked or shown in asked or container in asked:
+            calls = max(statistics.calls.get(name, 0), 1)
+            histograms[shown.encode()] = _histogram(statistics.times[name], calls)
+    return replies.named(histograms)
 
 
 def _histogram(times: Histogram, calls: int) -> bytes:
@@ -77,7 +77,8 @@ def latest(client: ClientState, args: list[bytes]) -> bytes:
     log = client.server.gateway.slow_log
     if not log.spikes:
         return replies.array([])
-    numbers = (*next(reversed(log.spikes.items())), log.longest_ms)
+    latest_second = next(reversed(log.spikes))
+    numbers = (latest_second, log.spikes[latest_second], log.longest_ms)
     return replies.array([replies.array([replies.bulk(_EVENT), *map(replies.integer, numbers)])])
 
 
@@ -85,7 +86,8 @@ def latest(client: ClientState, args: list[bytes]) -> bytes:
 def reset(client: ClientState, args: list[bytes]) -> bytes:
     """Delete the spikes. Returns the number of events that had any."""
     spikes = client.server.gateway.slow_log.spikes
-    if not spikes or _EVENT not in (args[2:] or [_EVENT]):
+    events = args[2:] or [_EVENT]
+    if not spikes or _EVENT not in events:
         return replies.integer(0)
     spikes.clear()
     return replies.integer(1)

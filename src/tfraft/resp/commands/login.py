@@ -30,7 +30,10 @@ _NO_PASSWORD = (
 
 
 def _login_of_auth(args: list[bytes]) -> Login | None:
-    return _login(args[1] if len(args) == 3 else DEFAULT_USER.encode(), args[-1]) if len(args) <= 3 else None
+    if len(args) > 3:
+        return None
+    name = args[1] if len(args) == 3 else DEFAULT_USER.encode()
+    return _login(name, args[-1])
 
 
 def _login_of_hello(args: list[bytes]) -> Login | None:
@@ -38,9 +41,11 @@ def _login_of_hello(args: list[bytes]) -> Login | None:
     login = None
     at = 2
     while at + 1 < len(args):
-        is_auth = args[at].upper() == b"AUTH" and at + 2 < len(args)
-        login = _login(args[at + 1], args[at + 2]) if is_auth else login
-        at += 3 if is_auth else 2
+        if args[at].upper() == b"AUTH" and at + 2 < len(args):
+            login = _login(args[at + 1], args[at + 2])
+            at += 3
+        else:
+            at += 2
     return login
 
 
@@ -48,8 +53,8 @@ def _without_password(args: list[bytes]) -> list[bytes]:
     """`args` with the user name and password after AUTH redacted."""
     for place, word in enumerate(args):
         if word.upper() == b"AUTH":
-            after = args[place + 1 : place + 3]
-            return [*args[: place + 1], *(b"(redacted)" for _ in after), *args[place + 3 :]]
+            secrets = args[place + 1 : place + 3]
+            return args[: place + 1] + [b"(redacted)"] * len(secrets) + args[place + 3 :]
     return args
 
 
@@ -78,12 +83,16 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
     if name is not None:
         client.name = name
     client.in_resp2 = protocol == 2
-    fields = (
-        *(_word("server"), _word("redis"), _word("version"), _word(REDIS_VERSION)),
-        *(_word("proto"), replies.integer(protocol), _word("id"), replies.integer(client.connection_id)),
-        *(_word("mode"), _word("standalone"), _word("role"), _word("master"), _word("modules"), replies.array([])),
-    )
-    return b"%%%d\r\n%b" % (len(fields) // 2, b"".join(fields))
+    fields = {
+        b"server": _word("redis"),
+        b"version": _word(REDIS_VERSION),
+        b"proto": replies.integer(protocol),
+        b"id": replies.integer(client.connection_id),
+        b"mode": _word("standalone"),
+        b"role": _word("master"),
+        b"modules": replies.array([]),
+    }
+    return replies.named(fields)
 
 
 def _name_in(words: list[bytes]) -> bytes | None:

@@ -127,7 +127,7 @@ def numsub(client: ClientState, args: list[bytes]) -> DelayedReply:
 @command("PUBSUB NUMPAT", arity=2, flags="pubsub loading stale", rank=Rank.READ)
 def numpat(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the number of patterns with subscribers."""
-    return _everywhere(
+    return _ask_all_servers(
         client,
         [b"NAMES", SubscriptionKind.PATTERN.value],
         lambda peer_replies: replies.integer(len(merge_names(peer_replies))),
@@ -187,7 +187,7 @@ def _confirmation(client: ClientState, kind: SubscriptionKind, word: bytes, name
 
 def _publish(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> DelayedReply:
     """Send a message to all subscribers, and return the number of deliveries."""
-    return _everywhere(
+    return _ask_all_servers(
         client, [b"PUBLISH", kind.value, *args[1:]], lambda peer_replies: replies.integer(add_counts(peer_replies)[0])
     )
 
@@ -196,23 +196,27 @@ def _channels(client: ClientState, args: list[bytes], kind: SubscriptionKind) ->
     """Return the channels with subscribers, optionally only those that match a pattern."""
     glob = read_glob(args[2] if len(args) > 2 else b"*")
 
-    def shown(peer_replies: list[PeerReply]) -> bytes:
+    def combine(peer_replies: list[PeerReply]) -> bytes:
         return replies.array([replies.bulk(name) for name in merge_names(peer_replies) if glob.matches(name)])
 
-    return _everywhere(client, [b"NAMES", kind.value], shown)
+    return _ask_all_servers(client, [b"NAMES", kind.value], combine)
 
 
 def _numsub(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> DelayedReply:
     """Return the number of subscribers of each given channel."""
 
-    def shown(peer_replies: list[PeerReply]) -> bytes:
-        pairs = zip(args[2:], add_counts(peer_replies), strict=True)
-        return replies.array([word for name, count in pairs for word in (replies.bulk(name), replies.integer(count))])
+    def combine(peer_replies: list[PeerReply]) -> bytes:
+        members = []
+        for name, count in zip(args[2:], add_counts(peer_replies), strict=True):
+            members += [replies.bulk(name), replies.integer(count)]
+        return replies.array(members)
 
-    return _everywhere(client, [b"COUNTS", kind.value, *args[2:]], shown)
+    return _ask_all_servers(client, [b"COUNTS", kind.value, *args[2:]], combine)
 
 
-def _everywhere(client: ClientState, query: list[bytes], shown: Callable[[list[PeerReply]], bytes]) -> DelayedReply:
+def _ask_all_servers(
+    client: ClientState, query: list[bytes], combine: Callable[[list[PeerReply]], bytes]
+) -> DelayedReply:
     """The reply created from the answers of all servers. In a transaction, it does not wait for the other servers."""
     server = client.server
     queue = client.replies
@@ -230,11 +234,11 @@ def _everywhere(client: ClientState, query: list[bytes], shown: Callable[[list[P
 
     def ask(fill: Callable[[bytes], None]) -> None:
         here = answer_query(server.subscribers, query)
-        send(lambda peer_replies: fill(shown([here, *peer_replies])))
+        send(lambda peer_replies: fill(combine([here, *peer_replies])))
 
     def at_once() -> bytes:
         here = answer_query(server.subscribers, query)
         send(lambda peer_replies: None)
-        return shown([here])
+        return combine([here])
 
     return DelayedReply(ask, at_once)

@@ -30,9 +30,11 @@ def readmode(client: ClientState, args: list[bytes]) -> bytes:
     if len(args) == 1:
         return replies.bulk(_text_of(client.read_mode))
     consistency = _MODES.get(args[1].upper())
-    if consistency is None or (consistency is Consistency.STALE) != (len(args) == 3):
+    needs_seconds = consistency is Consistency.STALE
+    has_seconds = len(args) == 3
+    if consistency is None or has_seconds != needs_seconds:
         raise CommandFailed(_USAGE)
-    seconds = parse_seconds(args[2]) if len(args) == 3 else 0.0
+    seconds = parse_seconds(args[2]) if has_seconds else 0.0
     if seconds is None:
         raise CommandFailed(_USAGE)
     client.read_mode = ReadMode(consistency, seconds)

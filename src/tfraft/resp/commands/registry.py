@@ -47,10 +47,10 @@ def _with_subcommands(
         min_args=1,
         max_args=1,
     )
-    subcommands = {
-        member.name.partition("|")[2].encode(): replace(member, flags=member.flags + container.private_flags)
-        for member in (*members, help_)
-    }
+    subcommands = {}
+    for member in (*members, help_):
+        _, _, second_word = member.name.partition("|")
+        subcommands[second_word.encode()] = replace(member, flags=member.flags + container.private_flags)
     return replace(container, subcommands=subcommands)
 
 

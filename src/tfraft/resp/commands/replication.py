@@ -1,6 +1,6 @@
 """WAIT and ROLE: the progress of replication.
 
-Every answered write is on a majority of the servers. A server that is not the leader knows only of this majority.
+Every answered write is on a majority of the servers. Only the leader can report more than this majority.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from tfraft.store.failures import CommandFailed, NotAnInteger
 command = ConnectionDeclarations("generic", "@connection")
 
 _INTEGER = re.compile(rb"0|-?[1-9][0-9]{0,17}")
-_LOOK_AGAIN_S = 0.005
+_POLL_INTERVAL_S = 0.005
 
 
 def holders(status: NodeStatus, index: int) -> int:
@@ -70,13 +70,13 @@ def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     if args[1] == b"1" and not client.server.durable:
         raise CommandFailed(b"ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
     gateway = client.server.gateway
-    index = client.server.gateway.answered_index
+    index = gateway.answered_index
 
     def is_saved() -> bool:
         return client.server.durable and not client.replies.has_failed_write and gateway.has_on_disk(index)
 
     def show(count: int) -> bytes:
-        return replies.array([replies.integer(is_saved()), replies.integer(count)])
+        return replies.array([replies.integer(1 if is_saved() else 0), replies.integer(count)])
 
     return _wait(client, args[1:], show, lambda: args[1] == b"0" or is_saved())
 
@@ -105,7 +105,7 @@ class _ReplicaWait:
     def start(self, fill: Callable[[bytes], None]) -> None:
         self._fill = fill
         self._client.blocking = self
-        self._look()
+        self._poll()
 
     def reply(self) -> bytes:
         return self._show(holders(self._client.server.gateway.status(), self._index))
@@ -114,19 +114,24 @@ class _ReplicaWait:
         self._client.blocking = None
         if self._timer is not None:
             self._timer.cancel()
-        self._fill(self.reply() if reply == TIMED_OUT else reply or NO_REPLY)
+        if reply == TIMED_OUT:
+            self._fill(self.reply())
+        else:
+            self._fill(reply or NO_REPLY)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         server = self._client.server
         status = server.gateway.status()
         # The number rises only at a leader. Elsewhere, a command without a timeout would wait forever.
-        has_all = holders(status, self._index) >= self._wanted or (self._deadline_s is None and not status.peers)
-        if (has_all and self._is_saved()) or (self._deadline_s is not None and server.loop.time() >= self._deadline_s):
+        would_wait_forever = self._deadline_s is None and not status.peers
+        has_enough = holders(status, self._index) >= self._wanted or would_wait_forever
+        is_timed_out = self._deadline_s is not None and server.loop.time() >= self._deadline_s
+        if (has_enough and self._is_saved()) or is_timed_out:
             self.end(TIMED_OUT)
         elif self._client.is_closing or server.blocked_clients.is_stopped:
             self.end(None)
         else:
-            self._timer = server.loop.call_later(_LOOK_AGAIN_S, self._look)
+            self._timer = server.loop.call_later(_POLL_INTERVAL_S, self._poll)
 
 
 @command(
@@ -138,8 +143,9 @@ def role(client: ClientState, args: list[bytes]) -> bytes:
     It is master on every server, since each accepts writes."""
     status = client.server.gateway.status()
     others = []
+    addresses = {**status.voters, **status.learners}
     for peer in status.peers:
-        host, _, port = {**status.voters, **status.learners}.get(peer.server_id, "").rpartition(":")
+        host, _, port = addresses.get(peer.server_id, "").rpartition(":")
         words = (host, port, str(peer.match_index))
         others.append(replies.array([replies.bulk(word.encode()) for word in words]))
     return replies.array([replies.bulk(b"master"), replies.integer(status.commit_index), replies.array(others)])

@@ -9,7 +9,7 @@ During an election, a server names itself, since it holds requests until there i
 `resp.outage`), it names no master, so that clients ask the next Sentinel.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
@@ -66,7 +66,7 @@ def masters(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     if is_cut_off(client.server):
         return replies.array([])
     name = client.server.advertised.master
-    return reply_about_servers(lambda *servers: replies.array([_master(name, *servers)]), client)
+    return reply_about_servers(lambda status, servers: replies.array([_master(name, status, servers)]), client)
 
 
 @command("SENTINEL MASTER name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
@@ -84,7 +84,7 @@ def replicas(client: ClientState, args: list[bytes]) -> DelayedReply:
         raise CommandFailed(_NO_SUCH_MASTER)
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
-        return replies.array([_replica(status, servers[0], one) for one in servers[1:]])
+        return replies.array([_replica(status, servers[0], server) for server in servers[1:]])
 
     return reply_about_servers(show, client)
 
@@ -101,7 +101,7 @@ def sentinels(client: ClientState, args: list[bytes]) -> DelayedReply:
     _check_name(client, args[2])
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
-        return replies.array([map_of(_instance(one, "sentinel")) for one in servers if not one.is_me])
+        return replies.array([map_of(_instance(server, "sentinel")) for server in servers if not server.is_me])
 
     return reply_about_servers(show, client)
 
@@ -126,12 +126,18 @@ def failover(client: ClientState, args: list[bytes]) -> DelayedReply:
     gateway = client.server.gateway
     if len(gateway.status().voters) == 1:
         raise CommandFailed(b"NOGOODSLAVE No suitable replica to promote")
-    return DelayedReply(lambda fill: gateway.transfer_leadership(lambda answer: fill(_outcome(answer))), lambda: b"")
+
+    def start(fill: Callable[[bytes], None]) -> None:
+        gateway.transfer_leadership(lambda answer: fill(_outcome(answer)))
+
+    return DelayedReply(start, lambda: b"")
 
 
 def _outcome(answer: Answer) -> bytes:
+    if answer.status is AnswerStatus.OK:
+        return replies.OK
     if answer.status is not AnswerStatus.REFUSED:
-        return replies.OK if answer.status is AnswerStatus.OK else reply_to_write(answer)
+        return reply_to_write(answer)
     code = "INPROG" if "already" in answer.reason or "in progress" in answer.reason else "NOGOODSLAVE"
     return replies.error(f"{code} {answer.reason}".encode())
 
@@ -194,17 +200,17 @@ def _replica(status: NodeStatus, leader: ClusterNode, server: ClusterNode) -> by
 
 
 class LeaderWatch:
-    """Tells the subscribers of `+switch-master` on `server` when the leader has changed. Call `check` regularly."""
+    """Notifies the subscribers of `+switch-master` on `server` when the leader has changed. Call `check` regularly."""
 
     def __init__(self, server: ServerState) -> None:
         self._server = server
         self._leader: ServerId | None = None
-        """The leader that subscribers know: the first one, or that of the last message."""
+        """The leader in the last message to subscribers, or else the first leader."""
         self._address = ""
         """Its address; empty until it has answered."""
 
     def check(self) -> None:
-        """Send a message if there is another leader. If that does not tell its address, the next call asks again."""
+        """Send a message if the leader has changed. If its address is not available, the next call asks again."""
         status = self._server.gateway.status()
         self._leader = self._leader or status.leader_id
         if status.leader_id is None or (status.leader_id == self._leader and self._address):

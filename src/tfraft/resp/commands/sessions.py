@@ -67,8 +67,11 @@ def use(client: ClientState, args: list[bytes]) -> bytes:
 
 def _keeps_order(client: ClientState, args: list[bytes]) -> bool:
     """Whether all open writes are RUNs with lower numbers (see `session_order`)."""
+    if not client.replies.open_writes:
+        return True
     last = client.last_run
-    return not client.replies.open_writes or (last is not None and last.number < (_number(args[2]) or 0))
+    number = _number(args[2]) or 0
+    return last is not None and last.number < number
 
 
 @command(
@@ -81,13 +84,14 @@ def _keeps_order(client: ClientState, args: list[bytes]) -> bool:
 )
 def run(client: ClientState, args: list[bytes]) -> Result:
     """Execute a command once. If the number was used before, return the stored reply."""
-    words = args[4:] if _NUMBER.fullmatch(args[3]) else args[3:]  # No command name is a number.
+    has_lowest = _NUMBER.fullmatch(args[3]) is not None  # No command name is a number.
+    words = args[4:] if has_lowest else args[3:]
     is_exec = len(words) == 1 and words[0].upper() == b"EXEC"
     if client.transaction is not None and not is_exec:
         client.transaction.is_aborted = True
         raise CommandFailed(_IN_TRANSACTION)
     sequence_num = _number(args[2])
-    lowest = _number(args[3]) if len(words) < len(args) - 3 else 0
+    lowest = _number(args[3]) if has_lowest else 0
     if not client.session_id or sequence_num is None or lowest is None or sequence_num == _CLOSING:
         if client.transaction is not None:
             discard(client, args)  # As in Redis, an EXEC that is refused ends the transaction.
@@ -108,7 +112,8 @@ def run(client: ClientState, args: list[bytes]) -> Result:
         mark = tracked.mark(client, writes=found.is_write(words), reads=reads and "runs_lua" in found.flags)
         tracked.add(client, keys_read_by(found, words) if reads else ())
     encoded = codec.encode(args_for_store(found, words, client.in_resp2, client.database))
-    return ClusterReply(ClientRequest(encoded, client.session_id, sequence_num, lowest), lambda reply: reply, mark=mark)
+    request = ClientRequest(encoded, client.session_id, sequence_num, lowest)
+    return ClusterReply(request, lambda reply: reply, mark=mark)
 
 
 @command("SESSION CLOSE", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.WRITE, order=Order.WRITE)
@@ -130,4 +135,7 @@ def _closed(client: ClientState, reply: bytes) -> bytes:
 
 
 def _number(text: bytes) -> int | None:
-    return number if _NUMBER.fullmatch(text) and (number := int(text)) <= _LARGEST else None
+    if not _NUMBER.fullmatch(text):
+        return None
+    number = int(text)
+    return number if number <= _LARGEST else None

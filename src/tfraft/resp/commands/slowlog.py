@@ -18,7 +18,9 @@ def get(client: ClientState, args: list[bytes]) -> bytes:
     if len(args) > 2:
         count = to_integer(args[2], b"ERR count should be greater than or equal to -1", minimum=-1)
     commands = list(client.server.gateway.slow_log.commands)
-    return replies.array([_entry(one) for one in (commands if count < 0 else commands[:count])])
+    if count >= 0:
+        commands = commands[:count]
+    return replies.array([_entry(slow) for slow in commands])
 
 
 @command("SLOWLOG LEN", arity=2, flags="admin loading stale", rank=Rank.READ)

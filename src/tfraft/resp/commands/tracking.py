@@ -127,7 +127,8 @@ def _enable(client: ClientState, options: _Options) -> bytes:
     prefixes = before.prefixes if before is not None else ()
     _check_overlap(options.prefixes, prefixes)
     if is_broadcast:
-        prefixes = tuple(dict.fromkeys((*prefixes, *(options.prefixes or [b""]))))
+        added = options.prefixes or [b""]
+        prefixes = tuple(dict.fromkeys([*prefixes, *added]))  # Without duplicates, in order.
     if sum(map(len, prefixes)) > MAX_SUBSCRIBED_BYTES:
         raise CommandFailed(_TOO_LONG)
     client.server.tracked.start(
@@ -151,12 +152,19 @@ def trackinginfo(client: ClientState, args: list[bytes]) -> bytes:
     options = client.tracking
     flags = [b"off"]
     if options is not None:
-        caching = b"caching-yes" if options.choice == OPT_IN else b"caching-no"
-        flags = [b"on", b"bcast" * options.is_broadcast, options.choice.lower(), caching * options.is_chosen]
-        flags += b"noloop" * options.has_noloop, b"broken_redirect" * options.is_redirect_broken
-    shown = [flag for flag in flags if flag]
+        flags = [b"on"]
+        if options.is_broadcast:
+            flags.append(b"bcast")
+        if options.choice:
+            flags.append(options.choice.lower())
+        if options.is_chosen:
+            flags.append(b"caching-yes" if options.choice == OPT_IN else b"caching-no")
+        if options.has_noloop:
+            flags.append(b"noloop")
+        if options.is_redirect_broken:
+            flags.append(b"broken_redirect")
     fields = (
-        (b"flags", b"~" + bulks(shown)[1:]),
+        (b"flags", b"~" + bulks(flags)[1:]),  # A set instead of an array.
         (b"redirect", getredir(client, args)),
         (b"prefixes", bulks(() if options is None else options.prefixes)),
     )

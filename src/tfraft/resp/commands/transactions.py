@@ -138,8 +138,10 @@ def _with_lost_replies(reply: bytes) -> bytes:
     parts = []
     at = reply.index(b"\n") + 1
     while at < len(reply):
-        part = reply[at : (at := end_of_reply(reply, at))]
+        end = end_of_reply(reply, at)
+        part = reply[at:end]
         parts.append(_LOST if part == replies.TOO_LARGE else part)
+        at = end
     return replies.array(parts) if parts else reply
 
 

@@ -74,7 +74,7 @@ class Gateway(Protocol):
         Behind slow scripts, only the writes with the same `sender_of(on_answer)` keep their order."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
-        """Send no further attempts of the commands of `write` whose callbacks are chosen. Their answers mean nothing.
+        """Send no further attempts of the writes whose callback `is_withdrawn`. Ignore their answers.
 
         Other writes are not affected."""
 
@@ -101,7 +101,7 @@ class Gateway(Protocol):
         """Whether this node has saved the log up to the committed `index`."""
 
     def is_absent(self, server: str) -> bool:
-        """Whether this node leads, and another `server` is no member or has been silent for an election timeout."""
+        """Whether `server` is not a member or has been silent for an election timeout; always False on a follower."""
 
     @property
     def slow_log(self) -> SlowLog:
@@ -124,10 +124,10 @@ class Gateway(Protocol):
 
     @property
     def is_out_of_memory(self) -> bool:
-        """Whether this node knows that the leader refuses to add data for lack of memory."""
+        """Whether the leader refuses to add data for lack of memory, as far as this node can see."""
 
     def hold_log_time(self, is_held: bool) -> None:
-        """Begin or end a time in which only writes let keys expire, as long as this node leads."""
+        """See `RaftNode.hold_log_time`."""
 
     @property
     def snapshots(self) -> SnapshotTaker | None:
@@ -162,7 +162,8 @@ class NodeGateway:
         answer_wait_s: float = ANSWER_WAIT_S,
     ) -> None:
         self._node = node
-        self._service = service = StoreService.of(node.service)
+        service = StoreService.of(node.service)
+        self._service = service
         self.store = service.store
         """See `Gateway`."""
         self.slow_log = service.slow_log
@@ -228,7 +229,7 @@ class NodeGateway:
         return max(self._batcher.answered_index, self._node.raft.state.commit_index)
 
     def has_on_disk(self, index: int) -> bool:
-        """See `Gateway`. Until the node knows that its entry is committed, it may be that of another leader."""
+        """See `Gateway`. An uncommitted entry at `index` may be a different one, from another leader."""
         raft = self._node.raft.state
         return min(raft.durable_index, raft.commit_index) >= index
 
@@ -281,7 +282,8 @@ class NodeGateway:
         async def ask() -> None:
             on_answer(await leader.request(TransferLeadership(), ANSWER_WAIT_S + raft.config.election_timeout_s))
 
-        self._transfers = [*(task for task in self._transfers if not task.done()), asyncio.create_task(ask())]
+        self._transfers = [task for task in self._transfers if not task.done()]
+        self._transfers.append(asyncio.create_task(ask()))
 
     def status(self) -> NodeStatus:
         """See `Gateway`."""
@@ -290,7 +292,7 @@ class NodeGateway:
     @property
     def has_slow_pipeline(self) -> bool:
         """Whether a part of a pipeline has been executed, and the rest waits for its next turn."""
-        return self._batcher.has_rest
+        return self._batcher.has_resent_writes
 
     def abort_requests(self) -> None:
         """Answer all open requests now, with what is known about them. No request may follow.

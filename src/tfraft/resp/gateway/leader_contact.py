@@ -1,4 +1,4 @@
-"""Tells an outage from an ordinary election."""
+"""Distinguishes an outage from an ordinary election."""
 
 from tfraft.resp.gateway.causes import cut_off
 from tfraft.resp.gateway.gateway import Gateway, leader_wait_s
@@ -13,7 +13,7 @@ class LeaderContact:
 
     @property
     def cause(self) -> str:
-        """What clients are told while the node is cut off (see `causes`)."""
+        """The reason that clients get while the node is cut off (see `causes`)."""
         status = self._gateway.status()
         return cut_off(status.server_id, status.leader_id)
 

@@ -1,9 +1,10 @@
-"""Sends client requests to the leader, be it this node or another, and retries them when the leader changes.
+"""Sends client requests to the leader, which may be this node, and retries them when the leader changes.
 
-While this node leads, it gets each request directly, through a callback and without a task. Otherwise the waiting
-requests are sent to the leader as one batch, which takes one task and one message in each direction. A request answered
-with NOT_LEADER was not executed, and is retried until its deadline. After a TIMEOUT it may have been executed, and is
-sent again only if it cannot be executed twice, and at most `MAX_REPEATS` times, unless its leader is merely overloaded.
+While this node is the leader, it gets each request directly, through a callback and without a task. Otherwise the
+waiting requests are sent to the leader as one batch, which takes one task and one message in each direction. A request
+answered with NOT_LEADER was not executed, and is retried until its deadline. After a TIMEOUT it may have been executed,
+and is sent again only if it cannot be executed twice, and at most `MAX_REPEATS` times, unless its leader is merely
+overloaded.
 
 A batch waits for its answer as long as the leader is busy, or answers are arriving. It is given up as soon as another
 leader is known, since the old one may never answer. A read is not repeated at a leader that was merely slow, nor for a
@@ -58,18 +59,18 @@ RETRY_INTERVAL_S: Final = 0.01
 SUSPENSION_S: Final = 1.0
 """A timer that fires this much too late shows that the process was suspended, or busy with a long command."""
 CHECK_INTERVAL_S: Final = 0.5
-"""Interval at which the queue checks for that while this node has requests."""
+"""Interval at which the queue checks for timeouts and suspensions while this node has unanswered requests."""
 FORWARDED_CHECK_S: Final = 0.05
 """Interval at which the queue checks whether its batches still have a leader."""
 MAX_REPEATS: Final = 3
-"""How often a request is sent again after an unknown outcome. It may be what makes one leader after another fail."""
+"""How often a request is sent again after an unknown outcome. The request itself may be what crashes each leader."""
 BATCH_REQUESTS: Final = 1024
 BATCH_BYTES: Final = 1024 * 1024
 """Limits of a batch: the number of requests, and the bytes of their commands. A single larger request is sent alone."""
 LARGE_BYTES: Final = 512 * 1024
 LARGE_BATCHES_AHEAD: Final = 4
-"""A follower pauses when it has not applied this many of its own large writes. The leader and another follower may be
-faster, and would leave it so far behind that it has to send its clients away."""
+"""A follower stops forwarding when this many of its own large writes are answered, but not yet applied here. Otherwise
+a faster majority could leave it so far behind that it has to disconnect its clients."""
 
 
 @record
@@ -82,7 +83,7 @@ class RequestTimeouts:
 
 @dataclass(slots=True)
 class Chain:
-    """Overlapping batches for one leader in one term, of which `sent` are sent."""
+    """Overlapping batches for one leader in one term. `sent` counts them."""
 
     name: str
     leader: ServerId
@@ -99,7 +100,7 @@ class ForwardedBatch:
     term: int
     ends_at: float
     commit_index: int
-    """That of this node when the batch was sent."""
+    """The commit index of this node when the batch was sent."""
     peer: PeerConnection | None = None
     partial_reads: int = 0
 
@@ -153,15 +154,18 @@ class LeaderQueue:
         self._numbers = count()
         self._waiting: list[tuple[int, PendingRequest]] = []  # A heap, ordered by number.
         self._local: deque[PendingRequest] = deque()  # Sent to this node, oldest first; some may be answered.
-        self._local_term = self._checked_index = 0
+        self._local_term = 0
+        self._checked_index = 0
         self._in_flight: dict[asyncio.Task[None], ForwardedBatch] = {}
         self._overlap = Overlap(self._raft.config.overlap_from_s)
         self._chain: Chain | None = None
         """The chain of the batches in flight, unless one of their requests has to be sent again."""
-        self._send_due = False
+        self._is_send_scheduled = False
         self._must_wait = False
         """Whether an attempt has just failed, so that the next one is made after a pause."""
-        self._patient_until = self._catch_up_until = 0.0
+        self._extended_deadline = 0.0
+        """No waiting request expires before this time, because the leader is working on earlier ones."""
+        self._catch_up_until = 0.0
         self._large_indexes = deque([0], maxlen=LARGE_BATCHES_AHEAD)
         """The log indexes of the latest large batches of writes."""
         self._retry_timer: asyncio.TimerHandle | None = None
@@ -182,7 +186,7 @@ class LeaderQueue:
         pending = PendingRequest(
             next(self._numbers), request, on_answer, now + self._timeouts.leader_wait_s, self._handle_answer
         )
-        if self._waiting or not self._execute_locally(pending, now):
+        if self._waiting or not self._submit_locally(pending, now):
             heappush(self._waiting, (pending.number, pending))
             self._send_soon()
         return pending
@@ -191,7 +195,9 @@ class LeaderQueue:
         """Forget the `requests` behind a batch that was cut short (see `write_session`). They get no answer."""
         for pending in requests:
             pending.take_back()
-        self._waiting = [item for item in self._waiting if item[1].state is RequestState.WAITING]
+        self._waiting = [
+            (number, pending) for number, pending in self._waiting if pending.state is RequestState.WAITING
+        ]
         heapify(self._waiting)
         self._chain = None
 
@@ -216,20 +222,20 @@ class LeaderQueue:
 
     def _send_soon(self) -> None:
         """Send the waiting requests in the next iteration of the event loop, with all that arrive until then."""
-        if not self._send_due and not self._must_wait:
-            self._send_due = True
+        if not self._is_send_scheduled and not self._must_wait:
+            self._is_send_scheduled = True
             self._loop.call_soon(self._send_waiting)
 
     def _send_waiting(self) -> None:
         """Send as many waiting requests as possible now, and try the rest again later."""
-        self._send_due = False
+        self._is_send_scheduled = False
         now = self._loop.time()
         while self._waiting:
-            first = heappop(self._waiting)
-            if not self._execute_locally(first[1], now):
-                heappush(self._waiting, first)
+            number, pending = heappop(self._waiting)
+            if not self._submit_locally(pending, now):
+                heappush(self._waiting, (number, pending))
                 break
-            if first[1].state is RequestState.WAITING:  # A node that stops refuses at once, and would do so forever.
+            if pending.state is RequestState.WAITING:  # A stopping node refuses at once, and would do so forever.
                 break
         if self._waiting and self._may_send_batch(now):
             leader = self._raft.leader_id
@@ -250,21 +256,25 @@ class LeaderQueue:
         # Requests that queue behind a long command, such as a script, do not lack a leader.
         was_busy = now - due > SUSPENSION_S and self._raft.leader_id is not None
         leader_will_answer = (leader_is_busy(self._raft) or self._has_first_attempt()) and not self._node.lag.is_behind
-        if leader_will_answer or (self._raft.role is Role.LEADER and self._has_local()) or was_busy:
-            self._patient_until = now + self._timeouts.leader_wait_s
-        late = {
-            number: pending
-            for number, pending in self._waiting
-            if max(pending.deadline, self._patient_until) <= now or (pending.repeats and pending.is_unwanted)
-        }
+        if leader_will_answer or self._is_leader_with_requests() or was_busy:
+            self._extended_deadline = now + self._timeouts.leader_wait_s
+        late = {number: pending for number, pending in self._waiting if self._should_give_up(pending, now)}
         if late:
-            self._waiting = [item for item in self._waiting if item[0] not in late]
+            self._waiting = [(number, pending) for number, pending in self._waiting if number not in late]
             heapify(self._waiting)
         for pending in late.values():
             pending.fail(self._cause_for(pending))
         self._send_waiting()
 
+    def _should_give_up(self, pending: PendingRequest, now: float) -> bool:
+        if pending.repeats and pending.is_unwanted:
+            return True
+        return max(pending.deadline, self._extended_deadline) <= now
+
     # --- Requests to this node ---
+
+    def _is_leader_with_requests(self) -> bool:
+        return self._raft.role is Role.LEADER and self._has_local()
 
     def _has_local(self) -> bool:
         """Whether this node still has unanswered requests."""
@@ -273,18 +283,21 @@ class LeaderQueue:
             local.popleft()
         return bool(local)
 
-    def _execute_locally(self, pending: PendingRequest, now: float) -> bool:
-        """Execute `pending` on this node. Returns False, without any effect, if it does not lead, or if the request has
-        to wait for earlier ones or for the session."""
+    def _submit_locally(self, pending: PendingRequest, now: float) -> bool:
+        """Pass `pending` to this node. Returns False, without any effect, if the node is not the leader, or if the
+        request has to wait for earlier ones or for the session."""
         has_local = self._has_local()
         session = self._session
         term = self._raft.current_term
         if self._raft.role is not Role.LEADER and not self._local_only:
             return False
-        if self._ordered and (self._in_flight or (has_local and self._local_term != term)):
+        has_earlier_term = has_local and self._local_term != term
+        if self._ordered and (self._in_flight or has_earlier_term):
             return False
-        if session is not None and session.must_pause and (has_local or not session.renew()):
-            return False
+        if session is not None and session.must_pause:
+            is_renewed = not has_local and session.renew()  # It can be renewed only while no request is in flight.
+            if not is_renewed:
+                return False
         self._local.append(pending)
         self._local_term = term
         pending.state = RequestState.LOCAL
@@ -304,7 +317,7 @@ class LeaderQueue:
         self._timeout_timer = self._loop.call_at(due, self._check_timeouts, due)
 
     def _check_timeouts(self, due: float) -> None:
-        """End requests that this node has had for too long: if it is cut off from the majority, it never learns their
+        """End requests that this node has had for too long: if it is cut off from the majority, they never get an
         outcome."""
         self._timeout_timer = None
         now = self._loop.time()
@@ -312,14 +325,14 @@ class LeaderQueue:
         if now - due > SUSPENSION_S or follower_is_busy(self._raft) or self._node.service.slow_reads.is_active:
             for pending in self._local:
                 pending.ends_at = now + self._timeouts.answer_wait_s
-        still_leads = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
-        if still_leads and self._raft.commit_index > self._checked_index:  # They only wait for earlier requests.
+        is_still_leader = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
+        if is_still_leader and self._raft.commit_index > self._checked_index:  # They only wait for earlier requests.
             for pending in self._local:
                 latest = min(now, pending.deadline + LIMIT_S) + self._timeouts.answer_wait_s
                 pending.ends_at = max(pending.ends_at, latest)
         while self._has_local() and self._local[0].ends_at <= now:
             pending = self._local.popleft()
-            if still_leads or self._local_only:
+            if is_still_leader or self._local_only:
                 pending.fail(self._cause_for(pending))
             else:  # The next leader may know the outcome.
                 self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
@@ -330,11 +343,11 @@ class LeaderQueue:
 
     def _has_first_attempt(self) -> bool:
         """Whether the current leader has a batch that has not failed yet."""
-        leader = self._raft.leader_id, self._raft.current_term
-        return any(
-            (batch.leader, batch.term) == leader and batch.requests and not batch.requests[0].failures
-            for batch in self._in_flight.values()
-        )
+        for batch in self._in_flight.values():
+            is_at_leader = batch.leader == self._raft.leader_id and batch.term == self._raft.current_term
+            if is_at_leader and batch.requests and not batch.requests[0].failures:
+                return True
+        return False
 
     def _may_send_batch(self, now: float) -> bool:
         if now < self._catch_up_until and self._raft.last_applied < self._large_indexes[0]:
@@ -376,11 +389,12 @@ class LeaderQueue:
         session = self._session
         size = 0
         while self._waiting and len(batch) < BATCH_REQUESTS:
-            size += size_of(self._waiting[0][1].request)
+            _, pending = self._waiting[0]
+            size += size_of(pending.request)
             is_full = size > BATCH_BYTES or (session is not None and session.must_pause)
             if batch and is_full:
                 break
-            pending = heappop(self._waiting)[1]
+            heappop(self._waiting)
             pending.state = RequestState.REMOTE
             batch.append(pending)
             requests.append(self._with_witness(self._request_to_send(pending)))
@@ -407,29 +421,30 @@ class LeaderQueue:
 
     async def _forward(self, batch: ForwardedBatch, whole: ClientBatch, address: str) -> None:
         # Over gRPC a single request takes 0.2 ms less than a batch of one.
-        alone = len(whole.requests) == 1 and not whole.chain
-        request = whole.requests[0] if alone else whole
+        is_single = len(whole.requests) == 1 and not whole.chain
+        request = whole.requests[0] if is_single else whole
         sent_at = self._loop.time()
         answer = self._version.objection(whole.requests)  # A leader of version 1 or 2 would not check them.
         if answer is None:
-            batch.peer = peer = self._peers.connection_to(batch.leader, address)
-            answer = await peer.request(request, self._timeouts.answer_wait_s + LIMIT_S)
+            batch.peer = self._peers.connection_to(batch.leader, address)
+            answer = await batch.peer.request(request, self._timeouts.answer_wait_s + LIMIT_S)
         if answer.status is AnswerStatus.OK:
             # For a write, the leader has also waited for a majority.
-            self._overlap.finished((self._loop.time() - sent_at) / (2 if self._ordered else 1))
+            round_trips = 2 if self._ordered else 1
+            self._overlap.finished((self._loop.time() - sent_at) / round_trips)
         answers: Iterable[Answer] = answer.answers
-        if alone or answer.status is not AnswerStatus.OK:
+        if is_single or answer.status is not AnswerStatus.OK:
             answers = repeat(answer)
         elif len(answer.answers) != len(whole.requests):
             answers = repeat(Answer(AnswerStatus.TIMEOUT, reason=f"{batch.leader} did not answer a part of a batch"))
-        patient_until = self._loop.time() + self._timeouts.leader_wait_s
-        for pending, one in zip(batch.take(), answers, strict=False):
-            if one.status is AnswerStatus.OK:  # The requests that queue behind this one do not lack a leader.
-                self._patient_until = patient_until
-                if self._ordered and size_of(pending.request) + len(one.response) >= LARGE_BYTES:
-                    self._large_indexes.append(one.index)
+        extended_deadline = self._loop.time() + self._timeouts.leader_wait_s
+        for pending, result in zip(batch.take(), answers, strict=False):
+            if result.status is AnswerStatus.OK:  # The requests that queue behind this one do not lack a leader.
+                self._extended_deadline = extended_deadline
+                if self._ordered and size_of(pending.request) + len(result.response) >= LARGE_BYTES:
+                    self._large_indexes.append(result.index)
                     self._catch_up_until = self._loop.time() + self._timeouts.leader_wait_s / 2
-            self._handle_answer(pending, one)
+            self._handle_answer(pending, result)
 
     def _check_forwarded_later(self, now: float) -> None:
         due = now + FORWARDED_CHECK_S
@@ -441,15 +456,18 @@ class LeaderQueue:
         now = self._loop.time()
         raft = self._raft
         timeouts = self._timeouts
+        was_suspended = now - due > SUSPENSION_S
         for task, batch in list(self._in_flight.items()):
             is_replaced = raft.leader_id is not None and raft.current_term != batch.term
+            has_busy_leader = leader_is_busy(raft) and not is_replaced
             if is_replaced and all(pending.may_retry for pending in batch.requests):
                 for pending in batch.requests:
                     pending.deadline = now + timeouts.leader_wait_s
                 self._give_up(task, batch)
-            elif now - due > SUSPENSION_S or (leader_is_busy(raft) and not is_replaced) or batch.is_arriving():
+            elif was_suspended or has_busy_leader or batch.is_arriving():
                 batch.ends_at = now + timeouts.answer_wait_s
-                self._patient_until = now + timeouts.leader_wait_s  # It may still be refused, and need another attempt.
+                # The batch may still be refused, and need another attempt.
+                self._extended_deadline = now + timeouts.leader_wait_s
             elif batch.ends_at <= now:
                 self._give_up(task, batch, repeats_reads=raft.leader_id != batch.leader)
         if self._in_flight:
@@ -466,7 +484,7 @@ class LeaderQueue:
                 continue
             if is_overloaded and now < pending.deadline + LIMIT_S:
                 pending.failures -= 1  # Its copy keeps its place in the leader's backlog.
-                self._patient_until = now + self._timeouts.leader_wait_s
+                self._extended_deadline = now + self._timeouts.leader_wait_s
             self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
 
     def _batch_done(self, task: "asyncio.Task[None]") -> None:
@@ -480,9 +498,9 @@ class LeaderQueue:
 
     def _handle_answer(self, pending: PendingRequest, answer: Answer) -> None:
         """Pass the answer to the client, or try again."""
+        if pending.state is RequestState.ANSWERED:  # It was taken back.
+            return
         match answer.status:
-            case _ if pending.state is RequestState.ANSWERED:  # It was taken back.
-                pass
             case AnswerStatus.NOT_LEADER if self._postponed is not None and answer.reason == POSTPONED.reason:
                 pending.state = RequestState.ANSWERED
                 self._postponed.request(pending.request, pending.on_answer)

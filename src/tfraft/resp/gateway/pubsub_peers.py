@@ -69,8 +69,12 @@ def decode_replies(answer: Answer, count: int) -> list[PeerReply]:
 
 def add_counts(replies: Iterable[PeerReply]) -> list[int]:
     """The sums of the numbers from all servers that have sent any."""
-    rows = [[number for number in numbers if isinstance(number, int)] for numbers in replies if numbers]
+    rows = [_numbers_in(reply) for reply in replies if reply]
     return [sum(column) for column in zip(*rows, strict=False)]
+
+
+def _numbers_in(reply: PeerReply) -> list[int]:
+    return [value for value in reply if isinstance(value, int)]
 
 
 def merge_names(replies: Iterable[PeerReply]) -> list[bytes]:
@@ -119,7 +123,8 @@ class PeerQueries:
 
     def close(self) -> list[asyncio.Task[None]]:
         """Stop sending, and return the tasks that are being cancelled."""
-        return [task for queue in self._queues.values() if (task := queue.close()) is not None]
+        tasks = [queue.close() for queue in self._queues.values()]
+        return [task for task in tasks if task is not None]
 
 
 class PeerQueryQueue:
@@ -183,7 +188,8 @@ class PeerQueryQueue:
 
     def _probe(self) -> None:
         self._probe_timer = None
-        self._is_unresponsive &= self._server in self._raft.peers
+        if self._server not in self._raft.peers:
+            self._is_unresponsive = False
         if self._is_unresponsive and self._task is None:
             self.add(PROBE, _ignore)
 
@@ -196,9 +202,12 @@ class PeerQueryQueue:
 
     def _next_batch(self) -> list[tuple[bytes, OnPeerReply]]:
         """The next queries, up to the size of a batch, and at least one."""
-        count = size = 0
-        while count < len(self._waiting) and (not count or size + len(self._waiting[count][0]) <= BATCH_BYTES):
-            size += len(self._waiting[count][0])
+        count = 0
+        size = 0
+        for query, _ in self._waiting:
+            if count > 0 and size + len(query) > BATCH_BYTES:
+                break
+            size += len(query)
             count += 1
         batch = self._waiting[:count]
         self._waiting = self._waiting[count:]

@@ -42,7 +42,9 @@ class ReadBatcher:
         """Answer `query`. See `Gateway`."""
         raft = self._raft
         batches = self._batches
-        if self._is_gathering or (raft.reads_waiting and batches and raft.reads_waiting[-1] is batches[-1]):
+        # A read may join the latest batch as long as the round of heartbeats that confirms it has not started.
+        waiting = raft.reads_waiting
+        if self._is_gathering or (waiting and batches and waiting[-1] is batches[-1]):
             reads = batches[-1].reads
             self._were_several = True
             if len(reads) < raft.config.max_waiting:
@@ -70,11 +72,11 @@ class ReadBatcher:
             for _, on_answer in batch.take():
                 on_answer(Answer(AnswerStatus.NOT_LEADER, reason=shutting_down(self._node.server_id)))
 
-    def _send_when_complete(self, batch: ReadBatch, count: int, latest: float) -> None:
+    def _send_when_complete(self, batch: ReadBatch, count: int, deadline: float) -> None:
         """Send the batch, unless the last iteration of the event loop has added to its `count` reads. Then check again
-        after the next one, until the time is past `latest`."""
-        if len(batch.reads) > count and self._loop.time() < latest:
-            self._loop.call_soon(self._send_when_complete, batch, len(batch.reads), latest)
+        after the next one, until the time is past `deadline`."""
+        if len(batch.reads) > count and self._loop.time() < deadline:
+            self._loop.call_soon(self._send_when_complete, batch, len(batch.reads), deadline)
         else:
             self._is_gathering = False
             self._node.read(batch)

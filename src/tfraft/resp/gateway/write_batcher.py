@@ -31,7 +31,8 @@ from tfraft.store import codec, replies
 from tfraft.store.scripting.finding import contains_script
 from tfraft.store.transactions import LEFT_OUT, count_before_cut, replies_in, together
 
-_USUAL: Final = {reply: Answer(AnswerStatus.OK, reply) for reply in (replies.OK, replies.NIL, b":0\r\n", b":1\r\n")}
+_COMMON_REPLIES: Final = (replies.OK, replies.NIL, b":0\r\n", b":1\r\n")
+_CACHED_ANSWERS: Final = {reply: Answer(AnswerStatus.OK, reply) for reply in _COMMON_REPLIES}
 """The answers to most writes, created once: creating one takes as long as everything else here."""
 _REPLY_LOST: Final = b"-ERR the command was executed, but its reply is lost: too much was requested at a time\r\n"
 
@@ -43,8 +44,8 @@ GATHER_S: Final = 0.001
 good disk it takes less. Also the maximum time that they wait for further writes."""
 
 BATCH_VALUES: Final = 24
-"""How many values a batch may return up to its last write that returns any. Even the longest then fit into the reply
-to a TF.EACH, beside those of scripts. A command that may return more is sent alone, and so has no such limit."""
+"""Maximum number of stored values that the writes of a batch may return. Even values of the maximum size then fit into
+the reply to a TF.EACH, beside those of scripts. A command that may return more is sent alone, without this limit."""
 
 _NO_EFFECT: Final = codec.encode([b"DBSIZE"])
 """Replaces a command that is withdrawn, so that the others in its batch keep their places."""
@@ -81,15 +82,16 @@ class WriteBatcher:
         self._loop = loop
         self._commands: list[bytes] = []
         self._requests: list[BatchedRequest] = []
-        self._size_bytes = self._values = 0
+        self._size_bytes = 0
+        self._values = 0
         self._unanswered: dict[_SentBatch, int] = {}
         """The batches that are sent and not yet answered, with their numbers."""
         self._sent_count = 0
-        self._rest_number = 0
+        self._last_resent_number = 0
         """The number of the last batch with writes that were taken back."""
         self._answered_several = False
         """Whether the last answered batch contained more than one request."""
-        self._due: asyncio.Handle | None = None
+        self._scheduled_send: asyncio.Handle | None = None
         self.answered_index = 0
         """The latest log entry with a write that was answered."""
 
@@ -99,17 +101,17 @@ class WriteBatcher:
         See `Gateway`."""
         count = len(commands)
         size_bytes = len(commands[0]) if count == 1 else sum(map(len, commands))
-        if (
-            len(self._commands) + count > BATCH_REQUESTS
-            or self._size_bytes + size_bytes > BATCH_BYTES
-            or (values and not is_read and self._values + values > BATCH_VALUES)
-        ):
+        is_too_large = len(self._commands) + count > BATCH_REQUESTS or self._size_bytes + size_bytes > BATCH_BYTES
+        returns_too_much = values and not is_read and self._values + values > BATCH_VALUES
+        if is_too_large or returns_too_much:
             self.flush()
-        if self._due is None:
+        if self._scheduled_send is None:
             if self._unanswered:
-                self._due = self._loop.call_later(GATHER_S, self.flush)
+                self._scheduled_send = self._loop.call_later(GATHER_S, self.flush)
+            elif self._answered_several:
+                self._gather(0)  # This write already counts as growth, so the batch waits for the other clients.
             else:
-                self._gather(0 if self._answered_several else 1)
+                self._gather(1)
         self._commands += commands
         self._requests.append((count, on_answer, values, is_read))
         self._size_bytes += size_bytes
@@ -119,58 +121,64 @@ class WriteBatcher:
                 self._size_bytes += BATCH_BYTES  # The batch is full.
 
     @property
-    def has_rest(self) -> bool:
+    def has_resent_writes(self) -> bool:
         """Whether the rest of a batch that was cut short is still unanswered."""
-        return any(number <= self._rest_number for number in self._unanswered.values())
+        return any(number <= self._last_resent_number for number in self._unanswered.values())
 
     def flush(self) -> None:
         """Send the collected writes now. Must be called before anything else is sent to the queue."""
-        if self._due is not None:
-            self._due.cancel()
+        if self._scheduled_send is not None:
+            self._scheduled_send.cancel()
             self._send()
 
     def withdraw(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """See `Gateway.withdraw_writes`."""
-        _blank(self._commands, self._requests, is_withdrawn)
+        _replace_withdrawn(self._commands, self._requests, is_withdrawn)
         for batch in self._unanswered:
-            if _blank(batch.commands, batch.requests, is_withdrawn) and batch.pending is not None:
+            if _replace_withdrawn(batch.commands, batch.requests, is_withdrawn) and batch.pending is not None:
                 batch.pending.replace_command(batch.command)
 
     def _gather(self, count: int) -> None:
         """Send the batch in the next iteration of the event loop, unless it has grown beyond `count` requests."""
-        self._due = self._loop.call_soon(self._send_when_complete, count, self._loop.time() + GATHER_S)
+        self._scheduled_send = self._loop.call_soon(self._send_when_complete, count, self._loop.time() + GATHER_S)
 
-    def _send_when_complete(self, count: int, latest: float) -> None:
+    def _send_when_complete(self, count: int, deadline: float) -> None:
         """Send the batch, unless the last iteration of the event loop has added to its `count` requests. Then check
-        again after the next one, until the time is past `latest`."""
-        if len(self._requests) > count and self._loop.time() < latest:
-            self._due = self._loop.call_soon(self._send_when_complete, len(self._requests), latest)
+        again after the next one, until the time is past `deadline`."""
+        if len(self._requests) > count and self._loop.time() < deadline:
+            self._scheduled_send = self._loop.call_soon(self._send_when_complete, len(self._requests), deadline)
         else:
             self._send()
 
     def _send(self) -> None:
-        # Only a TF.EACH can be cut short, and scripts that arrive one by one may add up to a long pipeline, too.
-        is_combined = len(self._commands) > 1 or (
-            bool(self._unanswered) and self._size_bytes <= BATCH_BYTES and contains_script(self._commands[0])
-        )
+        if len(self._commands) > 1:
+            is_combined = True
+        elif self._unanswered and self._size_bytes <= BATCH_BYTES:
+            # Only a TF.EACH can be cut short, and scripts that arrive one by one may add up to a long pipeline, too.
+            is_combined = contains_script(self._commands[0])
+        else:
+            is_combined = False
         batch = _SentBatch(self._commands, self._requests, is_combined)
         self._clear()
         self._sent_count += 1
         self._unanswered[batch] = self._sent_count
-        pending = self._queue.request(ClientRequest(batch.command), partial(self._answered, batch))
+        pending = self._queue.request(ClientRequest(batch.command), partial(self._on_answer, batch))
         if batch in self._unanswered:  # A full leader refuses at once.
             batch.pending = pending
 
     def _clear(self) -> None:
-        self._due = None
+        self._scheduled_send = None
         self._commands = []
         self._requests = []
-        self._size_bytes = self._values = 0
+        self._size_bytes = 0
+        self._values = 0
 
-    def _send_rest(self, batch: _SentBatch, number: int, executed: int) -> None:
-        """Remove the requests with a command that was not `executed`, and send them again, with all later writes."""
+    def _resend_unexecuted(self, batch: _SentBatch, number: int, executed: int) -> None:
+        """Handle a batch that was cut short after `executed` commands: send its other requests again, followed by all
+        later writes."""
         writes = _writes_in(batch.commands, batch.requests)
-        done = sum(end <= executed for end in accumulate(len(write.commands) for write in writes))
+        ends = accumulate(len(write.commands) for write in writes)
+        done = len([end for end in ends if end <= executed])
         del batch.requests[done:]
         served = {sender_of(write.on_answer) for write in writes[: max(done, 1)]}
         unsent = writes[done:] + self._take_back_after(number)
@@ -178,11 +186,11 @@ class WriteBatcher:
             if write.on_answer is not _ignore:
                 self.write(write.commands, write.on_answer, write.values, write.is_read)
         self.flush()
-        self._rest_number = self._sent_count
+        self._last_resent_number = self._sent_count
 
     def _take_back_after(self, number: int) -> list[_UnsentWrite]:
         """Remove and return the writes that follow the batch with this number."""
-        batches = [batch for batch, own in self._unanswered.items() if own > number]
+        batches = [batch for batch, batch_number in self._unanswered.items() if batch_number > number]
         self._queue.take_back(batch.pending for batch in batches if batch.pending is not None)
         writes: list[_UnsentWrite] = []
         for batch in batches:
@@ -190,38 +198,38 @@ class WriteBatcher:
             batch.pending = None
             writes += _writes_in(batch.commands, batch.requests)
         writes += _writes_in(self._commands, self._requests)
-        if self._due is not None:
-            self._due.cancel()
+        if self._scheduled_send is not None:
+            self._scheduled_send.cancel()
         self._clear()
         return writes
 
-    def _answered(self, batch: _SentBatch, answer: Answer) -> None:
+    def _on_answer(self, batch: _SentBatch, answer: Answer) -> None:
         number = self._unanswered.pop(batch)
         self.answered_index = max(self.answered_index, answer.index)
-        batch.pending = None  # Only the garbage collector would free the two otherwise.
+        batch.pending = None  # Break the reference cycle, which only the garbage collector would free.
         self._answered_several = len(batch.requests) > 1
         if answer.status is not AnswerStatus.OK or not batch.is_combined:
             for _, on_answer, _, _ in batch.requests:
                 on_answer(answer)
         else:
-            each = replies_in(answer.response)
-            executed = count_before_cut(each, len(batch.commands))
+            command_replies = replies_in(answer.response)
+            executed = count_before_cut(command_replies, len(batch.commands))
             if executed < len(batch.commands):
-                self._send_rest(batch, number, executed)
-            _answer_each(batch.requests, each)
+                self._resend_unexecuted(batch, number, executed)
+            _answer_each(batch.requests, command_replies)
         if len(answer.response) >= STORED_BYTES:
-            # All servers keep the response until the next write of the session confirms it. None may come, and at the
-            # memory limit, one that adds data would not even enter the log.
+            # All servers keep the response until the next write of the session confirms it, so send one now. There may
+            # be no other, and at the memory limit, a write that adds data would not even enter the log.
             self.write([_NO_EFFECT], _ignore)
-        if self._due is not None and not self._unanswered:
-            self._due.cancel()
+        if self._scheduled_send is not None and not self._unanswered:
+            self._scheduled_send.cancel()
             self._gather(len(self._requests))
 
 
 def _writes_in(commands: list[bytes], requests: list[BatchedRequest]) -> list[_UnsentWrite]:
-    left = iter(commands)
+    remaining = iter(commands)
     return [
-        _UnsentWrite(list(islice(left, count)), on_answer, values, is_read)
+        _UnsentWrite(list(islice(remaining, count)), on_answer, values, is_read)
         for count, on_answer, values, is_read in requests
     ]
 
@@ -230,23 +238,26 @@ def _ignore(answer: Answer) -> None:
     pass
 
 
-def _blank(commands: list[bytes], requests: list[BatchedRequest], is_withdrawn: Callable[[OnAnswer], bool]) -> bool:
+def _replace_withdrawn(
+    commands: list[bytes], requests: list[BatchedRequest], is_withdrawn: Callable[[OnAnswer], bool]
+) -> bool:
     """Replace the commands of the requests that are withdrawn. Returns whether there are any."""
-    at = 0
+    start = 0
     has_changed = False
     for count, on_answer, _, _ in requests:
         if is_withdrawn(on_answer):
-            commands[at : at + count] = [_NO_EFFECT] * count
+            commands[start : start + count] = [_NO_EFFECT] * count
             has_changed = True
-        at += count
+        start += count
     return has_changed
 
 
-def _answer_each(requests: list[BatchedRequest], each: list[bytes]) -> None:
+def _answer_each(requests: list[BatchedRequest], command_replies: list[bytes]) -> None:
     """Pass each request the replies to its commands."""
-    if LEFT_OUT in each:  # BUSY would tell the client to send the command again.
-        each = [_REPLY_LOST if reply == LEFT_OUT else reply for reply in each]
-    left = iter(each)
+    if LEFT_OUT in command_replies:  # That is a BUSY error, after which the client would send the command again.
+        command_replies = [_REPLY_LOST if reply == LEFT_OUT else reply for reply in command_replies]
+    remaining = iter(command_replies)
     for count, on_answer, _, _ in requests:
-        reply = next(left) if count == 1 else b"".join(islice(left, count))
-        on_answer(_USUAL.get(reply) or Answer(AnswerStatus.OK, reply))
+        reply = next(remaining) if count == 1 else b"".join(islice(remaining, count))
+        answer = _CACHED_ANSWERS.get(reply) or Answer(AnswerStatus.OK, reply)
+        on_answer(answer)

@@ -73,7 +73,7 @@ class PendingRequest:
     repeats: int = 0
     """How often it was queued again after an unknown outcome."""
     failures: int = 0
-    """The same, without the times when its leader was only busy with other requests."""
+    """Like `repeats`, without the times when its leader was only busy with other requests."""
     reason: str = ""
     """Why the last attempt failed."""
 
@@ -104,15 +104,20 @@ class PendingRequest:
     def is_unwanted(self) -> bool:
         """Whether this is a read whose client has left (see `Gateway.request`). A write is completed anyway: later ones
         of its pipeline may be executed, and its session prevents a second execution."""
-        return not self.is_write and getattr(getattr(self.on_answer, "__self__", None), "has_left", False)
+        return not self.is_write and self._caller_flag("has_left")
+
+    def _caller_flag(self, name: str) -> bool:
+        """An attribute of the object whose method is `on_answer`; False if there is none."""
+        caller = getattr(self.on_answer, "__self__", None)
+        return getattr(caller, name, False)
 
     def prepare_repetition(self) -> bool:
         """Prepare another attempt after an unknown outcome. Returns False if there must be none.
 
-        A followed SESSION RUN (see `Gateway.request`) may have been refused, and the next one executed. So it is
-        repeated `in_order`, and only once: after that, a delayed first attempt could have taken the wrong place."""
-        is_followed = getattr(getattr(self.on_answer, "__self__", None), "is_followed", False)
-        if is_followed and isinstance(self.request, ClientRequest):
+        A SESSION RUN that was followed by another (see `Gateway.request`) may have been refused, and the next one
+        executed. So it is repeated `in_order`, and only once: after that, a delayed first attempt could have taken the
+        wrong place."""
+        if self._caller_flag("is_followed") and isinstance(self.request, ClientRequest):
             self.request = replace(self.request, in_order=True)
             return not self.repeats
         return self.may_retry
@@ -148,9 +153,10 @@ class PendingRequest:
     def fail(self, cause: str) -> None:
         """Answer that the request has failed for this `cause`, and whether it may have been executed."""
         self._leave_session()
-        unknown = self.is_write and (self.maybe_executed or self.state in (RequestState.LOCAL, RequestState.REMOTE))
+        is_in_flight = self.state in (RequestState.LOCAL, RequestState.REMOTE)
+        is_outcome_unknown = self.is_write and (self.maybe_executed or is_in_flight)
         self.state = RequestState.ANSWERED
-        status = AnswerStatus.TIMEOUT if unknown else AnswerStatus.NOT_LEADER
+        status = AnswerStatus.TIMEOUT if is_outcome_unknown else AnswerStatus.NOT_LEADER
         self.on_answer(Answer(status, reason=cause))
 
     def take_back(self) -> None:
@@ -194,9 +200,12 @@ class WriteSession:
         self._client_id = 0
         self._is_opening = False
         self._expirations = 0
-        self._next = self._lowest = 1
-        self._stored_bytes = self._sent = self._answered = 0
-        """What has happened since the last renewal."""
+        self._next = 1
+        self._lowest = 1
+        # These three count from the last renewal.
+        self._stored_bytes = 0
+        self._sent = 0
+        self._answered = 0
         self._window = MAX_UNANSWERED
         """How many requests may be sent between two renewals."""
         # The first number is the lowest. See `ClientSession` for why this is not a plain dict.
@@ -207,7 +216,7 @@ class WriteSession:
 
     @property
     def client_id(self) -> int:
-        """The id of the session, which no other has; 0 if it is not open."""
+        """The unique id of the session; 0 if it is not open."""
         return self._client_id
 
     def renew(self) -> bool:
@@ -220,7 +229,9 @@ class WriteSession:
             self._window = self._answered
         elif self._sent >= self._window:
             self._window = min(2 * self._window, MAX_UNANSWERED)
-        self._stored_bytes = self._sent = self._answered = 0
+        self._stored_bytes = 0
+        self._sent = 0
+        self._answered = 0
         self.must_pause = False
         return True
 
@@ -245,7 +256,8 @@ class WriteSession:
         self._sent += 1
         if self._sent >= self._window:
             self.must_pause = True
-        pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, True)
+        in_order = True  # Passed by position, since a keyword argument is slower.
+        pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, in_order)
         return pending.in_session
 
     def release(self, request: ClientRequest) -> None:
@@ -293,5 +305,6 @@ class WriteSession:
         self.refusal = answer.reason
         if answer.status is AnswerStatus.OK:
             self._client_id = int(answer.response)
-            self._next = self._lowest = 1
+            self._next = 1
+            self._lowest = 1
             self._on_resume()  # After a refusal, which may come at once, the queue tries again after its pause.

@@ -15,7 +15,8 @@ from tfraft.store.growth import OUT_OF_MEMORY
 
 
 class OutageError(bytes):
-    """A CLUSTERDOWN or UNKNOWN of this server. The type tells it from the same text in the reply of a script."""
+    """A CLUSTERDOWN or UNKNOWN of this server. The type distinguishes it from the same text in the reply of a
+    script."""
 
     __slots__ = ()
 

@@ -42,12 +42,12 @@ class StrictReader:
 
     max_words = MAX_ARGUMENTS
     max_word_bytes = MAX_BULK_BYTES
-    __slots__ = ("_args", "_at", "_buffer", "_limits", "_request_bytes", "_words_left")
+    __slots__ = ("_args", "_buffer", "_limits", "_position", "_request_bytes", "_words_left")
 
     def __init__(self, limits: RespLimits) -> None:
         self._limits = limits
         self._buffer = bytearray()
-        self._at = 0
+        self._position = 0
         self._args: list[bytes] = []
         self._words_left = 0
         self._request_bytes = 0
@@ -55,7 +55,7 @@ class StrictReader:
     @property
     def is_between_requests(self) -> bool:
         """Whether no request is incomplete."""
-        return not self._words_left and self._at == len(self._buffer)
+        return not self._words_left and self._position == len(self._buffer)
 
     @property
     def incomplete_bytes(self) -> int:
@@ -69,8 +69,8 @@ class StrictReader:
         self._buffer += data
         while self._read_one(requests):
             pass
-        del self._buffer[: self._at]
-        self._at = 0
+        del self._buffer[: self._position]
+        self._position = 0
         if len(self._buffer) + self._request_bytes > self._limits.max_request_bytes:
             raise ProtocolError("Protocol error: too big request")
 
@@ -78,9 +78,9 @@ class StrictReader:
         """Parse one request or a part of it. Returns whether there may be more."""
         if self._words_left:
             return self._read_words(requests)
-        if self._at == len(self._buffer):
+        if self._position == len(self._buffer):
             return False
-        first = self._buffer[self._at]
+        first = self._buffer[self._position]
         if first == _ARRAY:
             return self._read_header()
         if first == _TLS_HANDSHAKE:
@@ -100,7 +100,7 @@ class StrictReader:
         return True
 
     def _read_words(self, requests: list[list[bytes]]) -> bool:
-        start = self._at
+        start = self._position
         line = self._line(b"\r", "bulk count string")
         if line is None:
             return False
@@ -112,13 +112,13 @@ class StrictReader:
             raise ProtocolError("Protocol error: invalid bulk length")
         if length > self.max_word_bytes:
             raise ProtocolError("Protocol error: unauthenticated bulk length")
-        end = self._at + length
+        end = self._position + length
         if len(self._buffer) < end + 2:
-            self._at = start
+            self._position = start
             return False
-        self._args.append(bytes(memoryview(self._buffer)[self._at : end]))  # A slice would be another copy.
-        self._at = end + 2
-        self._request_bytes += self._at - start
+        self._args.append(bytes(memoryview(self._buffer)[self._position : end]))  # A slice would be another copy.
+        self._position = end + 2
+        self._request_bytes += self._position - start
         self._words_left -= 1
         if not self._words_left:
             requests.append(self._args)
@@ -143,14 +143,15 @@ class StrictReader:
         """The next line without its ending, or None if it is incomplete. Moves the position behind it.
 
         After a carriage return one more byte is skipped, which Redis does not check either."""
-        end = self._buffer.find(ending, self._at)
-        if (len(self._buffer) if end < 0 else end) - self._at > MAX_LINE_BYTES:
+        end = self._buffer.find(ending, self._position)
+        scanned_to = len(self._buffer) if end < 0 else end
+        if scanned_to - self._position > MAX_LINE_BYTES:
             raise ProtocolError(f"Protocol error: too big {what}")
         after = end + (2 if ending == b"\r" else 1)
         if end < 0 or after > len(self._buffer):
             return None
-        line = bytes(self._buffer[self._at : end])
-        self._at = after
+        line = bytes(self._buffer[self._position : end])
+        self._position = after
         return line
 
 
@@ -175,7 +176,7 @@ class UnauthenticatedReader(StrictReader):
 
     def rest(self) -> bytes:
         """The data that is not parsed yet."""
-        return bytes(self._buffer[self._at :])
+        return bytes(self._buffer[self._position :])
 
 
 def _number(text: bytes) -> int | None:
@@ -210,8 +211,11 @@ def _word_at(line: bytes, at: int) -> tuple[bytes, int] | None:
     if at == len(line) or line[at] in _SPACE:
         return word, at
     is_double = line[at] == ord('"')
-    quoted = (_DOUBLE if is_double else _SINGLE).match(line, at)
-    if quoted is None or (quoted.end() < len(line) and line[quoted.end()] not in _SPACE):
+    pattern = _DOUBLE if is_double else _SINGLE
+    quoted = pattern.match(line, at)
+    if quoted is None:
+        return None
+    if quoted.end() < len(line) and line[quoted.end()] not in _SPACE:
         return None
     inside = _ESCAPED.sub(_unescape, quoted[1]) if is_double else quoted[1].replace(b"\\'", b"'")
     return word + inside, quoted.end()

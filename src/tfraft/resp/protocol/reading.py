@@ -30,30 +30,32 @@ else:
     HAS_HIREDIS = True
 
 # A long header, or the start of anything but an array or a bulk string. A match within a value only costs time.
-_SUSPECT = re.compile(rb"\n(?:[-+:,#_(!=~>%|.]|\*[0-9]{5}|\$[0-9]{5})").search
-_ORDINARY = re.compile(rb"\*[1-9][0-9]{0,3}\r\n").match
-_SEAM_BYTES: Final = 16  # Longer than the start of a header that _SUSPECT must match.
-_WORDS: Final = {bytes}
-_HEADER_OF: Final = [b"*%d" % count for count in range(SHORT_REQUEST_WORDS + 1)]
-_LENGTH_OF: Final = [b"$%d" % length for length in range(SHORT_REQUEST_BYTES)]
-_LENGTH_LINES: Final = dict(enumerate(_LENGTH_OF))
-_COUNT_IN: Final = {header + b"\r\n": count for count, header in enumerate(_HEADER_OF)}
-_FIRST_WORD_AT: Final = len(b"*3\r\n")
-_BULK_HEADER = re.compile(rb"\$(0|[1-9][0-9]{0,6})\r\n").match
+_find_unusual_header = re.compile(rb"\n(?:[-+:,#_(!=~>%|.]|\*[0-9]{5}|\$[0-9]{5})").search
+_match_array_header = re.compile(rb"\*[1-9][0-9]{0,3}\r\n").match
+_SEAM_BYTES: Final = 16  # Longer than the start of a header that _find_unusual_header must match.
+_ARGUMENT_TYPES: Final = {bytes}
+_ARRAY_HEADERS: Final = [b"*%d" % count for count in range(SHORT_REQUEST_WORDS + 1)]
+"""The first line of a request, by its number of arguments."""
+_BULK_HEADERS: Final = [b"$%d" % length for length in range(SHORT_REQUEST_BYTES)]
+"""The line before an argument, by the length of the argument."""
+_BULK_HEADER_BY_LENGTH: Final = dict(enumerate(_BULK_HEADERS))
+_COUNT_BY_HEADER: Final = {header + b"\r\n": count for count, header in enumerate(_ARRAY_HEADERS)}
+_ARRAY_HEADER_BYTES: Final = len(b"*3\r\n")
+_match_bulk_header = re.compile(rb"\$(0|[1-9][0-9]{0,6})\r\n").match
 
 
 class RequestReader:
     """The requests of one connection. No more data may be fed once `failure` is set."""
 
-    __slots__ = ("_began", "_hiredis", "_is_alike", "_limits", "_strict", "failure", "is_between_requests")
+    __slots__ = ("_expects_uniform", "_hiredis", "_incomplete", "_limits", "_strict", "failure", "is_between_requests")
 
     def __init__(self, limits: RespLimits) -> None:
         self._limits = limits
         self._hiredis = _new_hiredis()
         self._strict: StrictReader | None = None
-        self._began = bytearray()  # The incomplete request that hiredis holds.
-        self._is_alike = False
-        """Whether the last data were a pipeline of requests with equally many arguments, as the next probably are."""
+        self._incomplete = bytearray()  # The incomplete request that hiredis holds.
+        self._expects_uniform = False
+        """Whether the last data were a *uniform* pipeline: short requests with equally many arguments."""
         self.failure: ProtocolError | ForeignProtocol | None = None
         self.is_between_requests = True
         """Whether no request is incomplete."""
@@ -61,62 +63,76 @@ class RequestReader:
     @property
     def incomplete_bytes(self) -> int:
         """The approximate memory for the incomplete request. hiredis has its own copy."""
-        return 2 * len(self._began) if self._strict is None else self._strict.incomplete_bytes
+        return 2 * len(self._incomplete) if self._strict is None else self._strict.incomplete_bytes
 
     def feed(self, data: bytes) -> list[list[bytes]]:
         """The requests that `data` completes, each starting with the command name. Includes those before a
         `failure`."""
-        if self._is_alike and self.is_between_requests and (requests := self._alike_requests_in(data)):
-            return requests
+        if self._expects_uniform and self.is_between_requests:
+            requests = self._split_uniform_pipeline(data)
+            if requests:
+                return requests
         if self.is_between_requests and len(data) < SHORT_REQUEST_BYTES:
             # One line for the header, two for each argument, and an empty rest after the last line end.
             lines = data.split(b"\r\n", 2 * SHORT_REQUEST_WORDS + 1)
             match lines:  # Takes half as long as the general check below.
-                case [b"*3", b"$3", b"SET", key_length, key, length, value, b""]:
-                    if key_length == _LENGTH_OF[len(key)] and length == _LENGTH_OF[len(value)]:
+                case [b"*3", b"$3", b"SET", key_header, key, value_header, value, b""]:
+                    if key_header == _BULK_HEADERS[len(key)] and value_header == _BULK_HEADERS[len(value)]:
                         return [[b"SET", key, value]]
-                case [b"*2", b"$3", b"GET", key_length, key, b""] if key_length == _LENGTH_OF[len(key)]:
-                    return [[b"GET", key]]
-            words = lines[2::2]
-            count = len(words)
-            lengths = list(map(_LENGTH_OF.__getitem__, map(len, words)))
-            is_whole = len(lines) == 2 * count + 2 and not lines[-1]
-            if is_whole and count and lines[0] == _HEADER_OF[count] and lines[1:-1:2] == lengths:
-                return [words]
-        elif self.is_between_requests and (words := self._only_request_in(data)):
-            return [words]
+                case [b"*2", b"$3", b"GET", key_header, key, b""]:
+                    if key_header == _BULK_HEADERS[len(key)]:
+                        return [[b"GET", key]]
+            args = lines[2::2]
+            count = len(args)
+            # `map` needs no Python frame, so it is faster than a comprehension.
+            expected_headers = list(map(_BULK_HEADERS.__getitem__, map(len, args)))
+            is_complete = count > 0 and len(lines) == 2 * count + 2 and not lines[-1]
+            if is_complete and lines[0] == _ARRAY_HEADERS[count] and lines[1:-1:2] == expected_headers:
+                return [args]
+        elif self.is_between_requests:
+            args = self._split_long_request(data)
+            if args:
+                return [args]
         requests = self._parse(data)
         are_short = len(data) < len(requests) * SHORT_REQUEST_BYTES
-        self._is_alike = len(requests) > 1 and are_short and len(set(map(len, requests))) == 1
+        self._expects_uniform = len(requests) > 1 and are_short and _have_equal_lengths(requests)
         return requests
 
-    def _alike_requests_in(self, data: bytes) -> list[list[bytes]]:
-        """The requests, if `data` is exactly several with the same few, short arguments. Otherwise, an empty list."""
-        count = _COUNT_IN.get(data[:_FIRST_WORD_AT], 0)
+    def _split_uniform_pipeline(self, data: bytes) -> list[list[bytes]]:
+        """The requests, if `data` is exactly a uniform pipeline. Otherwise, an empty list."""
+        count = _COUNT_BY_HEADER.get(data[:_ARRAY_HEADER_BYTES], 0)
         lines = data.split(b"\r\n")
-        step = 2 * count + 1
-        if count and not lines.pop() and lines[::step].count(lines[0]) * step == len(lines) > step:
-            del lines[::step]
-            words = lines[1::2]
-            if (
-                lines[::2] == list(map(_LENGTH_LINES.get, map(len, words)))
-                and len(data) <= self._limits.max_request_bytes
-            ):
-                return list(map(list, zip(*[iter(words)] * count, strict=True)))
-        self._is_alike = False
+        after_last_line = lines.pop()
+        if count and not after_last_line:
+            lines_per_request = 2 * count + 1
+            request_count = lines[::lines_per_request].count(lines[0])  # Those with the same header as the first.
+            if request_count > 1 and request_count * lines_per_request == len(lines):
+                del lines[::lines_per_request]
+                args = lines[1::2]
+                expected_headers = list(map(_BULK_HEADER_BY_LENGTH.get, map(len, args)))
+                if lines[::2] == expected_headers and len(data) <= self._limits.max_request_bytes:
+                    # `zip` takes `count` arguments at a time from the same iterator, without a loop in Python.
+                    iterators = [iter(args)] * count
+                    return list(map(list, zip(*iterators, strict=True)))
+        self._expects_uniform = False
         return []
 
-    def _only_request_in(self, data: bytes) -> list[bytes]:
+    def _split_long_request(self, data: bytes) -> list[bytes]:
         """The request, if `data` is exactly one with few arguments. Otherwise, an empty list."""
-        words = []
-        at = _FIRST_WORD_AT
-        for _ in range(_COUNT_IN.get(data[:at], 0)):
-            if (header := _BULK_HEADER(data, at)) is None:
+        args = []
+        count = _COUNT_BY_HEADER.get(data[:_ARRAY_HEADER_BYTES], 0)
+        position = _ARRAY_HEADER_BYTES
+        for _ in range(count):
+            header = _match_bulk_header(data, position)
+            if header is None:
                 return []
             start = header.end()
-            at = start + int(header[1]) + 2
-            words.append(data[start : at - 2])
-        return words if at == len(data) <= self._limits.max_request_bytes else []
+            end = start + int(header[1])
+            args.append(data[start:end])
+            position = end + 2  # Skip the line end.
+        if position != len(data) or len(data) > self._limits.max_request_bytes:
+            return []
+        return args
 
     def _parse(self, data: bytes) -> list[list[bytes]]:
         """Like `feed`, for any data."""
@@ -129,30 +145,30 @@ class RequestReader:
             self._hiredis.feed(data)
             while (request := self._hiredis.gets()) is not False:
                 requests.append(request)
-            if _are_odd(requests):
+            if _has_malformed_request(requests):
                 return self._feed_strict(data)
         except hiredis.ProtocolError:
             return self._feed_strict(data)
-        if self._began or not _is_exactly(data, requests):
-            self._keep_beginning(data, requests)
+        if self._incomplete or not _is_exactly(data, requests):
+            self._keep_incomplete(data, requests)
         return requests
 
     def _looks_ordinary(self, data: bytes) -> bool:
-        if not self._began:
-            return _ORDINARY(data) is not None and _SUSPECT(data) is None
+        if not self._incomplete:
+            return _match_array_header(data) is not None and _find_unusual_header(data) is None
         # Also check what is split between two pieces of data. A line always ends before the incomplete request.
-        seam = b"\n" + self._began[-_SEAM_BYTES:] + data[:_SEAM_BYTES]
-        return _SUSPECT(seam) is None and _SUSPECT(data) is None
+        seam = b"\n" + self._incomplete[-_SEAM_BYTES:] + data[:_SEAM_BYTES]
+        return _find_unusual_header(seam) is None and _find_unusual_header(data) is None
 
-    def _keep_beginning(self, data: bytes, requests: list[list[bytes]]) -> None:
+    def _keep_incomplete(self, data: bytes, requests: list[list[bytes]]) -> None:
         """Keep the incomplete request, in case `StrictReader` has to parse it."""
         if not requests:
-            self._began += data
+            self._incomplete += data
         else:
-            rest = len(self._began) + len(data) - sum(map(size_of, requests))
-            self._began = bytearray(data[len(data) - rest :])
-        self.is_between_requests = not self._began
-        if len(self._began) > self._limits.max_request_bytes:
+            rest = len(self._incomplete) + len(data) - sum(map(size_of, requests))
+            self._incomplete = bytearray(data[len(data) - rest :])
+        self.is_between_requests = not self._incomplete
+        if len(self._incomplete) > self._limits.max_request_bytes:
             self.failure = ProtocolError("Protocol error: too big request")
 
     def _feed_strict(self, data: bytes) -> list[list[bytes]]:
@@ -160,8 +176,8 @@ class RequestReader:
         if self._strict is None:
             self._strict = StrictReader(self._limits)
             self._hiredis = _new_hiredis()
-            data = bytes(self._began) + data
-            self._began = bytearray()
+            data = bytes(self._incomplete) + data
+            self._incomplete = bytearray()
             self.is_between_requests = False
         try:
             self._strict.feed(data, requests)
@@ -178,12 +194,17 @@ def _new_hiredis() -> Any:
     return hiredis.Reader(notEnoughData=False) if HAS_HIREDIS else None
 
 
-def _are_odd(requests: list[list[bytes]]) -> bool:
+def _have_equal_lengths(requests: list[list[bytes]]) -> bool:
+    return len(set(map(len, requests))) == 1
+
+
+def _has_malformed_request(requests: list[list[bytes]]) -> bool:
     """Whether any request is not an array, is empty, or has an argument that is not a bulk string."""
     for request in requests:
         if type(request) is not list or not request:
             return True
-    return not set(map(type, chain.from_iterable(requests))) <= _WORDS
+    types = set(map(type, chain.from_iterable(requests)))
+    return not types <= _ARGUMENT_TYPES
 
 
 def _is_exactly(data: bytes, requests: list[list[bytes]]) -> bool:
@@ -191,9 +212,13 @@ def _is_exactly(data: bytes, requests: list[list[bytes]]) -> bool:
 
     Each request has one line for its header and two for each argument. If `data` has exactly that many lines, none is
     left for the start of another request; and a start without a line end would be at the end of `data`."""
-    return data.count(b"\n") == len(requests) + 2 * sum(map(len, requests)) and data.endswith(b"\n")
+    line_count = len(requests) + 2 * sum(map(len, requests))
+    return data.count(b"\n") == line_count and data.endswith(b"\n")
 
 
 def size_of(request: Sequence[bytes]) -> int:
     """The size of the request in bytes. It is exact, since hiredis accepts numbers only in their shortest form."""
-    return len(b"*%d\r\n" % len(request)) + sum(len(b"$%d\r\n\r\n" % len(word)) + len(word) for word in request)
+    size_bytes = len(b"*%d\r\n" % len(request))
+    for argument in request:
+        size_bytes += len(b"$%d\r\n\r\n" % len(argument)) + len(argument)
+    return size_bytes

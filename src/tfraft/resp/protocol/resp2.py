@@ -83,7 +83,8 @@ def _part_at(reply: bytes, at: int) -> tuple[bytes, int]:
         case "_":
             return NIL, end
         case "#":
-            return b":%d\r\n" % (text == b"t"), end
+            number = 1 if text == b"t" else 0
+            return b":%d\r\n" % number, end
         case "," | "(":
             return _bulk(text), end
         case "=":
@@ -109,7 +110,8 @@ def end_of_reply(reply: bytes, start: int) -> int:
         at = line_end + 2
         left -= 1
         if kind in _AGGREGATES:
-            left += max(int(length), 0) * (2 if kind == _MAP else 1)  # A null array has the length -1.
+            count = max(int(length), 0)  # A null array has the length -1.
+            left += 2 * count if kind == _MAP else count
         elif kind in (_BULK, _VERBATIM) and length != b"-1":
             at += int(length) + 2
     return at

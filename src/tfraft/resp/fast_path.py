@@ -1,6 +1,6 @@
-"""A shortcut for the usual request: an ordinary write or a GET, from a client that waits for each reply.
+"""The fast path for the usual request: an ordinary write or a GET, from a client that waits for each reply.
 
-`dispatch` asks in turn whether each feature applies to a request, and how it must be ordered among the open ones. This
+`dispatch` checks one feature after another, and decides how a request is ordered among the unanswered ones. This
 file checks at once that none applies, and otherwise leaves the request to `dispatch`. That saves a tenth of the
 leader's instructions for a SET. A new feature that affects ordinary commands needs a condition here.
 """
@@ -15,15 +15,19 @@ from tfraft.security.rank import Rank
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_BYTES
 
-_USUAL: Final = {**ORDINARY_WRITES, (b"GET", 2): "GET"}
+_COMMAND_NAMES: Final = {**ORDINARY_WRITES, (b"GET", 2): "GET"}
+"""The names of the commands that may take the fast path, by first argument and number of arguments."""
+# Aliases, because looking up a member of an enum is slow.
 _ON: Final = ReplyMode.ON
 _WRITE: Final = Rank.WRITE
 
 
-def dispatch_alone(client: ClientState, args: list[bytes]) -> bool:
-    """Like `dispatch`, if the client has no other request that is open or unprocessed."""
-    name = _USUAL.get(shape := (args[0], len(args)))
+def dispatch_single_request(client: ClientState, args: list[bytes]) -> bool:
+    """Like `dispatch`, for a client that has no other request in progress."""
+    shape = (args[0], len(args))
+    name = _COMMAND_NAMES.get(shape)
     server = client.server
+    # Any of these needs the general path.
     if (
         name is None
         or client.transaction is not None
@@ -42,11 +46,12 @@ def dispatch_alone(client: ClientState, args: list[bytes]) -> bool:
         return dispatch(client, args)
     client.last_command = name
     server.statistics.calls[name] += 1
-    slot = ReplySlot(client.replies, name, client.in_resp2, False)
+    slot = ReplySlot(client.replies, name, client.in_resp2, False)  # Not silent. A keyword argument is slower.
     if name == "GET":
         client.send_read(codec.encode(args), slot)
     else:
         client.replies.open_writes += 1
-        counter = RETURNING_SHAPES.get(shape)
-        server.gateway.write([codec.encode(args)], slot.on_write, counter(args) if counter else 0)
+        count_values = RETURNING_SHAPES.get(shape)
+        returned_values = count_values(args) if count_values else 0
+        server.gateway.write([codec.encode(args)], slot.on_write, returned_values)
     return True

@@ -1,7 +1,7 @@
 """Lets a pipeline wait for a leader once, instead of once for each of its commands.
 
 Many commands are sent only after earlier ones have their replies, such as a write behind a read. If each waited for a
-leader in turn, a node that is cut off would keep a client for minutes, although it wants to send it away.
+leader in turn, a node that is cut off would keep a client for minutes, when the client should try another server.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ class ClientGateway(Protocol):
         """See `Gateway`."""
 
 
-class ImpatientGateway:
+class FailFastGateway:
     """Passes requests to `gateway`, but refuses those that need the leader while the node is cut off."""
 
     def __init__(self, gateway: ClientGateway, contact: LeaderContact, loop: asyncio.AbstractEventLoop) -> None:
