@@ -3,6 +3,7 @@
 It is the only member of its cluster, so no other server can restore lost data.
 """
 
+import os
 from pathlib import Path
 
 import pytest
@@ -13,7 +14,8 @@ from tfraft.core.requests import AddServer, AnswerStatus, UpdateServer
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
 from tfraft.testing.chaos.plan import ChaosPlan
 from tfraft.testing.chaos.run_recorder import RunRecorder
-from tfraft.testing.chaos.strace import killed_at_syscall, strace_obstacle
+from tfraft.testing.chaos.server_process import LaunchOptions
+from tfraft.testing.chaos.strace import strace_obstacle
 
 pytestmark = pytest.mark.process
 
@@ -26,6 +28,12 @@ POINTS = [(call, number) for number in NUMBERS for call in CALLS]
 OPTIONS = ("--snapshot-log-entries", "20", "--keep-entries", "5")
 MEMBER = "elsewhere"
 """A learner that is never reachable; each change of its address adds a configuration to the log."""
+
+
+def killed_at_syscall(syscall: str, number: int) -> LaunchOptions:
+    """Starts a server so that it is killed when any of its threads makes this call for the n-th time."""
+    action = ("-e", f"trace={syscall}", "-e", f"inject={syscall}:signal=KILL:when={number}")
+    return LaunchOptions(prefix=("strace", "-D", "-f", "-o", os.devnull, *action))
 
 
 @short_and_long("points", POINTS[7::12], POINTS)

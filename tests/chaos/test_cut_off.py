@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from tests.resp.resp_lab import Client, requests
+from tests.support.chaos_clusters import wait_for_leader
 from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.chaos.chaos_cluster import TIMEOUT_S, ChaosCluster, wait_until
 
@@ -16,7 +17,7 @@ def test_clients_leave_a_leader_that_is_cut_off(tmp_path):
     async def scenario():
         async with ChaosCluster(tmp_path, Random(0)) as cluster:
             await cluster.bootstrap(3)
-            leader = (await cluster.wait_for_leader()).server_id
+            leader = (await wait_for_leader(cluster)).server_id
             address, followers = cluster.redis_addresses[leader], set(cluster.servers) - {leader}
             clients = [Client(*await asyncio.open_connection(host_of(address), port_of(address))) for _ in range(3)]
             worker, reader, sentinel = clients

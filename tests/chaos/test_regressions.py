@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.checked_runs import SMALL, answered, checked_run, short_and_long
+from tests.support.chaos_clusters import wait_for_leader
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import CALM
 from tfraft.core.config import RaftConfig
@@ -96,7 +97,7 @@ def test_leader_memory_for_a_paused_follower_is_limited_to_the_window(tmp_path: 
     options = ("--snapshot-log-bytes", str(ROOM_BYTES), "--keep-entries", "100")
 
     async def scenario(cluster: ChaosCluster, recorder: RunRecorder) -> None:
-        leader = await cluster.wait_for_leader()
+        leader = await wait_for_leader(cluster)
         follower = next(server_id for server_id in cluster.servers if server_id != leader.server_id)
         await asyncio.sleep(seconds)
         before = resident_bytes(cluster.servers[leader.server_id].pid)
@@ -108,7 +109,7 @@ def test_leader_memory_for_a_paused_follower_is_limited_to_the_window(tmp_path: 
         cluster.servers[follower].send(signal.SIGCONT)
         print(f"{before:,} bytes, then up to {most - before:,} more")
         assert most - before <= WINDOW_BYTES + ROOM_BYTES
-        await cluster.wait_for_leader()
+        await wait_for_leader(cluster)
 
     checked_run(ChaosPlan(clients=24, think_s=0.0, options=options), tmp_path, scenario, least_operations=1000)
 
@@ -119,7 +120,7 @@ def test_follower_without_memory_for_an_entry_stops(tmp_path: Path) -> None:
     which it could have become leader."""
 
     async def scenario(cluster: ChaosCluster, recorder: RunRecorder) -> None:
-        leader = await cluster.wait_for_leader()
+        leader = await wait_for_leader(cluster)
         follower = next(server_id for server_id in cluster.servers if server_id != leader.server_id)
         server = cluster.servers[follower]
         async with connect(cluster.redis_addresses[leader.server_id]) as connection:
@@ -135,7 +136,7 @@ def test_follower_without_memory_for_an_entry_stops(tmp_path: Path) -> None:
         if server.is_running:  # It may lack memory even for received data; then it only lags behind.
             with suppress(ProcessLookupError):
                 resource.prlimit(server.pid, resource.RLIMIT_AS, (soft, hard))
-            goal = (await cluster.wait_for_leader()).commit_index
+            goal = (await wait_for_leader(cluster)).commit_index
 
             async def has_ended_or_caught_up() -> bool:  # It may be in the middle of its shutdown.
                 status = await cluster.status(follower)

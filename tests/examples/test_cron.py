@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from tests.support.chaos_clusters import wait_for_leader
 from tests.support.cluster_lab import until
 from tests.support.project import ROOT
 from tests.support.recorder import DEADLINE_S, run
@@ -71,7 +72,7 @@ async def fail_runners(runners):
 async def fail_servers(cluster, runners):
     async def leader():
         await cluster.wait_until_healthy()
-        return (await cluster.wait_for_leader()).server_id
+        return (await wait_for_leader(cluster)).server_id
 
     await cluster.servers[killed := await leader()].kill()
     await runners.next_reporter()

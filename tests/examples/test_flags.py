@@ -12,6 +12,7 @@ from random import Random
 
 import pytest
 
+from tests.support.chaos_clusters import wait_for_leader
 from tests.support.project import ROOT
 from tests.support.recorder import eventually, run
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
@@ -75,7 +76,7 @@ def test_browser_gets_each_change_once_and_in_order_under_crashes_pauses_and_par
 
     async def leader_of(cluster):
         await cluster.wait_until_healthy()
-        return (await cluster.wait_for_leader()).server_id
+        return (await wait_for_leader(cluster)).server_id
 
     async def story(cluster, web):
         await eventually(lambda: events)

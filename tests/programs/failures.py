@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from redis.asyncio import Redis
 from redis.exceptions import OutOfMemoryError, RedisError
 
+from tests.support.chaos_clusters import wait_for_leader
 from tfraft.core.requests import TransferLeadership
 from tfraft.testing.chaos.chaos_cluster import TIMEOUT_S, ChaosCluster, wait_until
 from tfraft.testing.chaos.disks import FileSystem
@@ -41,7 +42,7 @@ class Failure:
 async def roles(cluster: ChaosCluster) -> tuple[str, list[str]]:
     """The leader and its followers."""
     await cluster.wait_until_healthy()
-    leader = (await cluster.wait_for_leader()).server_id
+    leader = (await wait_for_leader(cluster)).server_id
     return leader, [server for server in cluster.servers if server != leader]
 
 

@@ -98,15 +98,15 @@ class ChaosCluster:
         """Start another server, with the next unused id."""
         self._servers_started += 1
         server_id = f"n{self._servers_started}"
-        self._direct_addresses[server_id], outer, self.redis_addresses[server_id] = (
-            self._reserve_address() for _ in range(3)
-        )
+        self._direct_addresses[server_id] = self._reserve_address()
+        relay_address = self._reserve_address()
+        self.redis_addresses[server_id] = self._reserve_address()
         self._relays[server_id] = Relay(server_id, self._direct_addresses[server_id], self.links)
-        await self._relays[server_id].listen(outer)
+        await self._relays[server_id].listen(relay_address)
         disk = Disk(self.directory / server_id, self._disk_kinds[self._servers_started % len(self._disk_kinds)])
         self.disks[server_id] = disk
         await disk.prepare()
-        addresses = ("--listen", self._direct_addresses[server_id], "--advertise", outer)
+        addresses = ("--listen", self._direct_addresses[server_id], "--advertise", relay_address)
         clients = ("--resp-listen", self.redis_addresses[server_id])
         self.servers[server_id] = ServerProcess(
             server_id,
@@ -147,19 +147,6 @@ class ChaosCluster:
     async def leader(self) -> NodeStatus | None:
         """The status of the leader of the highest term; None if there is no leader."""
         return leader_among(await self.statuses())
-
-    async def wait_for_leader(self) -> NodeStatus:
-        """The status of the leader, as soon as there is one. Raises Unavailable after a timeout."""
-        leader: NodeStatus | None = None
-
-        async def is_elected() -> bool:
-            nonlocal leader
-            leader = await self.leader()
-            return leader is not None
-
-        await wait_until(is_elected, TIMEOUT_S, lambda: "a leader")
-        assert leader is not None
-        return leader
 
     async def statuses(self) -> dict[ServerId, NodeStatus | None]:
         """The status of each server."""
@@ -210,35 +197,40 @@ class ChaosCluster:
                 server.expect_running()
             statuses = await self.statuses()
             missing = missing_condition(statuses)
-            there = [status for status in statuses.values() if status is not None]
-            if not missing and goal is None:
-                goal = max(status.commit_index for status in there)
-            if not missing and (late := [one.server_id for one in there if one.last_applied < (goal or 0)]):
-                missing = f"{' '.join(late)} not caught up"
-            return not missing
+            if missing:
+                return False
+            answered = [status for status in statuses.values() if status is not None]
+            if goal is None:
+                goal = max(status.commit_index for status in answered)
+            behind = [status.server_id for status in answered if status.last_applied < goal]
+            if behind:
+                missing = f"{' '.join(behind)} not caught up"
+            return not behind
 
         await wait_until(is_healthy, timeout_s, lambda: f"all servers: {missing}")
 
 
 def leader_among(statuses: Mapping[ServerId, NodeStatus | None]) -> NodeStatus | None:
-    """The leader of the highest term: a deposed leader may not have noticed yet."""
+    """The leader of the highest term: a deposed leader may not have stepped down yet."""
     leaders = [status for status in statuses.values() if status is not None and status.role == "leader"]
-    return max(leaders, key=lambda one: one.current_term, default=None)
+    return max(leaders, key=lambda status: status.current_term, default=None)
 
 
 def missing_condition(statuses: Mapping[ServerId, NodeStatus | None]) -> str:
-    """The reason why these servers are no complete cluster; empty if they are."""
+    """The reason why these servers are not a complete cluster; empty if they are."""
     silent = [server_id for server_id, status in statuses.items() if status is None]
     if silent:
         return f"{' '.join(silent)} not answering"
-    there = [status for status in statuses.values() if status is not None]
+    answered = [status for status in statuses.values() if status is not None]
     leader = leader_among(statuses)
     if leader is None:
         return "no leader"
-    without = [one.server_id for one in there if one.repairing or one.server_id not in leader.voters]
-    if without:
-        return f"{' '.join(without)} without a vote"
-    return "" if len(leader.voters) == len(there) and not leader.old_voters else f"voters {' '.join(leader.voters)}"
+    non_voters = [status.server_id for status in answered if status.repairing or status.server_id not in leader.voters]
+    if non_voters:
+        return f"{' '.join(non_voters)} without a vote"
+    if len(leader.voters) != len(answered) or leader.old_voters:
+        return f"voters {' '.join(leader.voters)}"
+    return ""
 
 
 async def wait_until(condition: Callable[[], Awaitable[bool]], timeout_s: float, what: Callable[[], str]) -> None:

@@ -45,4 +45,6 @@ def linearizability_errors(operations: Sequence[Operation]) -> list[str]:
     verdict = judge(operations)
     if verdict.impossible:
         return [explain(verdict.impossible).sentence]
-    return [f"{verdict.undecided} parts of the history need too many steps to be checked"] if verdict.undecided else []
+    if verdict.undecided:
+        return [f"{verdict.undecided} parts of the history need too many steps to be checked"]
+    return []

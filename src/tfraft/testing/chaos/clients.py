@@ -2,7 +2,7 @@
 
 Half of them stay with their node as long as the connection lasts, the others switch now and then. Some have a short
 timeout. Some have their reads answered by any node (§6.4). Some write in sessions: they retry a write at any node until
-they know that it was executed (§6.3).
+its outcome is known (§6.3).
 """
 
 import asyncio
@@ -92,7 +92,8 @@ class ChaosClient:
         mode = packed("READMODE", self._behaviour.read_mode)
         try:
             async with asyncio.timeout(self._behaviour.timeout_s):
-                return outcome_of((await connection.execute(mode + requests, 1 + count))[-1])
+                replies = await connection.execute(mode + requests, 1 + count)
+                return outcome_of(replies[-1])
         except (TimeoutError, Unavailable):
             return NO_REPLY
 
@@ -134,7 +135,9 @@ class ChaosSessionClient(ChaosClient):
         elif self._session:
             self._sequence_num += 1
             # Our sequence number acknowledges all earlier replies, so the cluster may forget them.
-            request = packed("SESSION", "RUN", *2 * (str(self._sequence_num),), *words)
+            sequence_num = str(self._sequence_num)
+            lowest_unanswered = sequence_num
+            request = packed("SESSION", "RUN", sequence_num, lowest_unanswered, *words)
             self._pending_write = PendingWrite(operation, request, self._recorder.invoke(self.name, operation))
             await self._attempt(connection, self._pending_write)
         else:
@@ -152,7 +155,8 @@ class ChaosSessionClient(ChaosClient):
         elif outcome.execution is not Execution.REFUSED:
             if outcome.execution is Execution.EXPIRED:
                 self._session = 0
-                outcome = NO_REPLY if pending.may_have_been_executed else outcome
+                if pending.may_have_been_executed:
+                    outcome = NO_REPLY
             self._recorder.complete(pending.number, pending.operation, outcome)
             self._pending_write = None
         await self._pause_after(outcome)
@@ -162,12 +166,16 @@ def client_of(
     number: int, addresses: Mapping[ServerId, str], recorder: RunRecorder, rng: Random, think_s: float
 ) -> ChaosClient:
     """The client with this number. Any eight consecutive numbers include all kinds of behaviour."""
+    is_sticky = number % 2 == 1
+    is_impatient = number % 8 in (1, 3, 6)
+    reads_at_followers = number % 8 in (1, 2, 5)
+    has_session = number % 8 in (0, 1, 4)
     behaviour = ClientBehaviour(
-        requests_per_node=1_000_000 if number % 2 else 30,
-        switch_probability=0.2 if number % 2 else 1.0,
-        timeout_s=SHORT_TIMEOUT_S if number % 8 in (1, 3, 6) else LONG_TIMEOUT_S,
+        requests_per_node=1_000_000 if is_sticky else 30,
+        switch_probability=0.2 if is_sticky else 1.0,
+        timeout_s=SHORT_TIMEOUT_S if is_impatient else LONG_TIMEOUT_S,
         think_s=think_s,
-        read_mode="follower" if number % 8 in (1, 2, 5) else "linearizable",
+        read_mode="follower" if reads_at_followers else "linearizable",
     )
-    kind = ChaosSessionClient if number % 8 in (0, 1, 4) else ChaosClient
+    kind = ChaosSessionClient if has_session else ChaosClient
     return kind(f"c{number}", behaviour, addresses, recorder, Random(rng.getrandbits(64)))

@@ -65,7 +65,9 @@ async def is_repaired(cluster: ChaosCluster, server_id: ServerId) -> bool:
             return True
         status = await cluster.status(server_id)
         leader = await cluster.leader()
-        return status is not None and not status.repairing and leader is not None and server_id in leader.voters
+        if status is None or leader is None:
+            return False
+        return not status.repairing and server_id in leader.voters
 
     await wait_until(is_decided, TIMEOUT_S, lambda: f"{server_id} to be repaired")
     server = cluster.servers[server_id]
@@ -100,7 +102,10 @@ async def wipe(cluster: ChaosCluster, rng: Random) -> str:
     server = cluster.servers[victim]
     await server.kill()
     for path in sorted(cluster.disks[victim].data.rglob("*"), reverse=True):
-        path.unlink() if path.is_file() else path.rmdir()
+        if path.is_file():
+            path.unlink()
+        else:
+            path.rmdir()
     await server.start()
     async with asyncio.timeout(TIMEOUT_S):
         code = await server.wait_for_exit()

@@ -94,7 +94,9 @@ async def full(cluster: ChaosCluster, rng: Random) -> str:
 
 async def power(cluster: ChaosCluster, rng: Random) -> str:
     """Cut the power of any number of servers at the same time: data that they have not synced are lost."""
-    victims = random_servers(cluster, rng, rng.choice((1, len(cluster.servers) // 2 + 1, len(cluster.servers))))
+    size = len(cluster.servers)
+    majority = size // 2 + 1
+    victims = random_servers(cluster, rng, rng.choice((1, majority, size)))
     return await power_failure_of(cluster, rng, victims)
 
 
@@ -112,7 +114,9 @@ async def power_failure_of(cluster: ChaosCluster, rng: Random, victims: Sequence
 
 def power_failure_obstacle() -> str:
     """Why power failures cannot be simulated here; empty if they can."""
-    return loop_device_obstacle() or ("" if shutil.which("xfs_io") else "xfs_io is not installed (Debian: xfsprogs)")
+    if obstacle := loop_device_obstacle():
+        return obstacle
+    return "" if shutil.which("xfs_io") else "xfs_io is not installed (Debian: xfsprogs)"
 
 
 FAULTS: Final = (

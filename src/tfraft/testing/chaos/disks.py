@@ -94,7 +94,9 @@ class Disk:
             if not self._is_mounted:
                 return
             with suppress(Unavailable):
-                await run_command("umount", *(["--lazy"] if tries == UMOUNT_TRIES - 1 else []), str(self._mount_point))
+                is_last_try = tries == UMOUNT_TRIES - 1
+                options = ["--lazy"] if is_last_try else []
+                await run_command("umount", *options, str(self._mount_point))
                 self._is_mounted = False
             await asyncio.sleep(0.1)
 

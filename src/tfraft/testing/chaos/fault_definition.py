@@ -44,18 +44,24 @@ async def wait_random_duration(rng: Random) -> None:
 
 def random_server(cluster: ChaosCluster, rng: Random) -> ServerId:
     """A random server, the leader more often than others."""
-    leader = cluster.remote.leader
-    if leader is not None and leader[0] in cluster.servers and rng.random() < LEADER_PROBABILITY:
-        return leader[0]
+    leader_id = _leader_id(cluster)
+    if leader_id is not None and leader_id in cluster.servers and rng.random() < LEADER_PROBABILITY:
+        return leader_id
     return rng.choice(list(cluster.servers))
 
 
 def random_servers(cluster: ChaosCluster, rng: Random, count: int) -> Sequence[ServerId]:
-    """This many random servers."""
+    """`count` different random servers."""
     return rng.sample(list(cluster.servers), count)
 
 
 def names_of(cluster: ChaosCluster, server_ids: Sequence[ServerId]) -> str:
     """The ids of the servers, with the leader marked."""
+    leader_id = _leader_id(cluster)
+    names = [f"{server_id}★" if server_id == leader_id else server_id for server_id in server_ids]
+    return " ".join(names)
+
+
+def _leader_id(cluster: ChaosCluster) -> ServerId | None:
     leader = cluster.remote.leader
-    return " ".join(f"{one}★" if leader and one == leader[0] else one for one in server_ids)
+    return None if leader is None else leader[0]

@@ -36,7 +36,6 @@ def selected_faults(text: str) -> list[ChaosFault]:
 def split_by_availability(faults: Iterable[ChaosFault]) -> tuple[tuple[ChaosFault, ...], dict[str, str]]:
     """The faults that can be injected here, and for each of the others the reason why not."""
     obstacles = {fault: fault.obstacle() for fault in faults}
-    return (
-        tuple(fault for fault, why in obstacles.items() if not why),
-        {fault.name: why for fault, why in obstacles.items() if why},
-    )
+    available = tuple(fault for fault, obstacle in obstacles.items() if not obstacle)
+    skipped = {fault.name: obstacle for fault, obstacle in obstacles.items() if obstacle}
+    return available, skipped

@@ -21,7 +21,10 @@ SPARE_BYTES: Final = (0, 1 << 20)
 
 def faketime() -> Path | None:
     """The library that changes the time for a process, if it is installed."""
-    return next((path for pattern in FAKETIME for path in Path("/").glob(pattern.lstrip("/"))), None)
+    for pattern in FAKETIME:
+        for path in Path("/").glob(pattern.lstrip("/")):
+            return path
+    return None
 
 
 def faketime_obstacle() -> str:
@@ -93,7 +96,8 @@ def open_files(pid: int) -> int:
 
 def memory_of(pid: int) -> int:
     """The virtual memory of a process, in bytes."""
-    return int(Path(f"/proc/{pid}/statm").read_text().split()[0]) * resource.getpagesize()
+    pages = Path(f"/proc/{pid}/statm").read_text().split()[0]
+    return int(pages) * resource.getpagesize()
 
 
 FAULTS: Final = (

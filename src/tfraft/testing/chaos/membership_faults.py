@@ -1,4 +1,4 @@
-"""Operations such as membership changes. They are no faults themselves, but moments when a fault is most harmful."""
+"""Operations such as membership changes. They are not faults, but the moments when a fault is most harmful."""
 
 import asyncio
 from collections.abc import Callable

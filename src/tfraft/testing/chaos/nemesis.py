@@ -39,7 +39,8 @@ class Nemesis:
         for fault in shuffled_repeatedly(faults, rng):
             if await self._is_stopped_within(MEAN_PAUSE_S * 2 * rng.random()):
                 return
-            began_s = self.active[fault.name] = self._recorder.now()
+            began_s = self._recorder.now()
+            self.active[fault.name] = began_s
             try:
                 targets = await fault.inject(self._cluster, rng)
             finally:

@@ -54,7 +54,8 @@ async def delay(cluster: ChaosCluster, rng: Random) -> str:
     victim = random_server(cluster, rng)
     delay_s = rng.choice(DELAYS_S)
     for other in cluster.servers:
-        cluster.links.between(victim, other).delay_s = cluster.links.between(other, victim).delay_s = delay_s
+        cluster.links.between(victim, other).delay_s = delay_s
+        cluster.links.between(other, victim).delay_s = delay_s
     return await repair_after_random_duration(cluster, rng, f"{names_of(cluster, [victim])} by {1000 * delay_s:.0f} ms")
 
 

@@ -19,6 +19,7 @@ Key = tuple[bytes, ...]
 
 READS: Final = ("GET", "HGET", "SHAS")
 _NAMES: Final = (("GET", "SET", "DEL"), ("HGET", "HSET", "HDEL"), ("SHAS", "SSET", "SDEL"))
+"""The commands that read, write and remove, for each kind of object: a string, a hash and a set."""
 _PADDED: Final = re.compile(rb"([a-z0-9.]+):([0-9]+):(x*)")
 
 
@@ -38,34 +39,45 @@ class ChaosOperation:
     @property
     def command(self) -> Words:
         """The operation as the judge expects it."""
-        return self.name.encode(), *self.key, *([] if self.value is None else [self.value])
+        words = (self.name.encode(), *self.key)
+        return words if self.value is None else (*words, self.value)
 
     def words(self, size: int = 0) -> tuple[str | bytes, ...]:
         """The command to send, with a value of at least `size` bytes."""
-        return self.name, *self.key, *([] if self.value is None else [padded(self.value, size)])
+        words: tuple[str | bytes, ...] = (self.name, *self.key)
+        return words if self.value is None else (*words, padded(self.value, size))
 
 
 def random_operation(rng: Random, epoch: int, value: bytes) -> ChaosOperation:
     """A random operation: half are reads, one in ten removes something."""
-    read, write, remove = kind = rng.choice(_NAMES)
-    key = key_of(_NAMES.index(kind), epoch, rng.randrange(KEYS))
+    names = rng.choice(_NAMES)
+    read, write, remove = names
+    key = key_of(_NAMES.index(names), epoch, rng.randrange(KEYS))
     share = rng.random()
     if share < 0.5:
         return ChaosOperation(read, key)
-    return (
-        ChaosOperation(remove, key) if share < 0.6 else ChaosOperation(write, key, None if write == "SSET" else value)
-    )
+    if share < 0.6:
+        return ChaosOperation(remove, key)
+    if write == "SSET":
+        return ChaosOperation(write, key)
+    return ChaosOperation(write, key, value)
 
 
 def reads_of_epoch(epoch: int) -> list[ChaosOperation]:
     """The operations that read everything that clients may have written in an epoch."""
-    return [ChaosOperation(names[0], key_of(kind, epoch, n)) for kind, names in enumerate(_NAMES) for n in range(KEYS)]
+    return [
+        ChaosOperation(read, key_of(kind, epoch, number))
+        for kind, (read, _, _) in enumerate(_NAMES)
+        for number in range(KEYS)
+    ]
 
 
 def key_of(kind: int, epoch: int, number: int) -> Key:
-    """One of the objects of an epoch."""
-    part = b"%d" % number
-    return ((b"string:%d:%d" % (epoch, number),), (b"hash:%d" % epoch, part), (b"set:%d" % epoch, part))[kind]
+    """One of the objects of an epoch. `kind` is an index into `_NAMES`."""
+    string = (b"string:%d:%d" % (epoch, number),)
+    field = (b"hash:%d" % epoch, b"%d" % number)
+    member = (b"set:%d" % epoch, b"%d" % number)
+    return (string, field, member)[kind]
 
 
 def padded(value: bytes, size: int) -> bytes:
@@ -75,10 +87,17 @@ def padded(value: bytes, size: int) -> bytes:
 
 def recorded_reply(reply: Any) -> Reply:
     """A reply as the judge expects it: long values are checked for completeness and shortened."""
-    return without_padding(reply) if isinstance(reply, bytes) else reply if reply is None else int(reply)
+    if reply is None:
+        return None
+    if isinstance(reply, bytes):
+        return without_padding(reply)
+    return int(reply)
 
 
 def without_padding(value: bytes) -> bytes:
     """The inverse of `padded`. An incomplete value stays as it is, and so equals no value that was written."""
     found = _PADDED.fullmatch(value)
-    return found[1] if found and len(found[3]) == int(found[2]) else value
+    if found is None:
+        return value
+    original, size, padding = found.groups()
+    return original if len(padding) == int(size) else value

@@ -37,7 +37,8 @@ class ChaosPlan:
 def random_options(rng: Random) -> tuple[str, ...]:
     """Random options for servers that cause frequent snapshots and compactions."""
     entries = rng.choice((200, 1_000, 5_000))
-    return "--snapshot-log-entries", str(entries), "--keep-entries", str(rng.choice((0, 50, entries)))
+    kept = rng.choice((0, 50, entries))
+    return ("--snapshot-log-entries", str(entries), "--keep-entries", str(kept))
 
 
 def disks_for(faults: Iterable[ChaosFault]) -> tuple[FileSystem, ...]:

@@ -9,6 +9,7 @@ from asyncio import StreamReader, StreamWriter
 from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
+from itertools import product
 from random import Random
 from typing import Final
 
@@ -38,7 +39,8 @@ class RelayLink:
 
     def repair(self) -> None:
         """Remove all faults. Blocked data arrive at once."""
-        self.delay_s = self.cut_rate = 0.0
+        self.delay_s = 0.0
+        self.cut_rate = 0.0
         self._open.set()
 
     async def wait_for_delivery(self) -> None:
@@ -61,10 +63,8 @@ class RelayLinks:
 
     def block(self, senders: Iterable[ServerId], receivers: Iterable[ServerId]) -> None:
         """Block all data from any of the senders to any of the receivers."""
-        there = list(receivers)
-        for sender in senders:
-            for receiver in there:
-                self.between(sender, receiver).close()
+        for sender, receiver in product(senders, receivers):
+            self.between(sender, receiver).close()
 
     def repair(self) -> None:
         """Remove all faults."""
@@ -108,11 +108,11 @@ class Relay:
             first, caller = await read_caller(reader)
             inner_reader, inner = await asyncio.open_connection(host_of(self._address), port_of(self._address))
             ends.append(inner)
-            there = self._links.between(caller, self._server_id)
-            back = self._links.between(self._server_id, caller)
+            to_server = self._links.between(caller, self._server_id)
+            to_caller = self._links.between(self._server_id, caller)
             async with asyncio.TaskGroup() as group:
-                group.create_task(self._pump(first, reader, inner, there))
-                group.create_task(self._pump(b"", inner_reader, writer, back))
+                group.create_task(self._pump(first, reader, inner, to_server))
+                group.create_task(self._pump(b"", inner_reader, writer, to_caller))
         except* (OSError, RuntimeError):
             pass  # One end has closed the connection (uvloop raises RuntimeError then), so we close the other.
         finally:
@@ -123,15 +123,15 @@ class Relay:
         """Forward the data of one direction. Raises ConnectionError at its end, to close the other direction."""
         # With this limit, `drain` waits until everything is sent; buffered data would be lost at the end.
         writer.transport.set_write_buffer_limits(0)
-        data = first
-        while data or (data := await reader.read(PIECE_BYTES)):
+        data = first or await reader.read(PIECE_BYTES)
+        while data:
             await link.wait_for_delivery()
             if link.cut_rate and self._links.rng.random() < link.cut_rate:
                 writer.write(data[: self._links.rng.randrange(len(data))])
                 raise ConnectionError("cut in the middle")
             writer.write(data)
             await writer.drain()
-            data = b""
+            data = await reader.read(PIECE_BYTES)
         raise ConnectionError("the connection is closed")
 
 

@@ -46,4 +46,5 @@ def outcome_of(reply: Any) -> ReplyOutcome:
     """The outcome that a reply implies."""
     if not isinstance(reply, hiredis.ReplyError):
         return ReplyOutcome(Execution.DONE, reply)
-    return ReplyOutcome(_EXECUTION_OF_ERROR.get(str(reply).partition(" ")[0], Execution.WRONG), str(reply))
+    code, _, _ = str(reply).partition(" ")
+    return ReplyOutcome(_EXECUTION_OF_ERROR.get(code, Execution.WRONG), str(reply))

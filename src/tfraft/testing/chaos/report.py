@@ -15,14 +15,18 @@ from tfraft.version import __version__
 
 def lines_of(result: ChaosResult, skipped: Mapping[str, str]) -> list[str]:
     """The result line by line; `skipped` has the reasons why some faults were not injected."""
-    return [
-        *(f"{name:16}{text}" for name, text in summary_rows(result)),
-        "",
-        *(f"{len(faults):6}  {name:14} {longest(faults)}" for name, faults in by_name(result.injected_faults).items()),
-        *(f"     -  {name:14} skipped: {why}" for name, why in skipped.items()),
-        "",
-        *([f"FAILS: {broken}" for broken in result.broken] or [VERDICT]),
-    ]
+    lines = [f"{name:16}{text}" for name, text in summary_rows(result)]
+    lines.append("")
+    for name, faults in by_name(result.injected_faults).items():
+        lines.append(f"{len(faults):6}  {name:14} {longest(faults)}")
+    for name, why in skipped.items():
+        lines.append(f"     -  {name:14} skipped: {why}")
+    lines.append("")
+    if result.broken:
+        lines += [f"FAILS: {broken}" for broken in result.broken]
+    else:
+        lines.append(VERDICT)
+    return lines
 
 
 def summary_rows(result: ChaosResult) -> list[tuple[str, str]]:
@@ -49,21 +53,21 @@ VERDICT: Final = (
 def by_name(injected_faults: list[RecordedFault]) -> dict[str, list[RecordedFault]]:
     """The faults by name."""
     found: dict[str, list[RecordedFault]] = defaultdict(list)
-    for one in injected_faults:
-        found[one.name].append(one)
+    for fault in injected_faults:
+        found[fault.name].append(fault)
     return dict(sorted(found.items()))
 
 
 def longest(injected_faults: list[RecordedFault]) -> str:
     """The longest of these faults, as text."""
-    one = max(injected_faults, key=lambda one: one.to_s - one.from_s)
-    return f"up to {one.to_s - one.from_s:.1f} s: {one.targets}"
+    fault = max(injected_faults, key=lambda fault: fault.to_s - fault.from_s)
+    return f"up to {fault.to_s - fault.from_s:.1f} s: {fault.targets}"
 
 
 def during(result: ChaosResult) -> str:
     """The faults during the longest gap."""
     gap = result.longest_gap
-    names = [one.name for one in result.injected_faults if one.from_s < gap.to_s and gap.from_s < one.to_s]
+    names = [fault.name for fault in result.injected_faults if fault.from_s < gap.to_s and gap.from_s < fault.to_s]
     return f" ({', '.join(dict.fromkeys(names))})" if names else ""
 
 
@@ -83,8 +87,8 @@ def document_of(result: ChaosResult, skipped: Mapping[str, str]) -> dict[str, An
         "recovery_s": None if result.recovery_s is None else round(result.recovery_s, 3),
         "writes_per_second": result.writes_per_second,
         "faults": [
-            {"name": one.name, "whom": one.targets, "from_s": round(one.from_s, 3), "to_s": round(one.to_s, 3)}
-            for one in result.injected_faults
+            {"name": fault.name, "whom": fault.targets, "from_s": round(fault.from_s, 3), "to_s": round(fault.to_s, 3)}
+            for fault in result.injected_faults
         ],
         "skipped": dict(skipped),
         "broken": list(result.broken),
@@ -95,25 +99,25 @@ def document_of(result: ChaosResult, skipped: Mapping[str, str]) -> dict[str, An
 def page_of(result: ChaosResult, skipped: Mapping[str, str]) -> str:
     """The complete file; `skipped` has the reasons why some faults were not injected."""
     spans = {
-        name: [(one.from_s, one.to_s) for one in injected_faults]
+        name: [(fault.from_s, fault.to_s) for fault in injected_faults]
         for name, injected_faults in by_name(result.injected_faults).items()
     }
     writes = ChartLine("writes", "a", [(second + 0.5, count) for second, count in enumerate(result.writes_per_second)])
     faults = [
-        (one.name, one.targets, f"{one.from_s:.2f} s", f"{one.to_s - one.from_s:.2f} s")
-        for one in result.injected_faults
+        (fault.name, fault.targets, f"{fault.from_s:.2f} s", f"{fault.to_s - fault.from_s:.2f} s")
+        for fault in result.injected_faults
     ]
-    return html(
-        f"tf-raft chaos, seed {result.plan.seed}",
-        [
-            "<h1>tf-raft chaos</h1>",
-            *(f'<p class="bad">{escape(broken)}</p>' for broken in result.broken),
-            "" if result.broken else f"<p>{escape(VERDICT)}</p>",
-            table(("", ""), summary_rows(result)),
-            line_chart("writes per second", [writes], result.elapsed_s, lambda rate: f"{rate:,.0f}"),
-            span_chart("faults over time", spans, result.elapsed_s) if spans else "",
-            table(("fault", "whom", "from", "for"), faults),
-            *(f'<p class="faint">{escape(name)} was skipped: {escape(why)}</p>' for name, why in skipped.items()),
-            f'<p class="faint">tf-raft {__version__}</p>',
-        ],
-    )
+    parts = ["<h1>tf-raft chaos</h1>"]
+    if result.broken:
+        parts += [f'<p class="bad">{escape(broken)}</p>' for broken in result.broken]
+    else:
+        parts.append(f"<p>{escape(VERDICT)}</p>")
+    parts.append(table(("", ""), summary_rows(result)))
+    parts.append(line_chart("writes per second", [writes], result.elapsed_s, lambda rate: f"{rate:,.0f}"))
+    if spans:
+        parts.append(span_chart("faults over time", spans, result.elapsed_s))
+    parts.append(table(("fault", "whom", "from", "for"), faults))
+    for name, why in skipped.items():
+        parts.append(f'<p class="faint">{escape(name)} was skipped: {escape(why)}</p>')
+    parts.append(f'<p class="faint">tf-raft {__version__}</p>')
+    return html(f"tf-raft chaos, seed {result.plan.seed}", parts)

@@ -41,7 +41,8 @@ async def run_chaos(
             group.create_task(stop_after_duration(plan, nemesis, recorder, progress, stop_requested))
 
     progress.begin("founding", 1)
-    return replace(await run_scenario(plan, directory, scenario), interrupted=stop_requested.is_set())
+    result = await run_scenario(plan, directory, scenario)
+    return replace(result, interrupted=stop_requested.is_set())
 
 
 async def run_scenario(plan: ChaosPlan, directory: Path, scenario: Scenario) -> ChaosResult:
@@ -59,7 +60,7 @@ async def run_scenario(plan: ChaosPlan, directory: Path, scenario: Scenario) -> 
                 await asyncio.ensure_future(scenario(cluster, recorder))
                 recovery_s = await measure_recovery_s(cluster, recorder)
             except* Unavailable as errors:
-                broken += map(str, flattened(errors))
+                broken += [str(error) for error in flattened(errors)]
         elapsed_s = recorder.now()
         broken += await final_errors(cluster, recorder)
     return ChaosResult(
@@ -96,10 +97,10 @@ async def under_load(plan: ChaosPlan, cluster: ChaosCluster, recorder: RunRecord
     finally:
         for task in tasks:
             task.cancel()
-        ended = await asyncio.gather(*tasks, return_exceptions=True)
-    for one in ended:
-        if isinstance(one, Exception):
-            raise one
+        results = await asyncio.gather(*tasks, return_exceptions=True)
+    for result in results:
+        if isinstance(result, Exception):
+            raise result
 
 
 async def stop_after_duration(

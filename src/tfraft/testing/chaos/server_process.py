@@ -61,19 +61,11 @@ class ServerProcess:
     async def start(self, launch_options: LaunchOptions = PLAIN, *options: str) -> None:
         """Start the process, with additional `options` this time. It may not be listening yet when this returns."""
         assert not self.is_running, f"{self.server_id} runs"
+        serve = [sys.executable, "-P", "-m", "tfraft", "serve", *self._options, *options]
+        command = [*death_with_parent(), *launch_options.prefix, *serve]
         with self.log.open("ab") as log:
             self._process = await asyncio.create_subprocess_exec(
-                *(
-                    *death_with_parent(),
-                    *launch_options.prefix,
-                    sys.executable,
-                    "-P",
-                    "-m",
-                    "tfraft",
-                    "serve",
-                    *self._options,
-                    *options,
-                ),
+                *command,
                 stdin=DEVNULL,
                 stdout=DEVNULL,
                 stderr=log,
@@ -118,8 +110,10 @@ class ServerProcess:
     def last_log_line(self) -> str:
         """The last line of its log."""
         with suppress(OSError), self.log.open("rb") as log:
-            log.seek(max(0, log.seek(0, os.SEEK_END) - LAST_LINES_BYTES))
-            return log.read().decode(errors="replace").rstrip().rpartition("\n")[2]
+            size = log.seek(0, os.SEEK_END)
+            log.seek(max(0, size - LAST_LINES_BYTES))
+            text = log.read().decode(errors="replace")
+            return text.rstrip().split("\n")[-1]
         return ""
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.errors import Unavailable
-from tfraft.testing.chaos.server_process import LaunchOptions, death_with_parent
+from tfraft.testing.chaos.server_process import death_with_parent
 
 FILE_SYSCALLS: Final = ("pwrite64", "fdatasync", "fsync", "rename", "unlink")
 """The system calls by which a server changes its files; it uses them for nothing else."""
@@ -29,29 +29,13 @@ def strace_obstacle() -> str:
     return "" if trial.returncode == 0 else "this system does not allow tracing processes"
 
 
-def killed_at_syscall(syscall: str, number: int) -> LaunchOptions:
-    """Starts a server so that it is killed when any of its threads makes this call for the n-th time."""
-    action = ("-e", f"trace={syscall}", "-e", f"inject={syscall}:signal=KILL:when={number}")
-    return LaunchOptions(prefix=("strace", "-D", "-f", "-o", os.devnull, *action))
-
-
 @asynccontextmanager
 async def syscall_fault(pid: int, syscall: str, action: str) -> AsyncIterator[None]:
     """During the block, tamper with this call of a process: `error=EIO:when=3`, `delay_exit=50ms`, `signal=KILL`.
 
     Raises Unavailable if the process has already ended."""
-    strace = (
-        "strace",
-        "-f",
-        "-o",
-        os.devnull,
-        "-e",
-        f"trace={syscall}",
-        "-e",
-        f"inject={syscall}:{action}",
-        "-p",
-        str(pid),
-    )
+    tampering = ("-e", f"trace={syscall}", "-e", f"inject={syscall}:{action}")
+    strace = ("strace", "-f", "-o", os.devnull, *tampering, "-p", str(pid))
     tracer = await asyncio.create_subprocess_exec(
         *death_with_parent(), *strace, stdin=DEVNULL, stdout=DEVNULL, stderr=PIPE
     )
