@@ -55,7 +55,7 @@ class Campaign:
         """The rare states that a campaign of this size should have reached, but has not."""
         if self.is_limited or self.seeds < self.full_coverage_seeds:
             return []
-        return [coverage for coverage, count in self.coverage.items() if not count]
+        return [state for state, count in self.coverage.items() if not count]
 
     @property
     def held(self) -> bool:
@@ -78,9 +78,9 @@ def run_seeds(
 
 @contextmanager
 def forked_workers(workers: int) -> Iterator[Executor]:
-    """Start `workers` processes, as copies of this one where the system can make copies.
+    """Start `workers` processes, by forking this one if the system supports that.
 
-    Disables the garbage collection of existing objects in the copies: gRPC would wait forever for threads that do not
+    Disables the garbage collection of existing objects in the workers: gRPC would wait forever for threads that do not
     exist there."""
     executor = worker_pool(workers)
     gc.freeze()
@@ -88,7 +88,7 @@ def forked_workers(workers: int) -> Iterator[Executor]:
         yield executor
     finally:
         gc.unfreeze()
-        executor.shutdown(cancel_futures=True)  # Or it can wait forever for cancelled ones (python/cpython#94440).
+        executor.shutdown(cancel_futures=True)  # Otherwise it may hang on cancelled futures (python/cpython#94440).
 
 
 def run_on(

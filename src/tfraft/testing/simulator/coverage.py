@@ -76,5 +76,5 @@ def empty_coverage() -> Coverage:
 
 def add(total: Coverage, counts: Mapping[RareState, int]) -> None:
     """Add `counts` to `total`."""
-    for coverage, count in counts.items():
-        total[coverage] += count
+    for state, count in counts.items():
+        total[state] += count

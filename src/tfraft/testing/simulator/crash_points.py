@@ -25,8 +25,10 @@ from tfraft.testing.simulator.machine.vfs import CrashMode, PowerCut, VirtualFil
 from tfraft.testing.simulator.violation import Violation
 
 DIRECTORY: Final = Path("/server")
-BEFORE, AFTER = (Configuration.of({"n1": ":1", **more}) for more in ({}, {"n2": ":2"}))
+BEFORE: Final = Configuration.of({"n1": ":1"})
+AFTER: Final = Configuration.of({"n1": ":1", "n2": ":2"})
 CHANGED_AT: Final = 40
+"""The index of the entry that changes the configuration from `BEFORE` to `AFTER`."""
 SNAPSHOTS: Final = {60: 30, 120: 96, 160: 119}
 """The operations at which snapshots are taken, with their indexes. The last two occur during a save."""
 OPERATIONS: Final = 200
@@ -44,13 +46,16 @@ def operations() -> Iterator[Save | Base]:
         term = 1 + number // 25
         if number in SNAPSHOTS:
             index = SNAPSHOTS[number]
-            changed = index >= CHANGED_AT
-            yield Base(index, terms[index - 1], AFTER if changed else BEFORE, CHANGED_AT if changed else 0)
+            if index >= CHANGED_AT:
+                yield Base(index, terms[index - 1], AFTER, CHANGED_AT)
+            else:
+                yield Base(index, terms[index - 1], BEFORE, 0)
         elif number % 25 == 0 and number:
             yield Save(term, "n1" if number % 50 else None)
         else:
             # Occasionally, replace entries of an earlier leader.
-            first = len(terms) - 1 if number % 25 == 1 and number > 30 else len(terms) + 1
+            replaces_entries = number % 25 == 1 and number > 30
+            first = len(terms) - 1 if replaces_entries else len(terms) + 1
             indices = range(first, len(terms) + 2)
             yield Save(term, "n1", first, Entries.from_rows(entry(term, index) for index in indices))
             terms[first - 1 :] = [term] * len(indices)
@@ -107,14 +112,14 @@ class CrashedServer:
             writer = self.snapshots.create(step)
             writer.write(data_of(step), answers.append)
             writer.finish(None, answers.append)
-            refuse_errors(answers)
+            raise_first_error(answers)
             self.state.trim(step, answers.append)
         else:
             self.state.save(step, answers.append)
-        refuse_errors(answers)
+        raise_first_error(answers)
 
 
-def refuse_errors(answers: list[Snapshot | TfRaftError | None]) -> None:
+def raise_first_error(answers: list[Snapshot | TfRaftError | None]) -> None:
     """Raise the first error in `answers`."""
     for answer in answers:
         if isinstance(answer, TfRaftError):
@@ -160,25 +165,31 @@ def check_point(steps: int, mode: CrashMode, luck: int = 0) -> None:
     files.crash(mode, rng.random)
     where = f"after a crash in change {steps} of the disk ({mode.value}), with {done} operations acknowledged"
     server = CrashedServer(files)
-    saved, latest = found(server, where)
+    saved, latest = load_after_crash(server, where)
     if saved not in STATES[done : done + 2]:
         raise Violation("a log returns everything that it has stored", f"{where}: it {ends_at(saved)}")
-    known = max((step.index for step in RUN[:done] if isinstance(step, Base)), default=0)
-    possible = max((step.index for step in RUN[: done + 1] if isinstance(step, Base)), default=0)
-    if (latest.base.index if latest else 0) not in (known, possible):
-        raise Violation("a finished snapshot is not lost", f"{where}: found is {latest}, finished was {known}")
+    finished_index = last_snapshot_index(RUN[:done])
+    interrupted_index = last_snapshot_index(RUN[: done + 1])
+    found_index = latest.base.index if latest else 0
+    if found_index not in (finished_index, interrupted_index):
+        raise Violation("a finished snapshot is not lost", f"{where}: found is {latest}, finished was {finished_index}")
     # The server acts on the recovered state, so no later crash may revert it.
     now = STATES.index(saved, done)
     following = RUN[now : now + 2]
     for step in following:
         server.take(step)
     files.crash(CrashMode.NOTHING, rng.random)
-    again, _ = found(CrashedServer(files), f"{where}, and another power cut")
+    again, _ = load_after_crash(CrashedServer(files), f"{where}, and another power cut")
     if again != STATES[now + len(following)]:
         raise Violation("data is durable once it was read", f"{where}, and another power cut: it {ends_at(again)}")
 
 
-def found(server: CrashedServer, where: str) -> tuple[Saved, Snapshot | None]:
+def last_snapshot_index(steps: list[Save | Base]) -> int:
+    """The index of the last snapshot that these operations take; 0 if they take none."""
+    return max((step.index for step in steps if isinstance(step, Base)), default=0)
+
+
+def load_after_crash(server: CrashedServer, where: str) -> tuple[Saved, Snapshot | None]:
     """The state that a server finds when it starts. Raises Violation if it reports damage after a mere crash."""
     try:
         return server.load()

@@ -37,8 +37,8 @@ def run_on_dask(scheduler: str, seeds: Iterable[int], run: Callable[[int], SeedR
         try:
             client.wait_for_workers(1, timeout=PATIENCE_S)
         except TimeoutError:
-            one_each = "--nworkers -1 --nthreads 1"
-            raise Unavailable(f"{scheduler} has no workers   (dask worker {scheduler} {one_each})") from None
+            options = "--nworkers -1 --nthreads 1"
+            raise Unavailable(f"{scheduler} has no workers   (dask worker {scheduler} {options})") from None
         try:
             with client.get_executor() as workers:
                 yield from run_on(workers, lambda: sum(client.nthreads().values()), seeds, run)

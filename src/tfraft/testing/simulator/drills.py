@@ -1,8 +1,8 @@
 """Drills: one fault at a time in a healthy cluster, each longer than any timeout, with bounds on time and work.
 
 Under random faults, nearly any delay or error has an excuse. In a drill, `checks/service_checker.py` accepts none.
-
-Before the fault, clients begin to wait for a job, a change and a lock. All three come as soon as there is a leader.
+Before the fault, clients begin to wait for a job, a change and a lock. Each of them must get its answer as soon as
+there is a leader again.
 """
 
 from collections.abc import Callable
@@ -30,13 +30,21 @@ from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.world import World
 
 FAULTS: Final = (
-    *(FaultKind.PAUSE, FaultKind.ISOLATE, FaultKind.STALL_DISK) * 2,
-    *(FaultKind.MUTE, FaultKind.DEAF, FaultKind.CRASH, FaultKind.STOP),
+    FaultKind.PAUSE,
+    FaultKind.ISOLATE,
+    FaultKind.STALL_DISK,
+    FaultKind.PAUSE,
+    FaultKind.ISOLATE,
+    FaultKind.STALL_DISK,
+    FaultKind.MUTE,
+    FaultKind.DEAF,
+    FaultKind.CRASH,
+    FaultKind.STOP,
 )
 """Repeated kinds are more likely."""
 CUT_OFF: Final = (FaultKind.MUTE, FaultKind.DEAF, FaultKind.ISOLATE)
 FIRST_AT_S: Final = 2.0
-LEAD_S: Final = 0.3
+HEAD_START_S: Final = 0.3
 """Clients begin to wait this long before the fault, and for at least this long after it."""
 FAULT_S: Final = 7.5
 REST_S: Final = 2.0
@@ -52,7 +60,7 @@ FILLING_WRITES: Final = 14
 LOOK_AGAIN_S: Final = 0.05
 CONGESTION_STEPS: Final = 70
 """How often the delay of a link grows by `LOOK_AGAIN_S`."""
-_FOR_LONG_MS: Final = b"60000"
+_LONG_WAIT_MS: Final = b"60000"
 
 
 @dataclass(slots=True)
@@ -90,11 +98,12 @@ class Drills:
             return
         self._number += 1
         follower = pick(self._draw, [host for host in self._world.hosts.values() if host is not leader])
-        pick(self._draw, DRILLS)(self, leader, follower)
+        drill = pick(self._draw, DRILLS)
+        drill(self, leader, follower)
 
-    def _after_lead(self, action: Callable[[], object], lasts_s: float = FAULT_S + REST_S) -> None:
+    def _schedule(self, action: Callable[[], object], lasts_s: float = FAULT_S + REST_S) -> None:
         """Do `action` soon, if possible during a burst of requests, and then start the next drill."""
-        at_s = self._loop.now + LEAD_S
+        at_s = self._loop.now + HEAD_START_S
         burst_s = self._world.plan.burst_every_s
         if burst_s is not None:
             at_s = (at_s // burst_s + 1) * burst_s + between(self._draw, -0.01, 0.02)
@@ -109,23 +118,23 @@ class Drills:
     def _fail_follower(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         self._fail(follower, pick(self._draw, (*FAULTS, FaultKind.STALL_DISK, FaultKind.STALL_DISK)), follower)
 
-    def _fail(self, victim: SimulatedHost, kind: FaultKind, with_waiters: SimulatedHost) -> None:
-        release = self._start_waiters(with_waiters)
+    def _fail(self, victim: SimulatedHost, kind: FaultKind, waiters_host: SimulatedHost) -> None:
+        release = self._start_waiters(waiters_host)
 
         def strike() -> None:
             if kind in CUT_OFF and victim is not self._world.leader():
-                self._loop.call_later(LET_GO_S, self._check_knows_its_trouble, victim, LET_GO_S)
+                self._loop.call_later(LET_GO_S, self._check_reports_not_ready, victim, LET_GO_S)
             if kind is FaultKind.STALL_DISK and victim is self._world.leader():
                 self._loop.call_later(LOOK_AGAIN_S, self._check_stays_out_of_election, victim)
             self._inject(kind, victim)
             writes = pick(self._draw, (0, FILLING_WRITES, FILLING_WRITES))
             for number in range(writes):
-                self._loop.call_later(LEAD_S * number / writes, self._write)
-            self._loop.call_later(LEAD_S, release)
+                self._loop.call_later(HEAD_START_S * number / writes, self._write)
+            self._loop.call_later(HEAD_START_S, release)
 
-        self._after_lead(strike)
+        self._schedule(strike)
 
-    def _check_knows_its_trouble(self, host: SimulatedHost, after_s: float) -> None:
+    def _check_reports_not_ready(self, host: SimulatedHost, after_s: float) -> None:
         if host.node is not None and self._loop.now < self._world.plan.duration_s:
             status = host.node.status(metrics=False)
             if status.leader_id is not None and not status.is_behind:
@@ -151,7 +160,7 @@ class Drills:
         def transfer() -> None:
             self._world.request_checker.send(leader, TransferLeadership(follower.server_id), lambda answer: release())
 
-        self._after_lead(transfer, REST_S)
+        self._schedule(transfer, REST_S)
 
     def _depose(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         """Let the leader step down in its term, and then keep it busy, as slow stale reads do."""
@@ -166,7 +175,7 @@ class Drills:
             elif self._loop.now < until:
                 self._loop.call_later(LOOK_AGAIN_S, keep_busy, until)
 
-        self._after_lead(strike)
+        self._schedule(strike)
 
     def _congest(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         """Delay the leader's messages to a follower more and more, as a link does that is slower than the writes."""
@@ -186,29 +195,34 @@ class Drills:
                 link.slow_down(LOOK_AGAIN_S)
 
         def end() -> None:
-            self._check_knows_its_trouble(follower, FAULT_S)
+            self._check_reports_not_ready(follower, FAULT_S)
             link.extra_delay_s = 0.0
 
-        self._after_lead(strike, lasts_s)
+        self._schedule(strike, lasts_s)
 
     # --- Clients that wait ---
 
     def _start_waiters(self, host: SimulatedHost) -> Callable[[], None]:
-        """Let clients wait at `host`, and for a lock at the leader. Returns a function that ends their reasons."""
-        queue, key, lock = (b"%b %d" % (name, self._number) for name in (b"jobs", b"awaited", b"awaited lock"))
+        """Let clients wait at `host`, and for a lock at the leader. Returns a function that releases them all."""
+        queue = b"jobs %d" % self._number
+        key = b"awaited %d" % self._number
+        lock = b"awaited lock %d" % self._number
         client = self._send_once(host, (b"BLPOP", queue, b"0"), wait_s=inf)
         leader = self._world.leader()
         assert leader is not None, "a drill starts with a leader"
         others = (
-            self._ask(host, [b"TF.CHANGES", key, b"", b"-1", _FOR_LONG_MS, b"-1"], Consistency.FOLLOWER),
-            self._ask(leader, [b"TF.OWNER", lock, b"0", b"0", _FOR_LONG_MS], Consistency.LINEARIZABLE),
+            self._ask(host, [b"TF.CHANGES", key, b"", b"-1", _LONG_WAIT_MS, b"-1"], Consistency.FOLLOWER),
+            self._ask(leader, [b"TF.OWNER", lock, b"0", b"0", _LONG_WAIT_MS], Consistency.LINEARIZABLE),
         )
         changes = [b"RPUSH", queue, b"job"], [b"SET", key, b"1"], [b"TF.ACQUIRE", lock, b"owner", b"1500", b""]
-        request = ClientRequest(codec.encode(transaction([], list(map(codec.encode, changes)))))
+        request = ClientRequest(codec.encode(transaction([], [codec.encode(words) for words in changes])))
 
         def on_answer(answer: Answer) -> None:
-            for awaited in filter(None, (client.awaited, *others)) if answer.status is AnswerStatus.OK else ():
-                awaited.release(self._loop.now)
+            if answer.status is not AnswerStatus.OK:
+                return
+            for awaited in (client.awaited, *others):
+                if awaited is not None:
+                    awaited.release(self._loop.now)
 
         def release() -> None:
             if (leader := self._world.leader()) is not None and self._service.has_service:
@@ -219,7 +233,7 @@ class Drills:
         return release
 
     def _ask(self, host: SimulatedHost, words: list[bytes], consistency: Consistency) -> Awaited:
-        """Any answer will do: its client would ask again, or look for the leader."""
+        """Send a query that waits. Any answer ends the wait: a real client would retry, or look for the leader."""
         awaited = self._service.sent(words, host, inf)
         assert host.node is not None, "all servers run between drills"
         query = ClientQuery(codec.encode(words), consistency)
@@ -255,16 +269,17 @@ class Drills:
             return
         vars(gateway)["write"] = write_late
         self._send_once(leader, (b"RPUSH", queue, b"job"))
-        self._loop.call_later(LEAD_S, self._send_once, host, (b"BLPOP", queue, b"1"))
+        self._loop.call_later(HEAD_START_S, self._send_once, host, (b"BLPOP", queue, b"1"))
         if crashes:
-            self._loop.call_later(2 * LEAD_S, self._inject, FaultKind.CRASH, host)
+            self._loop.call_later(2 * HEAD_START_S, self._inject, FaultKind.CRASH, host)
         self._loop.call_at(ends_at, check)
         self._loop.call_at(ends_at, self._next)
 
     # --- Slow reads ---
 
     def _new_slow_read(self) -> tuple[SlowRead, Words]:
-        self._slow_reads.append(read := SlowRead(b"slow %d;" % self._number))
+        read = SlowRead(b"slow %d;" % self._number)
+        self._slow_reads.append(read)
         plain = (b"GET", read.key)
         script = (b"EVAL_RO", READ_SCRIPT, b"1", read.key)
         return read, pick(self._draw, (plain, script if has_lua() else plain))
@@ -274,32 +289,35 @@ class Drills:
         _, words = self._new_slow_read()
         python_client = self._world.python_client
         if python_client is not None and self._draw() < 0.4:
-            self._after_lead(partial(python_client.read_slowly, words), SLOW_S + REST_S)
+            self._schedule(partial(python_client.read_slowly, words), SLOW_S + REST_S)
         else:
-            self._after_lead(partial(self._send_once, follower, words), SLOW_S + REST_S)
+            self._schedule(partial(self._send_once, follower, words), SLOW_S + REST_S)
 
     def _read_and_leave(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         """Send such a read through a follower, close the connection, and then crash the leader."""
         read, words = self._new_slow_read()
 
         def send() -> None:
-            self._loop.call_later(between(self._draw, LEAD_S, 2 * LEAD_S), leave, self._send_once(follower, words))
+            delay_s = between(self._draw, HEAD_START_S, 2 * HEAD_START_S)
+            client = self._send_once(follower, words)
+            self._loop.call_later(delay_s, leave, client)
 
         def leave(client: SingleRequest) -> None:
             read.has_client = False
             client.leave()
-            self._loop.call_later(LEAD_S, self._inject, FaultKind.CRASH, leader)
+            self._loop.call_later(HEAD_START_S, self._inject, FaultKind.CRASH, leader)
 
-        self._after_lead(send, 3 * LEAD_S + FAULT_S + REST_S)
+        self._schedule(send, 3 * HEAD_START_S + FAULT_S + REST_S)
 
     def _crash_among_stale_reads(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
         """Crash the leader, and send each other server one slow stale read after another until there is a new one."""
 
         def strike() -> None:
             self._inject(FaultKind.CRASH, leader)
-            for host in (one for one in self._world.hosts.values() if one is not leader):
-                self._service.trouble(host, self._loop.now + FAULT_S + REST_S, leads=False)
-                read(host)
+            for host in self._world.hosts.values():
+                if host is not leader:
+                    self._service.trouble(host, self._loop.now + FAULT_S + REST_S, leads=False)
+                    read(host)
             let_reads_end()
 
         def read(host: SimulatedHost) -> None:
@@ -315,33 +333,47 @@ class Drills:
             elif self._service.is_on:
                 self._loop.call_later(LOOK_AGAIN_S, let_reads_end)
 
-        self._after_lead(strike)
+        self._schedule(strike)
 
     def _on_query(self, server: str, query: bytes) -> None:
         """Keep a server busy that has executed a slow read. Raises Violation if that was needless work."""
         if query == STALE_READ.query:
             self._world.long_commands.compute(self._world.hosts[server], STALE_READ_S)
-        for read in (one for one in self._slow_reads if one.key in query):
+        for read in self._slow_reads:
+            if read.key not in query:
+                continue
             host = self._world.hosts[server]
-            place = server, host.raft.current_term
-            facts = f"{server} executes the read of {read.key!r} in term {place[1]}, after {read.executions}"
-            if place in read.executions:
+            term = host.raft.current_term
+            facts = f"{server} executes the read of {read.key!r} in term {term}, after {read.executions}"
+            if (server, term) in read.executions:
                 self._loop.call_soon(_raise, Violation("a slow request is not repeated at the same leader", facts))
             elif not read.has_client:
                 self._loop.call_soon(_raise, Violation("nothing is repeated for a client that has left", facts))
-            read.executions.append(place)
+            read.executions.append((server, term))
             self._service.busy(self._loop.now + SLOW_S)
             self._world.long_commands.compute(host, SLOW_S)
 
 
 DRILLS: Final = (
-    *(Drills._fail_leader, Drills._fail_follower) * 3,
-    *(Drills._read_slowly, Drills._delay_confirmation) * 2,
-    *(Drills._read_and_leave, Drills._depose, Drills._transfer, Drills._crash_among_stale_reads, Drills._congest),
+    Drills._fail_leader,
+    Drills._fail_follower,
+    Drills._fail_leader,
+    Drills._fail_follower,
+    Drills._fail_leader,
+    Drills._fail_follower,
+    Drills._read_slowly,
+    Drills._delay_confirmation,
+    Drills._read_slowly,
+    Drills._delay_confirmation,
+    Drills._read_and_leave,
+    Drills._depose,
+    Drills._transfer,
+    Drills._crash_among_stale_reads,
+    Drills._congest,
 )
 """Repeated drills are more likely."""
 
 
 def _raise(violation: Violation) -> None:
-    """Within a query, the node would take it for an error of its state machine."""
+    """Raise in an event of its own. Within a query, the node would treat it as an error of its state machine."""
     raise violation

@@ -38,10 +38,12 @@ class RandomChanges:
     def next(self, configuration: Configuration, configuration_index: int, leader: ServerId) -> MembershipChange:
         """A random change, sometimes on condition of the current configuration index, or of an outdated one."""
         request = self._change(configuration, leader)
-        ground = self._draw()
-        if ground < 0.2:
+        chance = self._draw()
+        if chance < 0.2:
             return replace(request, configuration_index=configuration_index)
-        return replace(request, configuration_index=max(configuration_index - 1, 0)) if ground < 0.25 else request
+        if chance < 0.25:
+            return replace(request, configuration_index=max(configuration_index - 1, 0))
+        return request
 
     def _change(self, configuration: Configuration, leader: ServerId) -> MembershipChange:
         voters = configuration.ids
@@ -54,16 +56,19 @@ class RandomChanges:
             # An error of the operator: ids cannot be reused.
             return AddServer(pick(self._draw, configuration.removed))
         if kind < 0.35:
-            return self._several(configuration)
+            return self._replace_several(configuration)
         if kind < 0.55 and learners:
             learner = pick(self._draw, learners)
             return RemoveServer(learner) if self._draw() < 0.3 else AddServer(learner)
-        if len(voters) <= self._fewest_voters or (len(voters) < self._most_voters and self._draw() < 0.5):
+        must_grow = len(voters) <= self._fewest_voters
+        may_grow = len(voters) < self._most_voters
+        if must_grow or (may_grow and self._draw() < 0.5):
             server = self._newcomer()
             return AddServer(server, server, learner=self._draw() < 0.4, force=self._draw() < 0.2)
-        return RemoveServer(leader if self._draw() < 0.3 else pick(self._draw, voters), force=self._draw() < 0.2)
+        leaving = leader if self._draw() < 0.3 else pick(self._draw, voters)
+        return RemoveServer(leaving, force=self._draw() < 0.2)
 
-    def _several(self, configuration: Configuration) -> ChangeServers:
+    def _replace_several(self, configuration: Configuration) -> ChangeServers:
         """Replace one to three voters with about as many others."""
         voters = dict(configuration.voters)
         replaced = sample(self._draw, sorted(voters), 1 + int(self._draw() * 3))
@@ -74,4 +79,5 @@ class RandomChanges:
         newcomers: set[ServerId] = set()
         while len(newcomers) < wanted:
             newcomers.add(self._newcomer())
-        return ChangeServers(tuple(sorted({**kept, **{server: server for server in newcomers}}.items())))
+        new_voters = kept | {server: server for server in newcomers}
+        return ChangeServers(tuple(sorted(new_voters.items())))

@@ -74,7 +74,7 @@ def has(plan: Plan, feature: str) -> bool:
 
 
 def with_whole_servers(plan: Plan) -> Plan:
-    """`plan` with Redis ports like those of `tf-raft serve`, and with less of what only takes time."""
+    """`plan` with Redis ports like those of `tf-raft serve`, and with fewer heartbeats and clients, for speed."""
     draw = RandomStreams(plan.seed).stream("mix", "servers")
     config = plan.config
     heartbeat_s = max(config.heartbeat_interval_s, min(SHORTEST_HEARTBEAT_S, config.election_timeout_s / 2))
@@ -111,15 +111,18 @@ def with_drawn_clients(plan: Plan) -> Plan:
         plan = replace(plan, config=config, latency_s=0.005, redis_clients=6 - plan.script_clients)
     if has(plan, "bursts") or has(plan, "overlap"):
         plan = replace(plan, burst_every_s=between(draw, 1.5, 3.0))
-    plan = with_migrations(plan) if has(plan, "migrations") else plan
-    plan = with_locks(plan) if has(plan, "locks") else plan
-    plan = with_watch(plan) if has(plan, "watch") else plan
+    if has(plan, "migrations"):
+        plan = with_migrations(plan)
+    if has(plan, "locks"):
+        plan = with_locks(plan)
+    if has(plan, "watch"):
+        plan = with_watch(plan)
     return replace(
         plan,
-        queue_clients=3 * has(plan, "queues"),
+        queue_clients=3 if has(plan, "queues") else 0,
         has_races=has(plan, "races"),
         has_python_client=has(plan, "python"),
-        redis_programs=2 * has(plan, "Redis programs"),
+        redis_programs=2 if has(plan, "Redis programs") else 0,
     )
 
 
@@ -133,9 +136,13 @@ def with_drawn_faults(plan: Plan) -> Plan:
     if has(plan, "outage"):
         draw = RandomStreams(plan.seed).stream("mix", "outage")
         plan = replace(plan, outage=pick(draw, (FaultKind.PAUSE, FaultKind.CRASH_ALL)))
-    plan = with_upgrades(plan) if has(plan, "upgrades") else plan
-    plan = with_shortages(plan) if has(plan, "shortages") else plan
-    return with_long_commands(plan) if has(plan, "long commands") else plan
+    if has(plan, "upgrades"):
+        plan = with_upgrades(plan)
+    if has(plan, "shortages"):
+        plan = with_shortages(plan)
+    if has(plan, "long commands"):
+        plan = with_long_commands(plan)
+    return plan
 
 
 def with_limits_only(plan: Plan) -> Plan:
@@ -210,11 +217,14 @@ def with_healthy_cluster(plan: Plan) -> Plan:
 def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, may_drill: bool = True) -> Plan:
     """`plan` with the mix of its seed. The arguments leave out parts of it."""
     plan = with_whole_servers(plan)
-    plan = with_drawn_clients(plan) if draws_clients else plan
+    if draws_clients:
+        plan = with_drawn_clients(plan)
     if not draws_faults:
         return plan
     if may_drill and plan.servers >= 3 and has(plan, "drills"):
         return with_drills(plan)
     if may_drill and has(plan, "overload"):
         return with_overload(plan)
-    return with_limits_only(plan) if may_drill and has(plan, "calm") else with_drawn_faults(plan)
+    if may_drill and has(plan, "calm"):
+        return with_limits_only(plan)
+    return with_drawn_faults(plan)

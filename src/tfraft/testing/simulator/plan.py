@@ -127,8 +127,10 @@ class Plan:
     loss: float
     duplication: float
     zombies: float
+    """The probability that a copy of a message arrives seconds later."""
     fault_every_s: dict[FaultKind, float]
     strike_chance: dict[Trigger, float]
+    """The probability that each kind of event triggers a fault."""
     change_every_s: float | None
     """The average time between membership changes; None if there are none."""
     transfer_every_s: float | None
@@ -149,6 +151,7 @@ class Plan:
     """The number of clients that only read. They continue when writes are impossible."""
     think_time_s: float
     patience_s: float
+    """The timeout of a client's request."""
     encode_messages: bool
     unary_calls: bool
     """Whether each message is a unary call, whose reply is returned by the call or lost."""
@@ -209,13 +212,15 @@ class Plan:
     def is_peaceful(self) -> bool:
         """Whether there are no faults, and no operator or priority replaces the leader. With a shorter election
         timeout than the default, the first notice of a busy server may be too late."""
-        operators = self.change_every_s, self.transfer_every_s, self.upgrade_every_s
-        has_usual_timeouts = self.config.election_timeout_s >= RaftConfig().election_timeout_s
-        return has_usual_timeouts and not (self.allowed or self.priorities or any(operators))
+        if self.allowed or self.priorities:
+            return False
+        if self.change_every_s or self.transfer_every_s or self.upgrade_every_s:
+            return False
+        return self.config.election_timeout_s >= RaftConfig().election_timeout_s
 
     @property
     def has_memory_limit(self) -> bool:
-        """Whether leaders execute commands that expand on a draft first."""
+        """Whether servers have a memory limit. Leaders then try commands that may add much data on a draft first."""
         return self.has_whole_servers and self.shortage_every_s is not None
 
     def near_a_burst(self, at_s: float, draw: Draw) -> float:
@@ -236,6 +241,12 @@ def draw_plan(seed: int, servers: int | None = None, duration_s: float = 60.0) -
     def draw(name: str) -> Draw:
         return streams.stream("plan", name)
 
+    def is_enabled(name: str, probability: float) -> bool:
+        return draw(f"{name}?")() < probability
+
+    def interval_if_enabled(name: str, probability: float, low_s: float, high_s: float) -> float | None:
+        return between(draw(name), low_s, high_s) if is_enabled(name, probability) else None
+
     config = draw_config(streams, pick(draw("timeout"), ELECTION_TIMEOUTS_S))
     return Plan(
         seed=seed,
@@ -248,13 +259,13 @@ def draw_plan(seed: int, servers: int | None = None, duration_s: float = 60.0) -
         loss=sometimes(draw("loss"), 0.5, 0.005, 0.1),
         duplication=sometimes(draw("duplication"), 0.5, 0.005, 0.1),
         zombies=sometimes(draw("zombies"), 0.6, 0.01, 0.06),
-        fault_every_s={kind: between(draw(kind), 6.0, 30.0) for kind in FaultKind if draw(f"{kind}?")() < 0.5},
-        strike_chance={trigger: between(draw(trigger), 0.1, 0.5) for trigger in Trigger if draw(f"{trigger}?")() < 0.5},
-        change_every_s=between(draw("change"), 2.0, 10.0) if draw("change?")() < 0.6 else None,
-        transfer_every_s=between(draw("transfer"), 1.0, 10.0) if draw("transfer?")() < 0.5 else None,
+        fault_every_s={kind: between(draw(kind), 6.0, 30.0) for kind in FaultKind if is_enabled(kind, 0.5)},
+        strike_chance={trigger: between(draw(trigger), 0.1, 0.5) for trigger in Trigger if is_enabled(trigger, 0.5)},
+        change_every_s=interval_if_enabled("change", probability=0.6, low_s=2.0, high_s=10.0),
+        transfer_every_s=interval_if_enabled("transfer", probability=0.5, low_s=1.0, high_s=10.0),
         redis_clients=pick(draw("redis clients"), (0, 0, 2, 4)),
-        backup_every_s=between(draw("backup"), 0.5, 5.0) if draw("backup?")() < 0.5 else None,
-        priorities=draw("priorities?")() < 0.3,
+        backup_every_s=interval_if_enabled("backup", probability=0.5, low_s=0.5, high_s=5.0),
+        priorities=is_enabled("priorities", 0.3),
         fewest_voters=pick(draw("fewest"), (1, 2, 3, 3)),
         clock_rates=draw_clocks(draw("clocks"), config),
         turn_delay_s=pick(draw("turn"), (0.00005, 0.0005, 0.003)),
@@ -274,8 +285,14 @@ def draw_plan(seed: int, servers: int | None = None, duration_s: float = 60.0) -
 
 def draw_workloads(streams: RandomStreams) -> tuple[Workload, ...]:
     """The register workload, and a random selection of the others."""
-    others = [one for one in Workload if one not in (Workload.REGISTER, Workload.SCRIPTS, Workload.OBJECTS)]
-    return Workload.REGISTER, *(one for one in others if streams.stream("workload?", one)() < OTHER_WORKLOAD)
+    chosen = [Workload.REGISTER]
+    for workload in Workload:
+        if workload in (Workload.REGISTER, Workload.SCRIPTS, Workload.OBJECTS):
+            continue
+        draw = streams.stream("workload?", workload)
+        if draw() < OTHER_WORKLOAD:
+            chosen.append(workload)
+    return tuple(chosen)
 
 
 def with_upgrades(plan: Plan) -> Plan:

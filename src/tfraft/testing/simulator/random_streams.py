@@ -28,7 +28,8 @@ class RandomStreams:
         draw = self._streams.get((kind, entity))
         if draw is None:
             # A generator with its own seed is as independent as hashing each number, and takes only 30 ns.
-            draw = self._streams[kind, entity] = Random(self.key(kind, entity)).random
+            draw = Random(self.key(kind, entity)).random
+            self._streams[kind, entity] = draw
         return draw
 
     def fix(self, kind: str, entity: str, number: float) -> None:

@@ -7,6 +7,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.state import RaftState
+from tfraft.record import record
 from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.checks.request_checker import CheckedRequest
 from tfraft.testing.simulator.clients.operations import KEYS, ClientOperation, read_of, write_of
@@ -46,10 +47,9 @@ class Prober:
         self._sender.loss = 0.0
         self._draw = world.streams.stream("prober")
         plan = world.plan
-        has_redis_clients = bool(
-            plan.redis_clients or plan.script_clients or plan.redis_programs or plan.has_python_client
-        )
-        self._final_reads = final_reads(world.plan.workloads) + list(FINAL_READS) * has_redis_clients
+        self._final_reads = final_reads(plan.workloads)
+        if plan.redis_clients or plan.script_clients or plan.redis_programs or plan.has_python_client:
+            self._final_reads += FINAL_READS
         self._tries = 0
         self._target: ServerId = ""
         self._attempt()
@@ -80,7 +80,9 @@ class Prober:
 
     def _ended(self, outcome: AttemptOutcome, hint: ServerId) -> None:
         if outcome is AttemptOutcome.DONE:
-            self.has_written |= self.done % 2 == 1
+            was_write = self.done % 2 == 1
+            if was_write:
+                self.has_written = True
             self.done += 1
         else:
             self._target = hint
@@ -107,31 +109,34 @@ def recover(world: World) -> None:
     for client in world.clients:
         client.stop()
     prober = Prober(world)
-    patience_s = max(
-        PATIENCE_TIMEOUTS * world.plan.config.election_timeout_s, PATIENCE_S * world.plan.has_whole_servers
-    )
-    repaired_at = moved_at = world.loop.now
-    position: tuple[int, ...] = ()
+    patience_s = PATIENCE_TIMEOUTS * world.plan.config.election_timeout_s
+    if world.plan.has_whole_servers:
+        patience_s = max(patience_s, PATIENCE_S)
+    repaired_at = world.loop.now
+    progressed_at = world.loop.now
+    progress: RecoveryProgress | None = None
     within_s = WRITES_WITHIN_S
-    while fault := what_is_missing(world, prober):
+    while missing := what_is_missing(world, prober):
         world.loop.run(world.loop.now + STEP_S)
         if any(host.running and host.raft.receiving is not None for host in world.hosts.values()):
             within_s = WRITES_AFTER_SNAPSHOT_S
         if not prober.has_written and world.loop.now > repaired_at + within_s:
-            raise Violation("writes succeed after all faults are repaired", f"{fault}, after {within_s:g} s")
-        before = position
-        position = position_of(world, prober)
-        if position != before:
-            moved_at = world.loop.now
-        if world.loop.now - moved_at > patience_s:
-            raise Violation("the cluster recovers", f"{fault}, {patience_s:g} s after the last progress")
+            raise Violation("writes succeed after all faults are repaired", f"{missing}, after {within_s:g} s")
+        before = progress
+        progress = progress_of(world, prober)
+        if progress != before:
+            progressed_at = world.loop.now
+        if world.loop.now - progressed_at > patience_s:
+            raise Violation("the cluster recovers", f"{missing}, {patience_s:g} s after the last progress")
 
 
 def run_outage(world: World, kind: FaultKind) -> None:
     """Freeze or crash all servers for `OUTAGE_S`, while the Python client and the Redis clients continue."""
     loop = world.loop
     draw = world.streams.stream("outage")
-    loop.run(max(loop.now, world.plan.near_a_burst(loop.now + between(draw, *AROUND_OUTAGE_S), draw)))
+    planned_at = loop.now + between(draw, *AROUND_OUTAGE_S)
+    begins_at = world.plan.near_a_burst(planned_at, draw)
+    loop.run(max(loop.now, begins_at))
     world.record_fault(PlannedFault(kind, tuple(world.hosts), OUTAGE_S))
     for host in world.hosts.values():
         if kind is FaultKind.PAUSE:
@@ -152,16 +157,31 @@ def quorum_is_lost(world: World) -> bool:
     furthest = max(running, key=lambda raft: (raft.log.last_term, raft.log.last_index))
     voters = furthest.configuration
     disks = world.disks
-    whole = [voter for voter in voters.ids if voters.is_voter(voter, disks[voter].incarnation)]
-    return not is_quorum(voters, whole)
+    with_disk = [voter for voter in voters.ids if voters.is_voter(voter, disks[voter].incarnation)]
+    return not is_quorum(voters, with_disk)
 
 
-def position_of(world: World, prober: Prober) -> tuple[int, ...]:
-    """The progress of the recovery. There is progress if any of these values changes."""
+@record
+class RecoveryProgress:
+    """The state of the recovery. There is progress if any of these values changes."""
+
+    successful_probes: int
+    entries_on_disks: int
+    received_snapshot_bytes: int
+    unanswered_requests: int
+
+
+def progress_of(world: World, prober: Prober) -> RecoveryProgress:
+    """The current state of the recovery."""
     entries = sum(disk.last_index for disk in world.disks.values())
     running = [host.raft for host in world.hosts.values() if host.running]
     received = sum(raft.receiving.written for raft in running if raft.receiving is not None)
-    return prober.done, entries, received, len(waiting_at_members(world))
+    return RecoveryProgress(
+        successful_probes=prober.done,
+        entries_on_disks=entries,
+        received_snapshot_bytes=received,
+        unanswered_requests=len(waiting_at_members(world)),
+    )
 
 
 def what_is_missing(world: World, prober: Prober) -> str:
@@ -173,9 +193,9 @@ def what_is_missing(world: World, prober: Prober) -> str:
         return "there is no leader"
     if waiting := waiting_at_members(world):
         return f"{len(waiting)} requests have no answer, such as {waiting[0].request} at {waiting[0].host.server_id}"
-    clients = (client for client in world.clients if isinstance(client, RedisClient | PythonClient))
-    if unanswered := next(filter(None, (client.what_is_missing() for client in clients)), ""):
-        return unanswered
+    for client in world.clients:
+        if isinstance(client, RedisClient | PythonClient) and (unanswered := client.what_is_missing()):
+            return unanswered
     if leader.has_deadlines:  # The longest time limit is 2 s.
         return "a key has outlived its time limit"
     if tickets := list(leader.service.store.served_tickets):
@@ -185,14 +205,19 @@ def what_is_missing(world: World, prober: Prober) -> str:
     if unfinished := world.upgrades.what_is_missing(leader):
         return unfinished
     members = [world.hosts[member] for member in leader.raft.configuration.members]
-    behind = next(filter(None, (difference(leader, member) for member in members)), "")
-    return behind or next(filter(None, (difference_of_state(leader, member) for member in members)), "")
+    for member in members:
+        if log_difference := difference(leader, member):
+            return log_difference
+    for member in members:
+        if state_difference := difference_of_state(leader, member):
+            return state_difference
+    return ""
 
 
 def waiting_at_members(world: World) -> list[CheckedRequest]:
     """The unanswered requests on members of the cluster.
 
-    Removed servers no longer receive messages, and cannot know what happened to their entries."""
+    Removed servers no longer receive messages, so their requests may never be answered."""
     leader = world.leader()
     members = leader.raft.configuration.members if leader is not None else ()
     return [pending for pending in world.request_checker.unanswered() if pending.host.server_id in members]

@@ -24,6 +24,7 @@ from tfraft.testing.simulator.coverage import Coverage
 from tfraft.testing.simulator.drills import Drills
 from tfraft.testing.simulator.plan import Plan, Schedule, Workload, draw_plan
 from tfraft.testing.simulator.recovery import quorum_is_lost, recover
+from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.small_limits import limits_of
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
@@ -63,7 +64,8 @@ def run_seed(seed: int, servers: int | None = None, duration_s: float = 60.0, tr
 
 def run_plan(plan: Plan, trace: Trace) -> SeedResult:
     """Run a plan. Raises PackageMissing if it has scripts, and Lua is missing."""
-    if (Workload.SCRIPTS in plan.workloads or plan.script_clients or plan.has_races) and not has_lua():
+    needs_lua = Workload.SCRIPTS in plan.workloads or plan.script_clients or plan.has_races
+    if needs_lua and not has_lua():
         raise PackageMissing("this run has Lua scripts, which need the Python package lupa: run `pip install lupa`")
     world = World(plan, trace)
     violation = None
@@ -73,6 +75,9 @@ def run_plan(plan: Plan, trace: Trace) -> SeedResult:
     except Violation as broken:
         violation = broken
         trace.broken(world.loop.now, broken)
+    history: tuple[Operation, ...] = ()
+    if violation is not None and violation.rule == LINEARIZABILITY:
+        history = tuple(for_linearizability_check(world.history.operations))
     return SeedResult(
         seed=plan.seed,
         violation=violation,
@@ -82,9 +87,7 @@ def run_plan(plan: Plan, trace: Trace) -> SeedResult:
         injected=tuple(world.fault_injector.injected),
         coverage=world.coverage,
         checksum=trace.checksum,
-        history=tuple(for_linearizability_check(world.history.operations))
-        if violation is not None and violation.rule == LINEARIZABILITY
-        else (),
+        history=history,
     )
 
 
@@ -127,14 +130,14 @@ def check_jobs(world: World) -> None:
     if leader is None or quorum_is_lost(world):
         return
     if world.python_workers is not None:
-        world.python_workers.check(strings_in(leader.query(codec.encode([b"LRANGE", QUEUE, b"0", b"-1"]))))
+        world.python_workers.check(jobs_in(leader, QUEUE))
     if world.plan.queue_clients:
-        queries = (codec.encode([b"LRANGE", queue, b"0", b"-1"]) for queue in ALL_QUEUES)
-        world.jobs.check([job for query in queries for job in strings_in(leader.query(query))])
+        world.jobs.check([job for queue in ALL_QUEUES for job in jobs_in(leader, queue)])
 
 
-def strings_in(reply: bytes) -> list[bytes]:
-    """The strings in an array."""
+def jobs_in(host: SimulatedHost, queue: bytes) -> list[bytes]:
+    """The jobs that are in `queue` on this server."""
+    reply = host.query(codec.encode([b"LRANGE", queue, b"0", b"-1"]))
     members = replies.parse(reply)
     assert isinstance(members, list), "LRANGE returns an array"
     return [member for member in members if isinstance(member, bytes)]

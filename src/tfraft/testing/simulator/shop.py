@@ -1,4 +1,4 @@
-"""A replicated object with an old and a new class, and what its migration gives on dicts, sets and lists."""
+"""A replicated object with an old and a new class, and the result of its migration in plain Python."""
 
 from collections.abc import MutableMapping, MutableSequence, MutableSet
 from dataclasses import dataclass
@@ -35,7 +35,7 @@ class OldShop(ReplicatedBase, name="Shop"):
 
 @dataclass
 class Price:
-    """What has become of a number and of a member of a set."""
+    """The new form of a price. It merges the old fields `prices` and `offers`."""
 
     cents: int
     is_offer: bool

@@ -110,7 +110,7 @@ class _Search:
             self.breaks(plan)
 
     def cut(self) -> None:
-        """End the run just after the violation. If that occurs during the recovery, end the run before it earlier."""
+        """End the run just after the violation. If that occurs during the recovery, halve the duration instead."""
         self.attempt(replace(self.plan, duration_s=min(self.plan.duration_s, self.report.at_s + AFTERWARDS_S)))
         while self.report.at_s > self.plan.duration_s:
             if not self.breaks(replace(self.plan, duration_s=self.plan.duration_s / 2)):

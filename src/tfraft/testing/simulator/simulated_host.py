@@ -86,6 +86,7 @@ class SimulatedHost:
         self.awake_since = 0.0
         """When the node was started or last resumed."""
         self.heard: HeardAnswers = {}
+        """The latest answers of other nodes to the questions of this one."""
         self.resets_at: list[float] = []
         """When the network has reset a connection on which the node forwarded requests."""
         self._loop = loop
@@ -194,15 +195,16 @@ class SimulatedHost:
         self.heard = {}
         self.shutdown = SimulatedShutdown(self, self._loop)
         run = partial(self._run, self.life)
-        delays = (self._time_of(kind, self._plan.turn_delay_s) for kind in ("turn", "task"))
-        turn_delay, task_delay = delays
+        turn_delay = self._random_duration("turn", self._plan.turn_delay_s)
+        task_delay = self._random_duration("task", self._plan.turn_delay_s)
         self._tasks = TaskLoop(self._loop, self._rate, turn_delay, run, task_delay)
         self.processor = self._tasks.processor
         self._open(run)
         try:
             self.node = self._new_node(cast(Any, self._tasks))
         except Exception as error:
-            if self.is_upgraded or self._plan.upgrade_every_s is None or not isinstance(error, ForeignData):
+            may_be_rollback = self._plan.upgrade_every_s is not None and not self.is_upgraded
+            if not (may_be_rollback and isinstance(error, ForeignData)):
                 raise Violation("a node starts from its disk", f"{self.server_id}: {error!r}") from error
             # The cluster version has moved on, so the operator gives up the rollback.
             self._close()
@@ -231,17 +233,17 @@ class SimulatedHost:
 
     @property
     def versions(self) -> Versions:
-        """What the node says in a handshake. Only while it is running."""
+        """The versions that the node sends in a handshake. Only while it is running."""
         return Versions(self.service.version.logged, self.service.version.own.newest)
 
-    def _time_of(self, kind: str, mean_s: float) -> Callable[[], float]:
+    def _random_duration(self, kind: str, mean_s: float) -> Callable[[], float]:
         return partial(about, self._stream(kind), mean_s)
 
     def _open(self, run: Run) -> None:
         """Open the disk for this life: the simulated one, or real files on a virtual disk."""
         survives = self._stream("survives")
-        save_time = self._time_of("save", self._plan.save_time_s)
-        piece_time = self._time_of("snapshot", self._plan.save_time_s)
+        save_time = self._random_duration("save", self._plan.save_time_s)
+        piece_time = self._random_duration("snapshot", self._plan.save_time_s)
         damaged = self._stream("damaged snapshot")
 
         def is_damaged() -> bool:
@@ -251,9 +253,11 @@ class SimulatedHost:
             self._state = SimulatedState(self.disk, self._loop, run, save_time, survives)
             self._snapshots = SimulatedSnapshots(self.disk, self._loop, run, piece_time, survives, is_damaged)
         else:
-            device = self.disk, self._device, self._loop, run
-            state = self._state = RealState(*device, save_time, self._stream("power"))
-            self._snapshots = RealSnapshots(*device, piece_time, self._stream("power"), is_damaged, state)
+            power = self._stream("power")
+            self._state = RealState(self.disk, self._device, self._loop, run, save_time, power)
+            self._snapshots = RealSnapshots(
+                self.disk, self._device, self._loop, run, piece_time, power, is_damaged, self._state
+            )
 
     def _new_node(self, loop: Any) -> RaftNode:
         """A node with the state from the disk."""
@@ -286,7 +290,8 @@ class SimulatedHost:
         resources = None
         if self._plan.shortage_every_s is not None:
             gauge = SimulatedGauge(self.disk, self._machine.store)
-            resources = Resources(gauge, max_memory_bytes=PLENTY_BYTES * self._plan.has_memory_limit)
+            max_memory_bytes = PLENTY_BYTES if self._plan.has_memory_limit else 0
+            resources = Resources(gauge, max_memory_bytes=max_memory_bytes)
         script_server = ScriptServer(
             publish=partial(self._state_machine_checker.messages.publish, self.server_id),
             on_command=self.processor.on_command_of_script,
@@ -301,7 +306,10 @@ class SimulatedHost:
         return Equipment(objects=objects, resources=resources, script_server=script_server, start_migration=start)
 
     def _priority(self) -> int:
-        return int(3 * self._streams.stream("priority", self.server_id)()) if self._plan.priorities else 0
+        if not self._plan.priorities:
+            return 0
+        draw = self._stream("priority")
+        return int(3 * draw())
 
     def _snapshot_index(self) -> int:
         assert self.disk.snapshot is not None
@@ -385,7 +393,8 @@ class SimulatedHost:
 
     def serve(self, server: Any, loop: TaskLoop) -> None:
         """Connect the node to `server`, whose tasks run on `loop`. Both are drained when the node stops."""
-        cast(Any, self.node)._server = self.redis_server = server
+        cast(Any, self.node)._server = server
+        self.redis_server = server
         self._redis_tasks = loop
 
     def new_loop(self) -> TaskLoop:
@@ -472,7 +481,7 @@ class SimulatedHost:
             self._end(self._ended, kind)
 
     def _end(self, reason: EventKind, event: str) -> None:
-        """Process that the node has ended because of an error or its removal, during this kind of event."""
+        """Handle the end of the node because of an error or its removal, during this kind of event."""
         self._ended = None
         self.has_given_up = reason is EventKind.STORAGE_FAILED and event == "timer"
         if self.has_given_up and self._had_leader_at_end:
@@ -512,30 +521,30 @@ class SimulatedShutdown:
         """Record since when there is another leader and no open request. Must be called after each event."""
         host = self._host
         raft = self._host.raft
-        is_followed = raft.role is not Role.LEADER and raft.leader_id is not None
+        has_other_leader = raft.role is not Role.LEADER and raft.leader_id is not None
         redis = host.redis_server
         has_clients = redis is not None and (redis.connections or redis.state.blocked_clients.reports.unanswered)
-        if not is_followed or has_clients or has_open_requests(raft):
+        if not has_other_leader or has_clients or has_open_requests(raft):
             self._idle_since = None
         elif self._idle_since is None:
             self._idle_since = host.clock
 
-    def _schedule_halt(self, began: float, led: bool) -> None:
+    def _schedule_halt(self, began_at: float, was_leader: bool) -> None:
         # Stop the node in a separate event.
-        self._loop.call_soon(self._halt, self._host.life, began, led)
+        self._loop.call_soon(self._halt, self._host.life, began_at, was_leader)
 
-    def _halt(self, life: int, began: float, led: bool) -> None:
+    def _halt(self, life: int, began_at: float, was_leader: bool) -> None:
         """Stop the node after it has been drained, or after the timeout. Waiting requests are answered."""
         host = self._host
         if life != host.life or host.node is None:
             return
         if host.paused:
-            self._loop.call_later(LOOK_AGAIN_S, self._halt, life, began, led)
+            self._loop.call_later(LOOK_AGAIN_S, self._halt, life, began_at, was_leader)
             return
         if self._idle_since is not None and min(host.clock - self._idle_since, host.awake_s) > MOST_IDLE_S:
             raise Violation(
                 "a server does not delay its shutdown without a reason", f"{host.server_id} is still running"
             )
-        self.has_drained = host.raft.leader_id is not None and host.clock - began < DRAIN_S
-        self.has_transferred_leadership = self.has_drained and led and host.raft.role is not Role.LEADER
+        self.has_drained = host.raft.leader_id is not None and host.clock - began_at < DRAIN_S
+        self.has_transferred_leadership = self.has_drained and was_leader and host.raft.role is not Role.LEADER
         host.halt()

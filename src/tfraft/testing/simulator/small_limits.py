@@ -1,4 +1,4 @@
-"""Shrinks limits that are no settings, so that the few short requests of a run reach them, as a heavy load would."""
+"""Shrinks hard-coded limits, so that the few short requests of a run reach them, as a heavy load would."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -47,7 +47,9 @@ SMALL_LIMITS: Final[tuple[tuple[ModuleType, str, float], ...]] = (
     (reply_queue, "FIRST_WRITE_WINDOW", 2),
 )
 _SHARES: Final = {session: 0.8, client_session: 0.25}
-"""Full sessions hide the most bugs, and a client that changes its sessions often would escape from them."""
+"""The probability that a limit of these modules is shrunk, instead of 0.5.
+
+Most bugs are found with full sessions, which a client never reaches if it changes its session often."""
 _ONE_RUN: Final = RLock()
 """The limits are those of the whole process, and a worker of Dask may have several threads."""
 
@@ -56,17 +58,20 @@ _ONE_RUN: Final = RLock()
 def limits_of(plan: Plan) -> Iterator[None]:
     """Shrink about half of the limits within the block, if the plan has small ones."""
     draw = RandomStreams(plan.seed).stream("small limits")
-    chosen = [limit for limit in SMALL_LIMITS if plan.has_small_limits and draw() < _SHARES.get(limit[0], 0.5)]
+    chosen = []
     if plan.has_small_limits:
+        for module, name, value in SMALL_LIMITS:
+            if draw() < _SHARES.get(module, 0.5):
+                chosen.append((module, name, value))
         chosen.append((snapshots, "MIN_ROOM_BYTES", 1))  # The setting snapshot_log_bytes then decides about pacing.
     if any(module is session for module, _, _ in chosen):  # A batch that is cut short is padded to that limit.
         chosen.append((scripts, "SHARED_BYTES", 200))
     with _ONE_RUN:
         usual = [(module, name, getattr(module, name)) for module, name, _ in chosen]
         try:
-            for limit in chosen:
-                setattr(*limit)
+            for module, name, value in chosen:
+                setattr(module, name, value)
             yield
         finally:
-            for limit in usual:
-                setattr(*limit)
+            for module, name, value in usual:
+                setattr(module, name, value)

@@ -55,13 +55,14 @@ class SessionExpiryModel:
         self._timeout_ms = 0
 
     def opened(self, data: bytes, outcome: Outcome, time_ms: int) -> str:
-        """Record that a session was opened at this log time. Always correct."""
+        """Record that a session was opened at this log time. Returns no error, as that is always allowed."""
         registration = Registration.decode(data)
         self._timeout_ms = registration.timeout_ms
-        self._end_old_ones(time_ms)
+        self._expire_sessions(time_ms)
         self._used_at_ms[int(outcome.response)] = time_ms
         while len(self._used_at_ms) > registration.max_sessions:
-            del self._used_at_ms[next(iter(self._used_at_ms))]
+            least_recently_used = next(iter(self._used_at_ms))
+            del self._used_at_ms[least_recently_used]
         return ""
 
     def used(self, data: bytes, outcome: Outcome, time_ms: int) -> str:
@@ -69,7 +70,7 @@ class SessionExpiryModel:
         client_id = CommandEnvelope.decode(data).client_id
         if not client_id:
             return ""
-        self._end_old_ones(time_ms)
+        self._expire_sessions(time_ms)
         is_open = client_id in self._used_at_ms
         is_found = outcome.kind is not OutcomeKind.EXPIRED
         if is_open is not is_found:
@@ -79,9 +80,11 @@ class SessionExpiryModel:
             self._used_at_ms[client_id] = time_ms
         return ""
 
-    def _end_old_ones(self, time_ms: int) -> None:
-        is_over = time_ms - self._timeout_ms
-        self._used_at_ms = {client_id: at_ms for client_id, at_ms in self._used_at_ms.items() if at_ms >= is_over}
+    def _expire_sessions(self, time_ms: int) -> None:
+        oldest_allowed_ms = time_ms - self._timeout_ms
+        self._used_at_ms = {
+            client_id: at_ms for client_id, at_ms in self._used_at_ms.items() if at_ms >= oldest_allowed_ms
+        }
 
 
 class StateMachineChecker:
@@ -110,7 +113,10 @@ class StateMachineChecker:
         """The number of commands for the state machine among the entries up to `index`, which must be committed."""
         while len(self._commands) <= index:
             entry = self._committed[len(self._commands) - 1]
-            self._commands.append(self._commands[-1] + (entry.kind in APPLIED_KINDS))
+            count = self._commands[-1]
+            if entry.kind in APPLIED_KINDS:
+                count += 1
+            self._commands.append(count)
         return self._commands[index]
 
     def outcome_through(self, applied: int) -> int:
@@ -131,10 +137,11 @@ class StateMachineChecker:
 
     def response_bytes(self, client_id: int, lowest: int) -> int:
         """What a session needs to store the responses to its executed requests from the number `lowest` on."""
-        numbers = (
-            at for (session, number), at in self._executions.items() if session == client_id and number >= lowest
-        )
-        return sum(_ROW_BYTES + self._response_sizes[at - 1] for at in numbers)
+        total_bytes = 0
+        for (session, sequence_num), command_number in self._executions.items():
+            if session == client_id and sequence_num >= lowest:
+                total_bytes += _ROW_BYTES + self._response_sizes[command_number - 1]
+        return total_bytes
 
     def record_command(
         self, server: str, applied: int, outcome: int, executed: bool, data: bytes, response: bytes = b""
@@ -196,11 +203,13 @@ class StateMachineChecker:
         if first != applied:
             self._record_difference(
                 "a request of a session is executed once",
-                f"request {request[1]} of session {request[0]} was executed as command {first} and as {applied}",
+                f"request {command.sequence_num} of session {command.client_id} "
+                f"was executed as command {first} and as {applied}",
             )
 
     def _record_difference(self, rule: str, facts: str) -> None:
-        self._difference = self._difference or (rule, facts)
+        if self._difference is None:
+            self._difference = (rule, facts)
 
 
 def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
@@ -210,7 +219,8 @@ def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
     if kind is not EntryKind.COMMAND:
         return False
     command = CommandEnvelope.decode(data)
-    if (command.client_id, command.sequence_num) != (request.client_id, request.client_id and request.sequence_num):
+    sequence_num = request.sequence_num if request.client_id else 0
+    if command.client_id != request.client_id or command.sequence_num != sequence_num:
         return False
     logged = apart(command.command)
     sent = apart(request.command)
@@ -230,7 +240,7 @@ def _is_same_or_refused(logged: bytes, sent: bytes) -> bool:
 
 
 class CountingStore(Store):
-    """A store that counts the commands that it has executed, and knows its drafts."""
+    """A store that counts the commands that it has executed, and keeps track of its drafts."""
 
     __slots__ = ("_drafts", "executed")
 
@@ -238,11 +248,12 @@ class CountingStore(Store):
         super().__init__()
         self.executed = 0
         self._drafts: list[Store] = []
-        """Those that are not dropped. They share this list."""
+        """The drafts that are not dropped. The store and its drafts share this list."""
 
     def draft(self, time_ms: int) -> Self:
         """See `Store.draft`."""
-        self._drafts.append(draft := super().draft(time_ms))
+        draft = super().draft(time_ms)
+        self._drafts.append(draft)
         return draft
 
     def drop_draft(self) -> None:
@@ -330,7 +341,7 @@ class CheckedSessions(Sessions):
         if b"TF.EFFECTS" in data and self.store.executed > before:
             self._state_machine_checker.messages.record_executed(data)
             self._state_machine_checker.record_effects(self._server, self.store)
-        self._record(data, outcome, self.store.executed > before)
+        self._record(data, outcome, executed=self.store.executed > before)
         return outcome
 
     def register(self, index: int, data: bytes) -> Outcome | None:
@@ -341,7 +352,7 @@ class CheckedSessions(Sessions):
         self._state_machine_checker.record_session(
             self._applied, partial(self._state_machine_checker.session_expiry.opened, data, outcome, self.time_ms)
         )
-        self._record(data, outcome, False)
+        self._record(data, outcome, executed=False)
         return outcome
 
     def snapshot(self) -> Generator[bytes, None, None]:
@@ -367,8 +378,9 @@ class CheckedSessions(Sessions):
 
     def _record(self, data: bytes, outcome: Outcome, executed: bool) -> None:
         self._applied += 1
-        what = crc32(outcome.response, crc32(data, self._outcome))
-        self._outcome = crc32(bytes((outcome.kind, executed)), what)
+        checksum = crc32(data, self._outcome)
+        checksum = crc32(outcome.response, checksum)
+        self._outcome = crc32(bytes((outcome.kind, executed)), checksum)
         self._state_machine_checker.record_command(
             self._server, self._applied, self._outcome, executed, data, outcome.response
         )

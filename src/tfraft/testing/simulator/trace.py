@@ -32,7 +32,7 @@ class Trace:
         self._file = file
         self._source = source
         self._title = title
-        self._time: Callable[[], float] = float
+        self._time: Callable[[], float] = lambda: 0.0
         self._servers: set[ServerId] = set()
         self._active_faults: Callable[[], ActiveFaults] = ActiveFaults
         self._last_faults = ActiveFaults()
@@ -61,19 +61,19 @@ class Trace:
 
     def event(self, time: float, server: ServerId, kind: str, term: int, last_index: int, commit_index: int) -> None:
         """Add an event of a node."""
-        self._count(f"{time:.6f} {server} {kind} {term}/{last_index}/{commit_index}\n")
+        self._add_to_checksum(f"{time:.6f} {server} {kind} {term}/{last_index}/{commit_index}\n")
         if self._file is not None and kind in _ENDS:
             self._step(Step(self._now(), _ENDS[kind], server, DOWN, text=f"{server}: {kind}"))
 
     def note(self, time: float, text: str, action: str = "Fault", sentence: str = "") -> None:
         """Add an event of the cluster, such as a fault. The file contains `sentence` instead of `text`, if given."""
-        self._count(f"{time:.6f} - {text}\n")
+        self._add_to_checksum(f"{time:.6f} - {text}\n")
         if self._file is not None:
             self._step(Step(self._now(), action, text=sentence or text))
 
     def broken(self, time: float, violation: Violation) -> None:
         """Add a violation, on the server that its facts mention first."""
-        self._count(f"{time:.6f} - VIOLATION {violation}\n")
+        self._add_to_checksum(f"{time:.6f} - VIOLATION {violation}\n")
         if self._file is not None:
             # Names in quotes are part of a request or a list: "s1 answers TransferLeadership(target='s2')".
             named = (name for name in re.findall(r"(?<!')\b\w+", violation.facts) if name in self._servers)
@@ -95,7 +95,7 @@ class Trace:
     def _now(self) -> float:
         return round(self._time(), 6)
 
-    def _count(self, line: str) -> None:
+    def _add_to_checksum(self, line: str) -> None:
         self.checksum = crc32(line.encode(), self.checksum)
 
     def _step(self, step: Step) -> None:

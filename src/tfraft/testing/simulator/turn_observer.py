@@ -31,17 +31,17 @@ class ObservedState:
     def of(cls, raft: RaftState) -> "ObservedState":
         """The current state of `raft`."""
         return cls(
-            raft.role,
-            raft.current_term,
-            raft.log.last_index,
-            raft.log.last_term,
-            raft.configuration_index,
-            raft.log.base_index,
-            raft.receiving.written if raft.receiving is not None else 0,
-            bool(raft.reads_waiting or raft.open_rounds),
-            raft.transfer is not None,
-            raft.repairing,
-            raft.save_started_at if raft.save_in_progress is not None else None,
+            role=raft.role,
+            term=raft.current_term,
+            last_index=raft.log.last_index,
+            last_term=raft.log.last_term,
+            configuration_index=raft.configuration_index,
+            base_index=raft.log.base_index,
+            received=raft.receiving.written if raft.receiving is not None else 0,
+            read_waits=bool(raft.reads_waiting or raft.open_rounds),
+            transfers=raft.transfer is not None,
+            repairing=raft.repairing,
+            save_started_at=raft.save_started_at if raft.save_in_progress is not None else None,
         )
 
 
@@ -61,7 +61,8 @@ class TurnObserver:
 
     def started(self, host: SimulatedHost) -> None:
         """Record the start of a node."""
-        self._coverage[RareState.RESTART_WITH_VOTE] += host.disk.voted_for is not None
+        if host.disk.voted_for is not None:
+            self._coverage[RareState.RESTART_WITH_VOTE] += 1
         self._seen[host.server_id] = ObservedState.of(host.raft)
 
     def crashes(self, host: SimulatedHost) -> None:
@@ -69,35 +70,45 @@ class TurnObserver:
         raft = host.raft
         coverage = self._coverage
         if raft.role is Role.LEADER:
-            coverage[RareState.LEADER_DIES_IN_CHANGE] += raft.configuration_index > raft.commit_index
-            coverage[RareState.LEADER_DIES_IN_JOINT] += raft.configuration.is_joint
-            coverage[RareState.LEADER_DIES_IN_TRANSFER] += raft.transfer is not None
+            if raft.configuration_index > raft.commit_index:
+                coverage[RareState.LEADER_DIES_IN_CHANGE] += 1
+            if raft.configuration.is_joint:
+                coverage[RareState.LEADER_DIES_IN_JOINT] += 1
+            if raft.transfer is not None:
+                coverage[RareState.LEADER_DIES_IN_TRANSFER] += 1
         save = raft.save_in_progress
-        coverage[RareState.CRASH_IN_SAVE] += save is not None
-        coverage[RareState.CRASH_BEFORE_INSTALLED] += raft.dirty_base is not None or (
-            save is not None and save.base is not None
-        )
-        coverage[RareState.CRASH_BEFORE_TRIM] += host.about_to_trim
-        coverage[RareState.CRASH_IN_SNAPSHOT] += raft.receiving is not None
-        coverage[RareState.ALL_DOWN] += sum(one.running for one in self._hosts.values()) == 1
+        if save is not None:
+            coverage[RareState.CRASH_IN_SAVE] += 1
+        is_saving_base = save is not None and save.base is not None
+        if raft.dirty_base is not None or is_saving_base:
+            coverage[RareState.CRASH_BEFORE_INSTALLED] += 1
+        if host.about_to_trim:
+            coverage[RareState.CRASH_BEFORE_TRIM] += 1
+        if raft.receiving is not None:
+            coverage[RareState.CRASH_IN_SNAPSHOT] += 1
+        running = [other for other in self._hosts.values() if other.running]
+        if len(running) == 1:
+            coverage[RareState.ALL_DOWN] += 1
 
     def resumes(self, host: SimulatedHost) -> None:
         """Record that the node is about to continue after a pause."""
-        if host.raft.role is Role.LEADER and any(
-            other.running and other.raft.role is Role.LEADER and other.raft.current_term > host.raft.current_term
-            for other in self._hosts.values()
-        ):
+        if host.raft.role is not Role.LEADER:
+            return
+        if any(leader.raft.current_term > host.raft.current_term for leader in self._leaders()):
             self._coverage[RareState.PAUSED_LEADER_RETURNS] += 1
 
     def storage_failed(self, host: SimulatedHost) -> None:
         """Record that the node has stopped because of a disk error."""
-        self._coverage[RareState.DISK_FAILS_LEADER] += self._seen[host.server_id].role is Role.LEADER
+        if self._seen[host.server_id].role is Role.LEADER:
+            self._coverage[RareState.DISK_FAILS_LEADER] += 1
 
     def snapshot_received(self, host: SimulatedHost) -> None:
         """Record that the node has received a complete snapshot."""
         self._coverage[RareState.SNAPSHOT_RECEIVED] += 1
-        self._coverage[RareState.SNAPSHOT_KEEPS_LOG] += host.raft.installed is None
-        self._coverage[RareState.SNAPSHOT_INSTALLED] += host.raft.installed is not None
+        if host.raft.installed is None:
+            self._coverage[RareState.SNAPSHOT_KEEPS_LOG] += 1
+        else:
+            self._coverage[RareState.SNAPSHOT_INSTALLED] += 1
 
     def observe(self, host: SimulatedHost) -> None:
         """Record what has changed in the last turn of the node."""
@@ -105,43 +116,51 @@ class TurnObserver:
         before = self._seen[host.server_id]
         if (raft.role, raft.current_term) != (before.role, before.term):
             self._role_changed(host, raft, before)
-        was_cut = raft.log.last_index < before.last_index or raft.log.term_at(before.last_index) != before.last_term
-        if was_cut and raft.log.base_index <= before.last_index:
+        is_shorter = raft.log.last_index < before.last_index
+        was_truncated = is_shorter or raft.log.term_at(before.last_index) != before.last_term
+        if was_truncated and raft.log.base_index <= before.last_index:
             self._coverage[RareState.TRUNCATION] += 1
-            self._coverage[RareState.CONFIGURATION_DROPPED] += raft.configuration_index < before.configuration_index
+            if raft.configuration_index < before.configuration_index:
+                self._coverage[RareState.CONFIGURATION_DROPPED] += 1
             self._on_trigger(Trigger.TRUNCATED, host)
         if raft.configuration_index > before.configuration_index and raft.log.base_index == before.base_index:
             self._on_trigger(Trigger.APPENDED_CONFIGURATION, host)
         if raft.transfer is not None and not before.transfers:
             self._on_trigger(Trigger.TRANSFERS, host)
-        self._coverage[RareState.CLOCK_BEHIND] += host.clock_was_behind
+        if host.clock_was_behind:
+            self._coverage[RareState.CLOCK_BEHIND] += 1
         host.clock_was_behind = False
-        self._coverage[RareState.REPAIRED] += before.repairing and not raft.repairing
-        self._coverage[RareState.SNAPSHOT_BEGUN_ANEW] += (
-            raft.receiving is not None and raft.receiving.written < before.received
-        )
-        self._coverage[RareState.TRANSFER_GIVEN_UP] += (
-            before.transfers and raft.transfer is None and raft.role is Role.LEADER
-        )
+        if before.repairing and not raft.repairing:
+            self._coverage[RareState.REPAIRED] += 1
+        if raft.receiving is not None and raft.receiving.written < before.received:
+            self._coverage[RareState.SNAPSHOT_BEGUN_ANEW] += 1
+        if before.transfers and raft.transfer is None and raft.role is Role.LEADER:
+            self._coverage[RareState.TRANSFER_GIVEN_UP] += 1
         self._seen[host.server_id] = ObservedState.of(raft)
+
+    def _leaders(self) -> list[SimulatedHost]:
+        return [host for host in self._hosts.values() if host.running and host.raft.role is Role.LEADER]
 
     def _role_changed(self, host: SimulatedHost, raft: RaftState, before: ObservedState) -> None:
         coverage = self._coverage
         if raft.role is Role.LEADER:
-            coverage[RareState.NEW_LEADER_WITH_UNCOMMITTED] += before.last_index > raft.commit_index
-            coverage[RareState.TWO_LEADERS] += any(
-                other.running and other.raft.role is Role.LEADER and other is not host for other in self._hosts.values()
-            )
+            if before.last_index > raft.commit_index:
+                coverage[RareState.NEW_LEADER_WITH_UNCOMMITTED] += 1
+            if any(leader is not host for leader in self._leaders()):
+                coverage[RareState.TWO_LEADERS] += 1
             self._on_trigger(Trigger.BECAME_LEADER, host)
-        coverage[RareState.SPLIT_VOTE] += (
-            raft.role in (Role.CANDIDATE, Role.PRE_CANDIDATE) and before.role is Role.CANDIDATE
-        )
+        if raft.role in (Role.CANDIDATE, Role.PRE_CANDIDATE) and before.role is Role.CANDIDATE:
+            coverage[RareState.SPLIT_VOTE] += 1
         if before.role is Role.LEADER:
-            coverage[RareState.READ_AT_STEP_DOWN] += before.read_waits
-            coverage[RareState.WRITE_AT_STEP_DOWN] += bool(raft.orphans)
-            is_out = raft.server_id not in raft.configuration and raft.configuration_index <= raft.commit_index
-            coverage[RareState.LEADER_REMOVED_ITSELF] += is_out
+            if before.read_waits:
+                coverage[RareState.READ_AT_STEP_DOWN] += 1
+            if raft.orphans:
+                coverage[RareState.WRITE_AT_STEP_DOWN] += 1
+            is_removed = raft.server_id not in raft.configuration and raft.configuration_index <= raft.commit_index
+            if is_removed:
+                coverage[RareState.LEADER_REMOVED_ITSELF] += 1
             save_started_at = before.save_started_at
             hung = save_started_at is not None and save_started_at < raft.now - raft.config.election_timeout_s
-            coverage[RareState.DISK_HANGS_LEADER] += hung and raft.current_term == before.term
+            if hung and raft.current_term == before.term:
+                coverage[RareState.DISK_HANGS_LEADER] += 1
             self._on_trigger(Trigger.STEPPED_DOWN, host)

@@ -93,16 +93,7 @@ class World:
         self.request_checker = self._new_request_checker()
         self.history = History(self.loop.time)
         self.service = ServiceChecker(self.loop, plan.config.election_timeout_s)
-        self.network = SimulatedNetwork(
-            self.loop,
-            self.streams,
-            plan.link_quality(),
-            self.hosts,
-            unary_calls=plan.unary_calls,
-            recode=recode if plan.encode_messages else None,
-            on_send=self.message_checker.check_sent,
-            on_event=trace.of_message if trace.is_wanted else None,
-        )
+        self.network = self._new_network()
         self.excuses = Excuses(self.loop, plan, self.hosts, self.network, self.leader)
         self.leases = LeaseChecker(plan, self.hosts, self.loop.time)
         self.overload = OverloadChecker(plan, self.loop.time)
@@ -125,11 +116,6 @@ class World:
             self.coverage,
         )
         self.upgrades = UpgradeOperator(self.loop, self.streams, plan, self.hosts, self.operator.add_slow_server)
-        if plan.upgrade_every_s is not None:
-            # Without handshakes, as on a network of a user's own, an old server must stop when it gets the entry.
-            self.network.has_handshakes = self.streams.stream("handshakes?")() < (
-                0.5 if plan.has_whole_servers else 0.7
-            )
         self.shortages = ShortageInjector(self.loop, self.streams, plan, self.hosts, self.leader)
         self.long_commands = LongCommands(self.loop, self.streams, plan, self.hosts, self.network, self.leader)
         self.turn_observer = TurnObserver(self.hosts, self.coverage, self._on_trigger)
@@ -138,6 +124,25 @@ class World:
         self.python_workers: PythonWorkers | None = None
         self.jobs = Jobs()
         self.watch_client: WatchClient | None = None
+
+    def _new_network(self) -> SimulatedNetwork:
+        plan = self.plan
+        network = SimulatedNetwork(
+            self.loop,
+            self.streams,
+            plan.link_quality(),
+            self.hosts,
+            unary_calls=plan.unary_calls,
+            recode=recode if plan.encode_messages else None,
+            on_send=self.message_checker.check_sent,
+            on_event=self.trace.of_message if self.trace.is_wanted else None,
+        )
+        if plan.upgrade_every_s is not None:
+            # Without handshakes, as on a network of a user's own, an old server must stop when it gets the entry.
+            draw = self.streams.stream("handshakes?")
+            probability = 0.5 if plan.has_whole_servers else 0.7
+            network.has_handshakes = draw() < probability
+        return network
 
     def _new_request_checker(self) -> RequestChecker:
         time = self.loop.time
@@ -211,9 +216,21 @@ class World:
         return self.python_client
 
     def _add_python_client(self, name: str, kind: type[AnyPythonClient]) -> AnyPythonClient:
-        environment = self.loop, self.streams, self.plan, self.known_servers, self.connection
-        checks = self.history, self.state_machine_checker.writes, self.service, self.excuses
-        self.clients.append(client := kind(name, Surroundings(*environment, *checks, self.leases, self.overload)))
+        surroundings = Surroundings(
+            loop=self.loop,
+            streams=self.streams,
+            plan=self.plan,
+            servers=self.known_servers,
+            connect=self.connection,
+            history=self.history,
+            writes=self.state_machine_checker.writes,
+            service=self.service,
+            excuses=self.excuses,
+            leases=self.leases,
+            overload=self.overload,
+        )
+        client = kind(name, surroundings)
+        self.clients.append(client)
         return client
 
     @property
@@ -228,9 +245,10 @@ class World:
             client.tasks.drop_tasks()
 
     def _new_client(self, number: int) -> SimulatedClient:
-        """A client that knows all running servers."""
+        """A client with a random workload, with or without a session."""
         sender = self.sender(f"c{number}", self.plan.patience_s)
-        kind = SessionClient if self.streams.stream("session?", sender.name)() < self.plan.sessions else SimulatedClient
+        has_session = self.streams.stream("session?", sender.name)() < self.plan.sessions
+        kind = SessionClient if has_session else SimulatedClient
         workload = pick(self.streams.stream("workload", sender.name), self.plan.workloads)
         new_operation = operation_generator(workload, only_reads=number <= self.plan.readers)
         return kind(sender, self.loop, self.streams, self.known_servers, self.plan.think_time_s, new_operation)
@@ -239,9 +257,17 @@ class World:
         self, name: str, kind: type[AnyRedisClient], hosts: Callable[[], list[SimulatedHost]] | None = None
     ) -> AnyRedisClient:
         """A Redis client that connects to one of `hosts`; by default, to any server."""
-        hosts = hosts or (lambda: [self.hosts[server] for server in self.known_servers()])
-        environment = self.loop, self.streams, hosts, self._redis_server_of, self.history
-        client = kind(name, *environment, self.plan.think_time_s, self.coverage, self.service)
+        client = kind(
+            name=name,
+            loop=self.loop,
+            streams=self.streams,
+            hosts=hosts or self._known_hosts,
+            redis_server_of=self._redis_server_of,
+            history=self.history,
+            think_time_s=self.plan.think_time_s,
+            coverage=self.coverage,
+            service=self.service,
+        )
         client.gap_s = self.plan.latency_s if self.plan.overlaps else 0.0
         client.burst_every_s = self.plan.burst_every_s
         client.is_patient = self.plan.has_whole_servers
@@ -256,18 +282,17 @@ class World:
             sender = self.sender(f"{host.server_id} for its clients", PATIENCE_S)
 
             def connect(server: ServerId, address: str) -> ClientPeer:
-                send = partial(sender.send, host_at(address))
-                whole = self.connection(host.server_id, host_at(address)).send
-                return ClientPeer(whole if is_whole else send, self.request_checker.check_awaited, self.coverage)
+                connection = self.connection(host.server_id, host_at(address))
+                send = connection.send if self.plan.has_whole_servers else partial(sender.send, host_at(address))
+                return ClientPeer(send, self.request_checker.check_awaited, self.coverage)
 
             loop = host.new_loop()
             ask = partial(self.request_checker.send_within_event, host)
             life = f"{host.server_id}.{host.life}"
-            is_whole = self.plan.has_whole_servers
             server = SimulatedRedisServer(
                 host.node, ask, cast(PeerFactory, connect), loop, self.coverage, life, self.plan
             )
-            if is_whole:
+            if self.plan.has_whole_servers:
                 server.checked_node.watch_read = partial(self.request_checker.watch_read, host)
             host.serve(server, loop)
         return cast(SimulatedRedisServer, host.redis_server) if host.redis_server.is_open else None
@@ -275,6 +300,9 @@ class World:
     def known_servers(self) -> list[ServerId]:
         """All servers, except those that have stopped because they were removed."""
         return [server for server, host in self.hosts.items() if not host.removed]
+
+    def _known_hosts(self) -> list[SimulatedHost]:
+        return [self.hosts[server] for server in self.known_servers()]
 
     def sender(self, name: str, patience_s: float) -> RequestSender:
         """A sender whose requests are recorded in the history."""
@@ -294,11 +322,19 @@ class World:
         return self._add_host(f"s{len(self.hosts) + 1}")
 
     def _add_host(self, server: ServerId) -> SimulatedHost:
-        disk = self.disks[server] = VirtualDisk(server, self.oracle)
-        host = self.hosts[server] = SimulatedHost(
-            *(disk, self.loop, self.streams, self.plan, self.network, self.state_machine_checker, self._after_event),
-            self.trace.watch,
+        disk = VirtualDisk(server, self.oracle)
+        self.disks[server] = disk
+        host = SimulatedHost(
+            disk=disk,
+            loop=self.loop,
+            streams=self.streams,
+            plan=self.plan,
+            network=self.network,
+            state_machine_checker=self.state_machine_checker,
+            after=self._after_event,
+            watch=self.trace.watch,
         )
+        self.hosts[server] = host
         return host
 
     def leader(self) -> SimulatedHost | None:
@@ -354,7 +390,8 @@ class World:
                 self.excuses.record_trouble()
                 self.oracle.started(raft)
                 self.turn_observer.started(host)
-                if self.plan.queue_clients or self.plan.has_drills:  # It gives up the deliveries of earlier lives.
+                if self.plan.queue_clients or self.plan.has_drills:
+                    # Open the Redis port now: it gives up the unconfirmed deliveries of the server's earlier lives.
                     self.loop.call_soon(host.call, "Redis port", self._redis_server_of, host)
             case "crash":
                 self.turn_observer.crashes(host)
@@ -368,9 +405,11 @@ class World:
             case "snapshot failed":
                 self.coverage[RareState.SNAPSHOT_DAMAGED] += 1
             case "stop":
-                self.coverage[RareState.HANDED_OVER] += host.shutdown.has_transferred_leadership
+                if host.shutdown.has_transferred_leadership:
+                    self.coverage[RareState.HANDED_OVER] += 1
             case EventKind.STORAGE_FAILED:
-                self.coverage[RareState.REPAIR_GIVEN_UP] += host.has_given_up
+                if host.has_given_up:
+                    self.coverage[RareState.REPAIR_GIVEN_UP] += 1
                 self.turn_observer.storage_failed(host)
                 self.fault_injector.restart_later(host)
             case EventKind.REMOVED:

@@ -1,8 +1,8 @@
-"""Compares what clients are told about their writes with the applied log.
+"""Compares the replies to the writes of clients with the applied log.
 
 Each write has a *token*: an argument that no other write has, such as the value of a SET. Calls with the same `once`
 key have the same token. The history shows a wrong reply only if a read happens to come at the right moment. This check
-needs none.
+needs no read.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,7 +17,7 @@ from tfraft.testing.simulator.violation import Violation
 
 
 class WriteLedger:
-    """The tokens that were written, in the order of the log, and what their clients have learnt."""
+    """The tokens that were written, in the order of the log, and the outcomes that their clients have received."""
 
     def __init__(self) -> None:
         self._tokens: set[bytes] = set()
@@ -38,13 +38,15 @@ class WriteLedger:
         # The writes of several methods are merged, so slow calls are found by their replies.
         slow_calls = [found[0] for found in SLOW_TOKEN.finditer(response)]
         others = [word for word in _written_by(command, response) if word not in slow_calls]
-        for token in filter(self._tokens.__contains__, slow_calls + others):
+        for token in slow_calls + others:
+            if token not in self._tokens:
+                continue
             if token in self._positions:
                 self._repeated.append(token)
             self._positions.setdefault(token, len(self._positions))
 
     def record_refused(self, token: bytes) -> None:
-        """Record that a client was told that its write was not executed."""
+        """Record that a write was refused: its client received the reply that it was not executed."""
         self._refused.append(token)
 
     def is_executed(self, token: bytes) -> bool:
@@ -55,7 +57,8 @@ class WriteLedger:
         """Raise Violation unless these acknowledged writes of one pipeline were executed, in this order."""
         if missing := [token for token in tokens if token not in self._positions]:
             raise Violation("acknowledged requests were executed", f"the log has no write with {missing}")
-        if list(tokens) != (executed := sorted(tokens, key=self._positions.__getitem__)):
+        executed = sorted(tokens, key=lambda token: self._positions[token])
+        if list(tokens) != executed:
             raise Violation("a pipeline is executed in order", f"{tokens} were written in the order {executed}")
 
     def check(self) -> None:
@@ -75,14 +78,16 @@ def _written_by(command: bytes, reply: bytes = b"") -> Iterator[bytes]:
     except CommandError:
         return
     while words[0] in (IN, AS_NULL_ARRAY):
-        words = words[2 if words[0] == IN else 1 :]
+        prefix_length = 2 if words[0] == IN else 1
+        words = words[prefix_length:]
     if words[0] == EACH:
         for part, own_reply in zip(words[1:], replies_in(reply), strict=True):
             yield from _written_by(part, own_reply)
     elif words[0] == EXEC:
         is_executed = reply.startswith(b"*") and not reply.startswith(b"*-")
-        for part in commands_in(words) if is_executed else ():
-            yield from _written_by(part)
+        if is_executed:
+            for part in commands_in(words):
+                yield from _written_by(part)
     elif words[0] == b"TF.EFFECTS":  # A script keeps its writes, whatever it replies.
         for part in words[4:]:
             yield from _written_by(part)

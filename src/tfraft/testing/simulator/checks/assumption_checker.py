@@ -57,8 +57,9 @@ class AssumptionChecker:
             )
         saved = (raft.saved_term, raft.saved_vote)
         on_disk = (disk.current_term, disk.voted_for)
-        is_behind = raft.saved_term < disk.current_term or raft.saved_vote is None
-        if raft.saved_term > disk.current_term or (saved != on_disk and not is_behind):
+        is_ahead = raft.saved_term > disk.current_term
+        may_be_behind = raft.saved_term < disk.current_term or raft.saved_vote is None
+        if is_ahead or (saved != on_disk and not may_be_behind):
             raise Violation(
                 "data counted as durable is on disk",
                 f"{raft.server_id} counts term {raft.saved_term} and its vote for {raft.saved_vote} as saved, but "
@@ -79,7 +80,7 @@ class AssumptionChecker:
                 )
 
     def _check_pre_votes(self, raft: RaftState) -> None:
-        """Every server that is counted has said that it would vote for this one in the next term (§9.6)."""
+        """Every server that is counted has granted its pre-vote for the next term (§9.6)."""
         supporters = self._supporters(raft, raft.current_term + 1)
         if not raft.votes_granted <= supporters:
             raise Violation(
@@ -93,13 +94,13 @@ class AssumptionChecker:
 
         In the second case it may start elections even after it has lost its vote, as its removal may not be committed
         (§9.6, §3.10)."""
-        was_told = (raft.server_id, raft.current_term - 1) in self._message_checker.told_to_start_election
-        if not raft.config.pre_vote or (was_told and raft.server_id in raft.configuration):
+        got_timeout_now = (raft.server_id, raft.current_term - 1) in self._message_checker.told_to_start_election
+        if not raft.config.pre_vote or (got_timeout_now and raft.server_id in raft.configuration):
             return
         voters = self._supporters(raft, raft.current_term)
         if is_quorum(raft.configuration, voters):
             return
-        if was_told:
+        if got_timeout_now:
             raise Violation(
                 "only a voter takes over the leadership",
                 f"{raft.server_id} starts an election in term {raft.current_term}, as requested by a leader, "
@@ -113,8 +114,10 @@ class AssumptionChecker:
         )
 
     def _supporters(self, raft: RaftState, term: int) -> set[ServerId]:
-        said = self._message_checker.pre_votes.get((raft.server_id, term), set())
-        return {voter for voter, disk in said if disk == raft.configuration.incarnation_of(voter)} | {raft.server_id}
+        """The server itself, and the voters that have granted it a pre-vote for `term` with their current disk."""
+        granted = self._message_checker.pre_votes.get((raft.server_id, term), set())
+        voters = {voter for voter, incarnation in granted if incarnation == raft.configuration.incarnation_of(voter)}
+        return voters | {raft.server_id}
 
     def _check_match_indexes(self, raft: RaftState) -> None:
         """Every match index was acknowledged by the server in this term (§3.5)."""
@@ -135,18 +138,23 @@ class AssumptionChecker:
         if raft.server_id not in raft.configuration and raft.configuration_index <= raft.commit_index:
             raise Violation("a removed leader steps down", f"{raft.server_id} (§4.2.2)")
         counted = [
-            one for one in raft.progress if raft.progress[one].incarnation == raft.configuration.incarnation_of(one)
+            server
+            for server, progress in raft.progress.items()
+            if progress.incarnation == raft.configuration.incarnation_of(server)
         ]
         # The counted servers change with the configuration, and immediately when a disk is lost.
         voting_servers: tuple[int | ServerId, ...] = (raft.configuration_index, *counted)
         known, since = self._counted_since.get(raft.server_id, ((), 0.0))
         if known != voting_servers or since > raft.now:
-            _, since = self._counted_since[raft.server_id] = voting_servers, raft.now
+            since = raft.now
+            self._counted_since[raft.server_id] = (voting_servers, since)
         if since > limit:
             return
-        heard = [server for server in counted if alive_until(raft.progress[server]) >= limit]
-        if not is_quorum(raft.configuration, [*heard, raft.server_id]):
-            raise Violation("a leader without a quorum steps down", f"{raft.server_id} leads at {raft.now}: {heard}")
+        in_contact = [server for server in counted if alive_until(raft.progress[server]) >= limit]
+        if not is_quorum(raft.configuration, [*in_contact, raft.server_id]):
+            raise Violation(
+                "a leader without a quorum steps down", f"{raft.server_id} leads at {raft.now}: {in_contact}"
+            )
         if raft.save_in_progress is not None and raft.save_started_at < limit:
             raise Violation(
                 "a leader whose disk hangs steps down",

@@ -36,7 +36,7 @@ class Setback(Enum):
 
 
 class Excuses:
-    """Knows when the cluster was last in trouble. Before `begin`, everything is excused."""
+    """Records when the cluster was last unhealthy. Before `begin`, everything is excused."""
 
     def __init__(
         self,
@@ -86,7 +86,9 @@ class Excuses:
 
     def check_duration(self, sent_at: float, what: object, wait_s: float = 0.0) -> None:
         """Raise Violation if a request that ends now has stalled for no reason. It is meant to wait for `wait_s`."""
-        if (took_s := self._loop.now - sent_at) > STALL_S + wait_s / self._plan.clock_rates[0]:
+        took_s = self._loop.now - sent_at
+        slowest_rate = self._plan.clock_rates[0]
+        if took_s > STALL_S + wait_s / slowest_rate:
             self.check(Setback.NO_ANSWER, sent_at, f"{what} takes {took_s:.3f} s")
 
     def _explains(self, setback: Setback, sent_at: float) -> bool:

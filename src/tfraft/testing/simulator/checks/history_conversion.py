@@ -58,13 +58,18 @@ def count_rare_states(operations: Iterable[Operation], coverage: Coverage) -> No
     for operation in operations:
         name, key, *others = operation.commands[0]
         reply = operation.replies[0] if operation.replies else None
-        coverage[RareState.TRANSACTION_UNKNOWN] += len(operation.commands) > 1 and not operation.has_returned
-        coverage[RareState.NUMBER_BELOW_0] += isinstance(reply, int) and reply < 0
-        coverage[RareState.URN_EMPTY] += name == b"SPOP" and operation.has_returned and reply is None
+        if len(operation.commands) > 1 and not operation.has_returned:
+            coverage[RareState.TRANSACTION_UNKNOWN] += 1
+        if isinstance(reply, int) and reply < 0:
+            coverage[RareState.NUMBER_BELOW_0] += 1
+        if name == b"SPOP" and operation.has_returned and reply is None:
+            coverage[RareState.URN_EMPTY] += 1
         if b"PX" in others:
             written_at[key] = min(written_at.get(key, inf), operation.returned_at)
-        elif key in written_at and name == b"GET" and operation.has_returned:
-            coverage[RareState.EXPIRED] += reply is None and written_at[key] < operation.invoked_at
+        elif key in written_at and name == b"GET":
+            found_nothing = operation.has_returned and reply is None
+            if found_nothing and written_at[key] < operation.invoked_at:
+                coverage[RareState.EXPIRED] += 1
 
 
 def _operations_named(operations: Iterable[Operation], *names: bytes) -> Iterator[tuple[Operation, tuple[bytes, ...]]]:
@@ -77,4 +82,6 @@ def _operations_named(operations: Iterable[Operation], *names: bytes) -> Iterato
 def _items_in_reply(operation: Operation) -> tuple[object, ...]:
     """The items in the reply, if there is one."""
     reply = operation.replies[0] if operation.replies else None
-    return reply if isinstance(reply, tuple) else () if reply is None else (reply,)
+    if reply is None:
+        return ()
+    return reply if isinstance(reply, tuple) else (reply,)

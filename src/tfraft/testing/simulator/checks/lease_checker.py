@@ -1,4 +1,4 @@
-"""Checks that a lock has one holder at a time, as the holders believe, unless the leader's clock has run ahead."""
+"""Checks that no two clients have a valid lease on a lock at once, unless the leader's clock has run ahead."""
 
 from collections.abc import Callable, Mapping
 from math import inf
@@ -15,7 +15,7 @@ ONE_HOLDER: Final = "a lock has one holder at a time"
 
 
 class LeaseChecker:
-    """Knows the latest lease of each lock. A lease that has ended never counts again, so only new ones are checked."""
+    """Records the latest lease of each lock. A lease that has ended stays ended, so only new ones are checked."""
 
     def __init__(self, plan: Plan, hosts: Mapping[ServerId, SimulatedHost], time: Callable[[], float]) -> None:
         self._plan = plan
@@ -33,7 +33,7 @@ class LeaseChecker:
         self._leader = leader
 
     def check_acquired(self, holder: str, lease: AsyncLease, ttl_s: float) -> None:
-        """Raise Violation if another client still believes that it holds the lock that `holder` has just got."""
+        """Raise Violation if another client still has a valid lease on the lock that `holder` has just acquired."""
         other, earlier = self._latest.get(lease.contender.key, ("", None))
         if earlier is not None and not earlier.lost() and not self.has_clock_gained_since(self._time() - ttl_s):
             facts = f"{holder} has got the lock, while the lease of {other} lasts another {earlier.remaining_s:.3f} s"

@@ -24,6 +24,7 @@ from tfraft.core.messages import (
     TimeoutNow,
 )
 from tfraft.core.state import RaftState, Role
+from tfraft.record import record
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.machine.disk import VirtualDisk
@@ -31,6 +32,15 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation, listed
 
 ROUNDING_S: Final = 1e-9
+
+
+@record
+class SentReadIndex:
+    """A ReadIndex request: when it was first sent, the commit index at that time, and the life of its sender."""
+
+    asked_at: float
+    committed: int
+    life: int
 
 
 class MessageChecker:
@@ -51,7 +61,7 @@ class MessageChecker:
         self.pre_votes: dict[tuple[ServerId, int], set[tuple[ServerId, int]]] = {}
         """The servers, with their incarnation, that would vote for a candidate in a term (§9.6)."""
         self.told_to_start_election: set[tuple[ServerId, int]] = set()
-        """The servers that were told to start an election by the leader of a term (§3.10)."""
+        """The servers to which the leader of a term has sent TimeoutNow (§3.10)."""
         self.leaders: dict[int, ServerId] = {}
         """The server that has sent messages as the leader of each term."""
         self._disks = disks
@@ -59,14 +69,15 @@ class MessageChecker:
         self._hosts = hosts
         self._time = time
         self._heard_at: dict[ServerId, float] = {}
-        """When each server last heard a leader, on its own clock. Kept here, as a faulty server might forget it."""
+        """Each server's last contact with a leader, on its own clock. Kept here, as a faulty server might reset it."""
         self._reported_at: dict[ServerId, float] = {}
-        """When each server was first told since then that its leader is gone; infinity if it was not."""
+        """When each server got the first report since then that its leader is gone; infinity if it got none."""
         self._rounds: dict[tuple[int, int], float] = {}
+        """When each heartbeat round was first sent, by term and round."""
         self._requests: dict[tuple[int, int], int] = {}
         """The term of the last entry of each request, by the leader's term and the entry's index."""
-        self._reads: dict[tuple[ServerId, int], tuple[float, int, int]] = {}
-        """For each read request: when it was first sent, the commit index at that time, and the sender's life."""
+        self._reads: dict[tuple[ServerId, int], SentReadIndex] = {}
+        """The ReadIndex requests, by sender and number."""
 
     def check_sent(self, source: ServerId, target: ServerId, message: Message) -> None:
         """Raise Violation if `message` promises something that is not true."""
@@ -132,10 +143,10 @@ class MessageChecker:
 
     def _check_leader_is_lost(self, raft: RaftState, action: str) -> None:
         """An election timeout has passed since the last contact. Only without leases, a report can end that sooner."""
-        heard_s = raft.now - self._heard_at[raft.server_id]
-        if heard_s + ROUNDING_S >= raft.config.election_timeout_s:
+        since_contact_s = raft.now - self._heard_at[raft.server_id]
+        if since_contact_s + ROUNDING_S >= raft.config.election_timeout_s:
             return
-        facts = f"{raft.server_id}, which heard from a leader {heard_s:.3f} s ago, {action}"
+        facts = f"{raft.server_id}, which heard from a leader {since_contact_s:.3f} s ago, {action}"
         if raft.now <= self._reported_at[raft.server_id]:
             raise Violation("a server with a leader ignores vote requests", f"{facts} (§4.2.3)")
         if raft.config.lease_reads:
@@ -193,13 +204,16 @@ class MessageChecker:
     def _check_read_index(self, source: ServerId, request: ReadIndex) -> None:
         """A request number is never reused, even after a restart, because a reply may arrive seconds later."""
         life = self._hosts[source].life
-        asked = self._time(), len(self._oracle.invariants.committed), life
-        if self._reads.setdefault((source, request.number), asked)[2] != life:
+        sent = SentReadIndex(asked_at=self._time(), committed=len(self._oracle.invariants.committed), life=life)
+        first_sent = self._reads.setdefault((source, request.number), sent)
+        if first_sent.life != life:
             raise Violation("ReadIndex requests have unique numbers", f"{source} repeats {request} after a restart")
 
     def _check_read_index_reply(self, target: ServerId, reply: ReadIndexReply) -> None:
         """The read index is not below the commit index at the time of the request, and a quorum has confirmed it."""
-        asked_at, committed, _ = self._reads[target, reply.number]
+        request = self._reads[target, reply.number]
+        asked_at = request.asked_at
+        committed = request.committed
         if reply.read_index < committed:
             raise Violation(
                 "a read index covers all committed entries",
@@ -218,8 +232,12 @@ class MessageChecker:
 
     def confirming(self, configuration: Configuration, leader: ServerId, term: int, since: float) -> list[ServerId]:
         """The voters that have confirmed `leader` in `term` since the given time, including the leader itself."""
-        voters = [(voter, configuration.incarnation_of(voter), term) for voter in configuration.ids]
-        return [voter[0] for voter in voters if voter[0] == leader or self.followed_at.get(voter, -1.0) >= since]
+        voters = []
+        for voter in configuration.ids:
+            followed_at = self.followed_at.get((voter, configuration.incarnation_of(voter), term), -1.0)
+            if voter == leader or followed_at >= since:
+                voters.append(voter)
+        return voters
 
     def _check_term(self, disk: VirtualDisk, term: int) -> None:
         if disk.current_term < term:
@@ -237,7 +255,7 @@ class MessageChecker:
             )
 
     def _check_leadership_transfer(self, source: ServerId, request: RequestVote) -> None:
-        """A candidate may only claim to act for the leader if the leader of the previous term told it to (§3.10)."""
+        """A candidate may only claim a leadership transfer after TimeoutNow from the previous term's leader (§3.10)."""
         if request.leadership_transfer and (source, request.term - 1) not in self.told_to_start_election:
             raise Violation(
                 "only the leader of the term requests a takeover",
@@ -252,6 +270,7 @@ class MessageChecker:
         if theirs < ours:
             raise Violation(
                 "votes only go to up-to-date logs",
-                f"{raft.server_id}, whose log ends with entry {ours[1]} of term {ours[0]}, votes for "
-                f"{message.candidate_id}, whose log ends with entry {theirs[1]} of term {theirs[0]}",
+                f"{raft.server_id}, whose log ends with entry {raft.log.last_index} of term {raft.log.last_term}, "
+                f"votes for {message.candidate_id}, "
+                f"whose log ends with entry {message.last_log_index} of term {message.last_log_term}",
             )

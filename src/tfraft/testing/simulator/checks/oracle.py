@@ -56,8 +56,9 @@ class Oracle:
     def started(self, raft: RaftState) -> None:
         """Record that a server has started from its disk."""
         self.invariants.restarted(raft.server_id)
-        self.views[raft.server_id] = ServerView([self._first_of(raft)], last_index=raft.log.base_index)
-        self.views[raft.server_id].last_term = raft.log.base_term
+        self.views[raft.server_id] = ServerView(
+            [self._base_configuration(raft)], last_index=raft.log.base_index, last_term=raft.log.base_term
+        )
         self.observe(raft)
 
     def observe(self, raft: RaftState) -> None:
@@ -71,12 +72,10 @@ class Oracle:
             self.invariants.observe(raft)
         except AssertionError as error:
             rule, _, facts = str(error).partition(": ")
-            raise (
-                Violation(rule, facts)
-                if rule not in self.views
-                else Violation("a server never contradicts itself", str(error))
-            ) from error
-        self._note_configured()
+            if rule in self.views:  # The message starts with the id of a server, not with a rule.
+                raise Violation("a server never contradicts itself", str(error)) from error
+            raise Violation(rule, facts) from error
+        self._record_committed_configurations()
         if newly_elected:
             self._check_election(raft)
         view.leads = raft.role is Role.LEADER
@@ -94,11 +93,13 @@ class Oracle:
             return True
         committed = self.invariants.committed
         is_covered = 0 < index <= min(disk.covered, len(committed))
-        return index == term == 0 or (is_covered and committed[index - 1].term == term)
+        is_start_of_log = index == 0 and term == 0
+        return is_start_of_log or (is_covered and committed[index - 1].term == term)
 
     def configured_at(self, index: int) -> IndexedConfiguration:
         """The committed configuration at `index`."""
-        return self.configured[bisect_right(self.configured, index, key=lambda placed: placed[0]) - 1]
+        count = bisect_right(self.configured, index, key=lambda indexed: indexed[0])
+        return self.configured[count - 1]
 
     # --- Checks before a disk changes ---
 
@@ -116,7 +117,9 @@ class Oracle:
         for index in range(max(first, disk.base.index + 1), min(disk.last_index, len(committed)) + 1):
             row = index - save.first_index
             new_term = save.entries.terms[row] if 0 <= row < len(save.entries) else 0
-            if disk.term_at(index) == committed[index - 1].term != new_term and index > disk.covered:
+            committed_term = committed[index - 1].term
+            loses_entry = disk.term_at(index) == committed_term and new_term != committed_term
+            if loses_entry and index > disk.covered:
                 self._check_still_committed(index, disk.server_id)
 
     def before_trim(self, disk: VirtualDisk, base: Base) -> None:
@@ -149,7 +152,7 @@ class Oracle:
     def _check_committed(self, disk: VirtualDisk, base: Base) -> None:
         """The base has the term of a committed entry, and the committed configuration at that point.
 
-        The initial configuration is not in the log. Servers that were added later do not know it, and their log may
+        The initial configuration is not in the log. Servers that were added later do not have it, and their log may
         start after an entry from that time. A snapshot must contain it, because it may be sent to others."""
         committed = self.invariants.committed
         if base.index > len(committed) or committed[base.index - 1].term != base.term:
@@ -157,20 +160,21 @@ class Oracle:
                 "a snapshot only contains committed entries",
                 f"{disk.server_id} has one at {base.index} of term {base.term}, committed are {len(committed)}",
             )
-        placed = (base.configuration_index, base.configuration)
-        founded = self.configured[0]
-        unknown = placed == (0, EMPTY) and self.configured_at(base.index) == founded and disk.covered > base.index
-        if placed != self.configured_at(base.index) and not unknown:
+        in_base = (base.configuration_index, base.configuration)
+        expected = self.configured_at(base.index)
+        is_initial = expected == self.configured[0]
+        may_lack_initial = in_base == (0, EMPTY) and is_initial and disk.covered > base.index
+        if in_base != expected and not may_lack_initial:
             raise Violation(
                 "a snapshot contains the committed configuration",
-                f"{disk.server_id} has {placed} in one at {base.index}, where {self.configured_at(base.index)} was",
+                f"{disk.server_id} has {in_base} in one at {base.index}, where {expected} was",
             )
 
     # --- Rules ---
 
     def _check_still_committed(self, index: int, loser: ServerId) -> None:
         """A committed entry stays on a quorum of disks, even after `loser` removes it (§3.6.3)."""
-        configuration = next(one for commit, one in self.quorums if commit >= index)
+        configuration = next(used for commit_index, used in self.quorums if commit_index >= index)
         term = self.invariants.committed[index - 1].term
         stored = [voter for voter in self._stored_by(configuration, index, term) if voter != loser]
         if not is_quorum(configuration, stored):
@@ -234,12 +238,12 @@ class Oracle:
 
     # --- Configurations ---
 
-    def _first_of(self, raft: RaftState) -> IndexedConfiguration:
+    def _base_configuration(self, raft: RaftState) -> IndexedConfiguration:
         """The configuration before the first entry of a log: the committed one, or the initial one on disk."""
         base = raft.log.base_index
         return self.configured_at(base) if base else (0, self.disks[raft.server_id].base.configuration)
 
-    def _note_configured(self) -> None:
+    def _record_committed_configurations(self) -> None:
         committed = self.invariants.committed
         for index in range(self._configured_through + 1, len(committed) + 1):
             entry = committed[index - 1]
@@ -252,13 +256,14 @@ class Oracle:
         log = raft.log
         known = view.configurations
         first = view.last_index + 1
-        is_new = log.base_index > view.last_index
-        if is_new or log.last_index < view.last_index or log.term_at(view.last_index) != view.last_term:
+        is_replaced = log.base_index > view.last_index
+        if is_replaced or log.last_index < view.last_index or log.term_at(view.last_index) != view.last_term:
+            # The log was replaced or truncated, so read again everything that was not committed.
             first = view.commit_index + 1
             while known and known[-1][0] >= first:
                 known.pop()
             if log.base_index >= first:
-                known[:] = [self._first_of(raft)]
+                known[:] = [self._base_configuration(raft)]
         first = max(first, log.base_index + 1)
         if first <= log.last_index and EntryKind.CONFIGURATION in log.read(first, log.last_index).kinds:
             for index in range(first, log.last_index + 1):
@@ -275,27 +280,30 @@ class Oracle:
 
     def _check_change(self, raft: RaftState, last: IndexedConfiguration, new: Configuration, index: int) -> None:
         """A leader appends a valid next configuration, once the last one and an own entry are committed."""
-        if last[0] > raft.commit_index or raft.log.term_at(raft.commit_index) != raft.current_term:
+        last_index, last_configuration = last
+        if last_index > raft.commit_index or raft.log.term_at(raft.commit_index) != raft.current_term:
             raise Violation(
                 "one change of the configuration at a time",
-                f"{raft.server_id} appends {new} at {index} after the one at {last[0]}, with entries committed "
+                f"{raft.server_id} appends {new} at {index} after the one at {last_index}, with entries committed "
                 f"up to {raft.commit_index}, of term {raft.log.term_at(raft.commit_index)} (§4.1)",
             )
-        if wrong := wrong_step(last[1], new):
-            raise Violation(wrong, f"{raft.server_id} goes from {last[1]} to {new} at {index} (ch. 4)")
-        known = {voter for voter, _ in last[1].voters + last[1].old_voters}
+        if wrong := wrong_step(last_configuration, new):
+            raise Violation(wrong, f"{raft.server_id} goes from {last_configuration} to {new} at {index} (ch. 4)")
+        known = {voter for voter, _ in last_configuration.voters + last_configuration.old_voters}
         for server, _ in new.voters:
-            if server not in known and max(self.disks[server].last_index, self.disks[server].covered) < last[0]:
+            if server not in known and max(self.disks[server].last_index, self.disks[server].covered) < last_index:
                 raise Violation(
                     "a new server catches up before it votes",
                     f"{raft.server_id} adds {server}, whose log ends at {self.disks[server].last_index}, before the "
-                    f"configuration at {last[0]} (§4.2.1)",
+                    f"configuration at {last_index} (§4.2.1)",
                 )
 
 
 def wrong_step(last: Configuration, new: Configuration) -> str:
     """The rule that is broken by changing from `last` to `new`; an empty string if there is none."""
-    if not set(last.removed) <= set(new.removed) or set(new.members) & set(last.removed):
+    forgets_removed = not set(last.removed) <= set(new.removed)
+    readmits_removed = not set(new.members).isdisjoint(last.removed)
+    if forgets_removed or readmits_removed:
         return "the id of a removed server is never reused"
     stayed = [voter for voter in last.ids if voter in new]
     if any(last.incarnation_of(voter) != new.incarnation_of(voter) for voter in stayed):

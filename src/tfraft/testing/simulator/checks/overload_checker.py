@@ -26,7 +26,7 @@ GRACE_S: Final = 1.0
 
 
 class OverloadChecker:
-    """Knows how the slow calls of Python clients have ended. Checks nothing unless the plan is peaceful."""
+    """Records how the slow calls of Python clients have ended. Checks nothing unless the plan is peaceful."""
 
     def __init__(self, plan: Plan, time: Callable[[], float]) -> None:
         self._load = plan.overload if plan.is_peaceful else None
@@ -46,7 +46,8 @@ class OverloadChecker:
             return
         if self._load.queue_s <= FITTING_SHARE * CallSettings().timeout_s:
             raise Violation(IN_TIME, f"{token!r} ends with {result!r}, in a queue of {self._load.queue_s:.1f} s")
-        self._unknown += isinstance(result, OutcomeUnknown)
+        if isinstance(result, OutcomeUnknown):
+            self._unknown += 1
         self._given_up_at[token] = self._time()
 
     def check_begun(self, token: bytes) -> None:

@@ -79,15 +79,13 @@ class ReadChecker:
         bound = [server for server in raft.configuration.ids if self._refuses_other_candidates(server, raft)]
         released = any(term == raft.current_term for _, term in self._message_checker.told_to_start_election)
         if released or not is_quorum(raft.configuration, bound):
+            if released:
+                reason = "it has asked another server to take over"
+            else:
+                reason = f"only {listed(bound)} will not elect another leader"
             raise Violation(
                 "a lease is guaranteed by a quorum",
-                f"{raft.server_id} reads by its lease in term {raft.current_term}; "
-                + (
-                    "it has asked another server to take over"
-                    if released
-                    else f"only {listed(bound)} will not elect another leader"
-                )
-                + f", of {raft.configuration}",
+                f"{raft.server_id} reads by its lease in term {raft.current_term}; {reason}, of {raft.configuration}",
             )
 
     def _refuses_other_candidates(self, server: ServerId, leader: RaftState) -> bool:
@@ -96,10 +94,11 @@ class ReadChecker:
         host = self._hosts[server]
         if server == leader.server_id or not host.running:
             return True
-        has_heard_leader = host.clock - host.raft.leader_heard_at < leader.config.election_timeout_s
+        has_recent_contact = host.clock - host.raft.leader_heard_at < leader.config.election_timeout_s
         # With a higher term, it may have had contact with a later leader, if there was one.
-        was_followed = max(self._message_checker.leaders) > leader.current_term
-        return has_heard_leader and not (was_followed and host.raft.current_term > leader.current_term)
+        has_later_leader = max(self._message_checker.leaders) > leader.current_term
+        may_follow_later_leader = has_later_leader and host.raft.current_term > leader.current_term
+        return has_recent_contact and not may_follow_later_leader
 
     # --- When a node answers a read ---
 
@@ -130,9 +129,11 @@ class ReadChecker:
     def _count(self, consistency: Consistency, role: Role) -> None:
         match consistency:
             case Consistency.FOLLOWER:
-                self._coverage[RareState.FOLLOWER_READ] += role is not Role.LEADER
+                if role is not Role.LEADER:
+                    self._coverage[RareState.FOLLOWER_READ] += 1
             case Consistency.LEASE:
-                self._coverage[RareState.LEASE_READ] += self._plan.config.lease_reads
+                if self._plan.config.lease_reads:
+                    self._coverage[RareState.LEASE_READ] += 1
             case Consistency.STALE:
                 self._coverage[RareState.STALE_READ] += 1
             case _:
@@ -157,7 +158,10 @@ class ReadChecker:
         return any(holds(entry.kind, entry.data, ClientRequest(b"")) for entry in logged)
 
     def _committed_by(self, time: float) -> int:
-        return self._committed_at[max(bisect_right(self._committed_at, (time, 0)) - 1, 0)][1]
+        """The number of entries that were committed at this time."""
+        position = bisect_right(self._committed_at, (time, 0)) - 1
+        _, count = self._committed_at[max(position, 0)]
+        return count
 
     def _oldest_s(self, max_staleness_s: float) -> float:
         """The maximum real age of a read with this limit, on the slowest clock.

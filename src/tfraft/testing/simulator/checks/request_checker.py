@@ -31,13 +31,13 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import StateMachineChecker, holds
 from tfraft.testing.simulator.violation import Violation, listed
 
-Place = tuple[int, int]
+EntryId = tuple[int, int]
 """The index and the term of an entry."""
 
 
 @dataclass(slots=True)
 class CheckedRequest:
-    """A request that has reached a node. `place` is the position of its log entry; None if there is none yet."""
+    """A request that has reached a node. `place` is the index and term of its log entry; None if there is none yet."""
 
     number: int
     request: NodeRequest
@@ -47,8 +47,13 @@ class CheckedRequest:
     committed_before: int
     term_before: int
     on_answer: OnAnswer
-    place: Place | None = None
+    place: EntryId | None = None
     answers: int = 0
+
+    @property
+    def has_lost_its_node(self) -> bool:
+        """Whether the node that received the request has stopped or crashed since."""
+        return not self.host.running or self.host.life != self.life
 
 
 class RequestChecker:
@@ -72,7 +77,7 @@ class RequestChecker:
         self._delayed: list[tuple[CheckedRequest, OnAnswer]] = []
         """Commands that a node has accepted, but not appended to its log yet, with their callbacks."""
         self._answered: list[tuple[CheckedRequest, Answer]] = []
-        self._refused: dict[Place, str] = {}
+        self._refused: dict[EntryId, str] = {}
         """Entries that were reported to a client as never executed, with the server that reported it."""
         self._confirmed_below: dict[int, int] = {}
         """For each session, the lowest sequence number that the client has not confirmed."""
@@ -95,25 +100,24 @@ class RequestChecker:
         term = host.raft.current_term
         follows = not batch.position or self._chains.get(chain) == (term, batch.position - 1)
 
-        def on_one(on_answer: OnAnswer, answer: Answer) -> None:
+        def on_request_answered(on_answer: OnAnswer, answer: Answer) -> None:
             if answer.status is not AnswerStatus.OK:
                 self._chains.pop(chain, None)
             on_answer(answer)
 
-        def send_one(request: NodeRequest, on_answer: OnAnswer) -> None:
+        def send_request(request: NodeRequest, on_answer: OnAnswer) -> None:
             if not follows:
                 facts = f"{host.server_id} accepts batch {batch.position} of the chain {batch.chain}"
                 raise Violation("a batch is accepted only after all earlier ones of its chain", facts)
             self._chains[chain] = term, batch.position
-            self.send_within_event(host, request, partial(on_one, on_answer))
+            self.send_within_event(host, request, partial(on_request_answered, on_answer))
 
-        host.node.batches.request_all(batch, send_one, on_answer)
+        host.node.batches.request_all(batch, send_request, on_answer)
 
     def watch_read(self, host: SimulatedHost, query: bytes, on_answer: OnAnswer) -> OnAnswer:
         """Like `on_answer`, for a read that arrives now in a batch. Checks the answer if it comes from this leader."""
-        committed = len(self._oracle.invariants.committed)
         term = host.raft.current_term
-        pending = CheckedRequest(0, ClientQuery(query), host, host.life, self._time(), committed, term, lambda _: None)
+        pending = self._new_request(0, ClientQuery(query), host, lambda _: None)
 
         def record_answer(answer: Answer) -> None:
             if host.raft.role is Role.LEADER and host.raft.current_term == term:
@@ -123,14 +127,24 @@ class RequestChecker:
 
         return record_answer
 
+    def _new_request(
+        self, number: int, request: NodeRequest, host: SimulatedHost, on_answer: OnAnswer
+    ) -> CheckedRequest:
+        return CheckedRequest(
+            number=number,
+            request=request,
+            host=host,
+            life=host.life,
+            asked_at=self._time(),
+            committed_before=len(self._oracle.invariants.committed),
+            term_before=host.raft.current_term,
+            on_answer=on_answer,
+        )
+
     def send_within_event(self, host: SimulatedHost, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Like `send`, for a caller that already runs within an event of the node."""
         self._requests_sent += 1
-        committed = len(self._oracle.invariants.committed)
-        term = host.raft.current_term
-        pending = CheckedRequest(
-            self._requests_sent, request, host, host.life, self._time(), committed, term, on_answer
-        )
+        pending = self._new_request(self._requests_sent, request, host, on_answer)
         self._open[pending.number] = pending
         if isinstance(request, ClientRequest) and request.client_id:
             below = self._confirmed_below.get(request.client_id, 0)
@@ -155,13 +169,15 @@ class RequestChecker:
 
     def unanswered(self) -> list[CheckedRequest]:
         """The requests without an answer on nodes that are still running."""
-        self._open = {n: one for n, one in self._open.items() if one.host.running and one.host.life == one.life}
+        self._open = {number: pending for number, pending in self._open.items() if not pending.has_lost_its_node}
         return [pending for pending in self._open.values() if pending.answers == 0]
 
     def check(self) -> None:
         """Raise Violation if an answer of the last turn or an earlier refusal is wrong."""
         if self._delayed:
-            self._delayed = [one for one in self._delayed if self._still_delayed(*one)]
+            self._delayed = [
+                (pending, token) for pending, token in self._delayed if self._still_delayed(pending, token)
+            ]
         self._check_refused()
         if self._answered:
             answered = self._answered
@@ -177,7 +193,7 @@ class RequestChecker:
         """Find the log entry of a command that waits for a transfer, a script or the cluster version.
 
         Returns whether it is still delayed."""
-        if pending.answers or not pending.host.running or pending.host.life != pending.life:
+        if pending.answers or pending.has_lost_its_node:
             return False
         raft = pending.host.raft
         for index, other in raft.proposals.items():
@@ -194,7 +210,8 @@ class RequestChecker:
             self._without_room.add((pending.request.client_id, pending.request.sequence_num))
         match pending.request, answer.status:
             case ((ClientRequest() | RegisterClient()), AnswerStatus.OK):
-                self._coverage[RareState.ORPHAN_COMMITTED] += pending.host.raft.role is not Role.LEADER
+                if pending.host.raft.role is not Role.LEADER:
+                    self._coverage[RareState.ORPHAN_COMMITTED] += 1
                 self._check_write(pending, answer)
             case ClientRequest(), AnswerStatus.SESSION_EXPIRED:
                 self._check_not_executed(pending)
@@ -218,10 +235,11 @@ class RequestChecker:
                 raise Violation("a command is answered", f"{pending.request} was refused: {answer.reason}")
             case TransferLeadership(), AnswerStatus.OK:
                 self._check_transfer(pending)
-            case _, AnswerStatus.OK:
+            case _, AnswerStatus.OK:  # Only membership changes are left.
                 self._check_change(pending)
             case _:
-                self._coverage[RareState.OVERLOADED] += answer.status is AnswerStatus.OVERLOADED
+                if answer.status is AnswerStatus.OVERLOADED:
+                    self._coverage[RareState.OVERLOADED] += 1
 
     # --- Writes ---
 
@@ -230,8 +248,8 @@ class RequestChecker:
 
         That may only happen to a copy that it has given up, or after a leader had no room for the write."""
         if isinstance(request, ClientBatch):
-            for one, own in zip(request.requests, answer.answers, strict=False):
-                self.check_awaited(one, own)
+            for part, answer_to_part in zip(request.requests, answer.answers, strict=False):
+                self.check_awaited(part, answer_to_part)
         elif isinstance(request, ClientRequest) and answer.status is AnswerStatus.REFUSED:
             had_room = (request.client_id, request.sequence_num) not in self._without_room
             if had_room and self._is_overtaken(request) and not self._has_full_session(request):
@@ -269,9 +287,8 @@ class RequestChecker:
                     "the id of a session is the index of its entry", f"{answer} for the one at {index} (§6.3)"
                 )
             case ClientRequest(client_id=client_id, sequence_num=sequence_num) if client_id:
-                self._coverage[RareState.ANSWERED_FROM_SESSION] += not self._state_machine_checker.was_executed_at(
-                    index
-                )
+                if not self._state_machine_checker.was_executed_at(index):
+                    self._coverage[RareState.ANSWERED_FROM_SESSION] += 1
                 if not self._state_machine_checker.was_executed(client_id, sequence_num):
                     raise Violation("acknowledged requests were executed", f"{pending.request} never was")
             case ClientRequest() if not self._state_machine_checker.was_executed_at(index):
@@ -295,7 +312,7 @@ class RequestChecker:
             self._committed_checked = len(committed)
             self._read_checker.record_committed(len(committed))
 
-    def _check_never_committed(self, place: Place) -> None:
+    def _check_never_committed(self, place: EntryId) -> None:
         """A refused entry is never committed."""
         index, term = place
         committed = self._oracle.invariants.committed
@@ -313,8 +330,11 @@ class RequestChecker:
         leaders = self._oracle.invariants.leaders
         elected = [leader for term, leader in leaders.items() if term >= pending.term_before]
         target = pending.request.target
-        self._coverage[RareState.TRANSFER_DONE] += target != pending.host.server_id
-        if target not in elected and (target or len(elected) < 2):
+        if target != pending.host.server_id:
+            self._coverage[RareState.TRANSFER_DONE] += 1
+        any_target_will_do = not target
+        has_succeeded = target in elected or (any_target_will_do and len(elected) >= 2)
+        if not has_succeeded:
             raise Violation(
                 "a transfer is acknowledged when another server leads",
                 f"{pending.request}: elected since then: {listed(elected)}",
@@ -324,11 +344,13 @@ class RequestChecker:
         """A membership change is confirmed only after it is committed. Other changes may have followed since."""
         raft = pending.host.raft
         known = self._oracle.views[raft.server_id].configurations
-        committed = [(index, one) for index, one in known if index <= raft.commit_index]
+        committed = [(index, configuration) for index, configuration in known if index <= raft.commit_index]
         since = max((index for index, _ in committed if index <= pending.committed_before), default=0)
         assert isinstance(pending.request, MembershipChange)
-        self._coverage[RareState.JOINT_CHANGE_DONE] += isinstance(pending.request, ChangeServers)
-        if not any(is_done(pending.request, one) for index, one in committed if index >= since):
+        if isinstance(pending.request, ChangeServers):
+            self._coverage[RareState.JOINT_CHANGE_DONE] += 1
+        recent = [configuration for index, configuration in committed if index >= since]
+        if not any(is_done(pending.request, configuration) for configuration in recent):
             raise Violation(
                 "a membership change is acknowledged once it is committed",
                 f"{raft.server_id} says OK to {pending.request}, committed is {committed[-1]}",

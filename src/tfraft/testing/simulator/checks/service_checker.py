@@ -3,7 +3,7 @@
 * A healthy majority elects a leader within `ELECTION_TIMEOUTS`.
 * While there is one, every request at a healthy server gets its real answer within `PROMPT_S`. That includes requests
   from before the election, and clients that wait for something that has happened.
-* A server in trouble lets such a waiting client go within `LET_GO_S`, with or without an error, unless it is frozen.
+* An unhealthy server ends such a wait within `LET_GO_S`, with or without an error, unless it is paused.
 """
 
 from dataclasses import dataclass
@@ -45,13 +45,14 @@ class Awaited:
 
 
 class ServiceChecker:
-    """Knows the open requests, and which servers should answer them. Nothing is checked before `begin`."""
+    """Tracks the open requests, and which servers should answer them. Nothing is checked before `begin`."""
 
     def __init__(self, loop: VirtualLoop, election_timeout_s: float) -> None:
         self._loop = loop
         self._timeout_s = election_timeout_s
         self.is_on = False
         self._open: dict[Awaited, None] = {}
+        """The open requests. Unlike a set, a dict has the same order in every run."""
         self._troubled_until: dict[ServerId, float] = {}
         self._serves_from = inf
         self._lost_leader_at = 0.0
@@ -77,7 +78,8 @@ class ServiceChecker:
         """Record that a server need not answer for now. If it `leads`, the others must elect another leader."""
         self._troubled_until[host.server_id] = until
         if leads:
-            self._serves_from, self._lost_leader_at = inf, self._loop.now
+            self._serves_from = inf
+            self._lost_leader_at = self._loop.now
 
     def busy(self, until: float) -> None:
         """Record that the leader executes a long command. That delays all requests, but none may fail."""
@@ -96,16 +98,20 @@ class ServiceChecker:
 
     def sent(self, what: object, host: SimulatedHost | None, wait_s: float = 0.0) -> Awaited:
         """Record a request, which may wait for `wait_s` by its nature."""
-        awaited = Awaited(what, host, host.life if host else 0, self._loop.now, self._loop.now, wait_s)
+        now = self._loop.now
+        awaited = Awaited(what, host, life=host.life if host else 0, sent_at=now, begins_at=now, wait_s=wait_s)
         if self.is_on:
             self._open[awaited] = None
         return awaited
 
     def ended(self, awaited: Awaited, error: object = None) -> None:
         """Record the end of a request. Raises Violation if there is no reason for its `error`."""
-        was_open = self._open.pop(awaited, False) is None and self.is_on
+        was_open = awaited in self._open
+        self._open.pop(awaited, None)
+        if error is None or not was_open or not self.is_on:
+            return
         is_excused = self._is_election_slow() or awaited.sent_at < self._excused_until
-        if was_open and error is not None and not is_excused and self._is_healthy(awaited):
+        if not is_excused and self._is_healthy(awaited):
             raise Violation("a healthy server gives no error", f"{self._describe(awaited)} ends with {error!r}")
 
     def _is_healthy(self, awaited: Awaited) -> bool:
@@ -130,6 +136,8 @@ class ServiceChecker:
             elif self._is_healthy(awaited) and now > since + PROMPT_S:
                 facts = f"{self._describe(awaited)} could have had its answer since {since:.3f} s"
                 raise Violation("a healthy server answers promptly", facts)
-            elif awaited.is_released and host and not host.paused and now > max(since, host.awake_since) + LET_GO_S:
-                facts = f"{self._describe(awaited)} waits for what has happened at {awaited.begins_at:.3f} s"
-                raise Violation("a server that does not keep up lets go", facts)
+            elif awaited.is_released and host is not None and not host.paused:
+                deadline = max(since, host.awake_since) + LET_GO_S
+                if now > deadline:
+                    facts = f"{self._describe(awaited)} waits for what has happened at {awaited.begins_at:.3f} s"
+                    raise Violation("a server that does not keep up lets go", facts)

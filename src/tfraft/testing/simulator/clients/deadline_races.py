@@ -1,6 +1,6 @@
-"""Clients that meet at the deadline of a key: one extends it at the last moment, while others read it with scripts.
+"""Clients that race at the deadline of a key: one extends it at the last moment, while others read it with scripts.
 
-A read that takes the key for expired contradicts all later ones if the extension has succeeded. The history shows that.
+A read that finds the key expired contradicts all later ones if the extension has succeeded. The history shows that.
 """
 
 from collections.abc import Callable
@@ -74,7 +74,8 @@ class DeadlineRaces:
         send_later(0.0, ClientOperation(((b"SET", key, value, b"PX", life_ms),)))
         if draw() < 0.7:
             self._new_sender("early").send(leader.server_id, _EARLY.request(), lambda answer: None)
-        extension = pick(draw, ((), ((b"EVAL", _EXTEND, b"1", key, EXTENDED_MS),)))
+        extend_script = (b"EVAL", _EXTEND, b"1", key, EXTENDED_MS)
+        extension = pick(draw, ((), (extend_script,)))  # Without a script, the plain command is sent.
         if draw() < AUDITS:
             self._audit(leader.server_id, key)
         else:
@@ -100,10 +101,9 @@ class DeadlineRaces:
         sender = self._new_sender(f"d{self._operations}")
         key = b"late %d" % self._operations
         term = leader.raft.current_term
-        sets = *_EARLY.commands, (b"SET", key, b"1", b"PX", b"%d" % (500 * LIFE_S))
-        read = ClientOperation(
-            ((b"GET", key),), scripts=pick(self._draw, ((), ((b"EVAL_RO", READ_SCRIPT, b"1", key),)))
-        )
+        sets = (*_EARLY.commands, (b"SET", key, b"1", b"PX", b"%d" % (500 * LIFE_S)))
+        read_script = (b"EVAL_RO", READ_SCRIPT, b"1", key)
+        read = ClientOperation(((b"GET", key),), scripts=pick(self._draw, ((), (read_script,))))
 
         def on_written(answer: Answer) -> None:
             if answer.status is AnswerStatus.OK:  # Even on the slowest clock, the key has expired by then.
@@ -117,7 +117,8 @@ class DeadlineRaces:
 
     def _send_later(self, server: ServerId, delay_s: float, operation: ClientOperation) -> None:
         def on_end(outcome: AttemptOutcome, hint: ServerId) -> None:
-            self.done[operation.name] = self.done.get(operation.name, 0) + (outcome is AttemptOutcome.DONE)
+            if outcome is AttemptOutcome.DONE:
+                self.done[operation.name] = self.done.get(operation.name, 0) + 1
 
         self._operations += 1
         self._loop.call_later(delay_s, self._new_sender(f"d{self._operations}").execute, server, operation, on_end)

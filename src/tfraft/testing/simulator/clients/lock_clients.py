@@ -77,7 +77,13 @@ class LockClient(LeaseHolder):
 
 def check_fencing(before: bytes | None, written: bytes) -> None:
     """Raise Violation if a write has followed that of a later holder. Both values are `FENCING_TOKEN HOLDER:NUMBER`."""
-    (earlier, other), (token, holder) = (value.partition(b":")[0].split() for value in (before or written, written))
-    if int(earlier) > int(token) or (earlier == token and other != holder):
-        facts = f"{holder.decode()} wrote with token {int(token)} after {other.decode()} with {int(earlier)}"
-        raise Violation(FENCING, facts)
+    earlier_token, earlier_holder = _token_and_holder(before or written)
+    token, holder = _token_and_holder(written)
+    if earlier_token > token or (earlier_token == token and earlier_holder != holder):
+        raise Violation(FENCING, f"{holder} wrote with token {token} after {earlier_holder} with {earlier_token}")
+
+
+def _token_and_holder(value: bytes) -> tuple[int, str]:
+    before_number, _, _ = value.partition(b":")
+    token, holder = before_number.split()
+    return int(token), holder.decode()

@@ -35,7 +35,9 @@ class MigratingClient(PythonClient):
             result = await self._store(fields)
             if isinstance(result, OutcomeUnknown):
                 late.append(expected)
-            for _ in range(0 if isinstance(result, TfRaftError) else ASKED_PER_ROUND):
+            if isinstance(result, TfRaftError):
+                continue
+            for _ in range(ASKED_PER_ROUND):
                 if await self._continues_after(ASKED_EVERY_S):
                     await self._compare([expected, *late])
 

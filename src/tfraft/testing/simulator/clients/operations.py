@@ -47,9 +47,9 @@ class ClientOperation:
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0
     scripts: tuple[Words, ...] = ()
-    """What is sent instead of a single command, if anything. The last one has its effect and its reply."""
+    """The commands that are sent in place of a single command, if any. The last has the same effect and reply."""
     is_batch: bool = False
-    """Whether these are in a TF.EACH instead of a transaction."""
+    """Whether the `scripts` are sent in a TF.EACH instead of a transaction."""
 
     @property
     def name(self) -> str:
@@ -87,7 +87,7 @@ class ClientOperation:
 
     def waits_for_migration(self, response: bytes) -> bool:
         """Whether the response says that its method was not executed, because the object is being migrated."""
-        if not (self.scripts and self.scripts[-1][0].startswith(b"EVALMETHOD")):
+        if not self._calls_method:
             return False
         reply = self._parsed(response)
         last = reply[-1] if isinstance(reply, list) else reply
@@ -96,14 +96,21 @@ class ClientOperation:
     def replies_in(self, response: bytes) -> tuple[Reply, ...]:
         """The reply to each command, in the format of the history."""
         reply = self._parsed(response)
-        if self.scripts and self.scripts[-1][0].startswith(b"EVALMETHOD"):
-            return (as_recorded(result_of_method(reply[-1] if isinstance(reply, list) else reply)),)
+        if self._calls_method:
+            last = reply[-1] if isinstance(reply, list) else reply
+            return (as_recorded(result_of_method(last)),)
         if len(self.scripts or self.commands) > 1 and isinstance(reply, list):
             return tuple(map(as_recorded, reply[-len(self.commands) :]))
         return (as_recorded(reply),) * len(self.commands)
 
+    @property
+    def _calls_method(self) -> bool:
+        return bool(self.scripts) and self.scripts[-1][0].startswith(b"EVALMETHOD")
+
     def _parsed(self, response: bytes) -> replies.Reply:
-        return list(map(replies.parse, replies_in(response))) if self.is_batch else replies.parse(response)
+        if self.is_batch:
+            return [replies.parse(part) for part in replies_in(response)]
+        return replies.parse(response)
 
 
 def is_shortage(reply: replies.Reply) -> bool:

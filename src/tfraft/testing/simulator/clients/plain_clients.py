@@ -10,7 +10,7 @@ from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
 
 STICKY_SHARE: Final = 0.4
-"""The fraction of clients that stay with their node. They find leaders that do not know yet that they were deposed."""
+"""The fraction of clients that stay with their node. They reach deposed leaders that have not stepped down yet."""
 MAX_FAILURES: Final = 12
 """Number of consecutive failures after which such a client tries another node."""
 RETRY_PAUSE_S: Final = 0.08

@@ -73,7 +73,7 @@ class Surroundings:
 
 @record
 class _Peer:
-    """A connection to a cluster in which the client has not opened `foreign` sessions, but its `own`.
+    """A connection of the client. It has opened the sessions `own` in this cluster, and `foreign` in a former one.
 
     `transmit` calls a function as soon as the client is not cut off."""
 
@@ -86,9 +86,11 @@ class _Peer:
         # Without `lowest_unanswered`, it asks for the response to which the marker of a `once` key refers.
         if isinstance(request, ClientRequest) and request.client_id in self.foreign and request.lowest_unanswered:
             raise Violation(OWN_SESSIONS, f"the Python client sends a write of session {request.client_id} to another")
-        answer = await answer_within(
-            timeout_s, lambda on_answer: self.transmit(self.connection.send, request, partial(self.transmit, on_answer))
-        )
+
+        def send(on_answer: Callable[[Answer], None]) -> None:
+            self.transmit(self.connection.send, request, partial(self.transmit, on_answer))
+
+        answer = await answer_within(timeout_s, send)
         if isinstance(request, RegisterClient) and answer.status is AnswerStatus.OK:
             self.own.add(int(answer.response))
         return answer
@@ -103,7 +105,7 @@ class PythonClient(ABC):
         self._name = name
         self._world = world
         self._draw = world.streams.stream("python", name)
-        self.tasks = TaskLoop(world.loop, 1.0, float, self._run, float)
+        self.tasks = TaskLoop(world.loop, rate=1.0, turn_delay=lambda: 0.0, run=self._run, task_delay=lambda: 0.0)
         self._cluster = ClusterClient(cast(PeerFactory, self._connect), {})
         self._cluster.clock = world.loop.time
         self._cluster.random = Random(world.streams.key("random bytes", name))
@@ -111,7 +113,9 @@ class PythonClient(ABC):
         self._sessions: set[int] = set()
         self._former_sessions: frozenset[int] = frozenset()
         self._tokens = 0
-        self._cut_off_until = self._replaced_at = -inf
+        self._cut_off_until = -inf
+        self._replaced_at = -inf
+        """When the client last switched to a recovered cluster."""
         self._is_stopped = False
         self._start(self.main())
 
@@ -125,11 +129,12 @@ class PythonClient(ABC):
         self._update_members()
 
     def what_is_missing(self) -> str:
-        """Why the client has not come to rest after `stop`; an empty string if it has."""
-        return f"{self._name} has {count} unfinished tasks" if (count := self.tasks.task_count) else ""
+        """Why the client is not idle after `stop`; an empty string if it is."""
+        count = self.tasks.task_count
+        return f"{self._name} has {count} unfinished tasks" if count else ""
 
     def announce(self, leader: ServerId) -> None:
-        """Tell the client soon that there is a new leader."""
+        """Announce a new leader to the client, after a short delay."""
         self._update_members()
         self._later(ANNOUNCEMENT_S, self._cluster.believe, leader, leader)
 
@@ -155,6 +160,7 @@ class PythonClient(ABC):
             raise Violation("the client raises only its documented errors", f"{self._name}: {error!r}") from error
 
     async def _continues_after(self, mean_s: float) -> bool:
+        """Sleep for a random time, and return whether the client should make further calls."""
         await asyncio.sleep(about(self._draw, mean_s))
         return not self._is_stopped
 
@@ -200,7 +206,8 @@ class PythonClient(ABC):
         except TfRaftError as error:
             result = error
         finally:
-            self._world.service.ended(awaited, result if _causes_of(result, has_timed_out=True) else None)
+            needs_excuse = bool(_causes_of(result, has_timed_out=True))
+            self._world.service.ended(awaited, result if needs_excuse else None)
         if awaited.sent_at > self._cut_off_until and not self._world.excuses.evicts_sessions:
             self._world.excuses.check_duration(awaited.sent_at, what, wait_s)
         return result

@@ -1,7 +1,7 @@
 """Random programs for the Python client: concurrent calls, pipelines, transactions, scripts and `once` keys.
 
 Any number of them share one client. Some are cancelled, and some have a short timeout and are retried. Now and then,
-the client is told to follow a recovered cluster.
+the client switches to a recovered cluster.
 
 Commands on the keys of the Redis clients are in the history. All other writes have a token (see `write_ledger.py`).
 """
@@ -69,11 +69,13 @@ class PythonPrograms(PythonClient):
         # An interrupted call makes the client change its session, which would end a stall. Drills allow no errors.
         self._cancels = draw() < 0.5
         may_fail = self._cancels and not self._world.plan.has_drills
+        # Repeated programs are more likely.
+        programs = (self._calls, self._pipelines, self._calls, self._pipelines, self._transactions, self._once)
         while await self._continues_after(THINK_TIME_S):
             for _ in range(pick(draw, (1, 1, 2))):
                 is_impatient = may_fail and draw() < IMPATIENT_SHARE
                 client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if is_impatient else TIMEOUT_S)
-                program = pick(draw, (*(self._calls, self._pipelines) * 2, self._transactions, self._once))
+                program = pick(draw, programs)
                 self._maybe_cancel(self._start(program(client)))
             if may_fail and draw() < REPLACED_SHARE:
                 self._later(INTERRUPTED_AFTER_S, self._replace_cluster)
@@ -101,7 +103,9 @@ class PythonPrograms(PythonClient):
         if kind < 0.35:
             token = self._new_token()
             return self._in_history((b"SET", key, token), token)
-        return self._in_history((b"INCR", COUNTER) if kind < 0.7 else (b"GET", pick(self._draw, (key, COUNTER))))
+        if kind < 0.7:
+            return self._in_history((b"INCR", COUNTER))
+        return self._in_history((b"GET", pick(self._draw, (key, COUNTER))))
 
     def _long_step(self) -> _Step:
         """A write with a long reply, or a script that fails after its write."""
@@ -156,7 +160,8 @@ class PythonPrograms(PythonClient):
 
     async def _call(self, client: AsyncClient, step: _Step) -> None:
         self._record_sent([step])
-        self._record(step, await self._settle(step.words, client.execute(*step.words), client.settings.timeout_s))
+        result = await self._settle(step.words, client.execute(*step.words), client.settings.timeout_s)
+        self._record(step, result)
 
     # --- Pipelines ---
 
@@ -179,13 +184,13 @@ class PythonPrograms(PythonClient):
             queued = [pipeline.execute(*step.words) for step in steps]
             sending = send_with_block() if draw() < 0.5 else pipeline.execute()
             result = await self._attempt("a pipeline", sending, ROUND_TRIP_S * len(steps))
-            for step, one in zip(steps, queued, strict=True):
-                self._check_cause(f"{step.words} in a pipeline", one.outcome, sent_at, timeout_s)
+            for step, command in zip(steps, queued, strict=True):
+                self._check_cause(f"{step.words} in a pipeline", command.outcome, sent_at, timeout_s)
             await self._retry_while_unknown("a pipeline", result, sent_at)
-            for step, one in zip(steps, queued, strict=True):
-                if not is_retried_whole and isinstance(one.outcome, TfRaftError) and one.outcome.can_retry:
-                    await self._retry(step.words, one.outcome, sent_at)
-            self._record_pipeline(steps, [one.outcome for one in queued])
+            for step, command in zip(steps, queued, strict=True):
+                if not is_retried_whole and isinstance(command.outcome, TfRaftError) and command.outcome.can_retry:
+                    await self._retry(step.words, command.outcome, sent_at)
+            self._record_pipeline(steps, [command.outcome for command in queued])
 
     def _record_pipeline(self, steps: list[_Step], results: list[Any]) -> None:
         answered: list[tuple[Words, Any]] = []
@@ -194,7 +199,8 @@ class PythonPrograms(PythonClient):
             if step.operation is not None and not isinstance(result, TfRaftError):
                 answered.append((step.words, result))
         check_order([words for words, _ in answered], [result for _, result in answered])
-        self.done["pipeline"] += not any(isinstance(result, TfRaftError) for result in results)
+        if not any(isinstance(result, TfRaftError) for result in results):
+            self.done["pipeline"] += 1
 
     # --- Transactions ---
 
@@ -207,7 +213,8 @@ class PythonPrograms(PythonClient):
         token = self._new_token()
 
         async def change(transaction: AsyncTransaction) -> None:
-            count = b"increment %d" % (int((await client.get(_WATCHED_KEY) or b"0").split()[-1]) + 1)
+            previous = await client.get(_WATCHED_KEY) or b"0"
+            count = b"increment %d" % (int(previous.split()[-1]) + 1)
             self._world.writes.record_sent([count])
             transaction.set(_WATCHED_KEY, count)
             transaction.set(b"last increment", token)
@@ -224,7 +231,8 @@ class PythonPrograms(PythonClient):
         call = client.transact(change, [_WATCHED_KEY]) if self._draw() < 0.5 else repeat_in_one_block()
         result = await self._settle("a transaction", call, client.settings.timeout_s, wait_s=TIMEOUT_S)
         self._record_write(token, result)
-        self.done["transaction"] += not isinstance(result, TfRaftError)
+        if not isinstance(result, TfRaftError):
+            self.done["transaction"] += 1
 
     # --- Idempotency keys ---
 
@@ -253,8 +261,13 @@ class PythonPrograms(PythonClient):
         if any(result != answered[0] for result in answered):
             raise Violation("a `once` key has one result", f"{step.words} has returned {answered}")
         uncertain = [result for result in results if isinstance(result, OutcomeUnknown | ResultUnknown)]
-        self._record_write(step.token, (answered or uncertain or results)[0])
-        self.done["once"] += bool(answered)
+        if answered:
+            self._record_write(step.token, answered[0])
+            self.done["once"] += 1
+        elif uncertain:
+            self._record_write(step.token, uncertain[0])
+        else:
+            self._record_write(step.token, results[0])
         await self._attempt("DEL", self._client.delete(PREFIX + key))  # That keeps the snapshots small.
 
 

@@ -7,6 +7,7 @@ is delivered at most once. What was deleted stays deleted. A client that waits m
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from math import inf
 from typing import Final
 
 from tfraft.store import replies
@@ -36,6 +37,10 @@ DISCONNECT_PROBABILITY: Final = 0.1
 """The probability that a client disconnects while it waits, and also that it then changes to another server."""
 
 
+def _never() -> bool:
+    return False
+
+
 @dataclass(slots=True)
 class Job:
     """A job: when its client got the reply that it was added, and when the first command that took it was sent.
@@ -44,31 +49,31 @@ class Job:
     the reply to a DEL that it had sent after `added_at`."""
 
     queue: bytes
-    added_at: float = float("inf")
-    taken_at: float = float("inf")
-    deleted_at: float = float("inf")
-    is_unconfirmed: Callable[[], bool] = bool
+    added_at: float = inf
+    taken_at: float = inf
+    deleted_at: float = inf
+    is_unconfirmed: Callable[[], bool] = _never
     """Returns whether the server may not have confirmed the last delivery."""
 
     @property
     def is_gone(self) -> bool:
         """Whether the job was taken, and must not be put back."""
-        return self.taken_at < float("inf") and (self.queue == AT_MOST_ONCE or not self.is_unconfirmed())
+        return self.taken_at < inf and (self.queue == AT_MOST_ONCE or not self.is_unconfirmed())
 
 
 @dataclass(slots=True)
 class Jobs:
-    """All jobs, and what their clients know about them."""
+    """All jobs, and the replies that their clients have received."""
 
     by_name: dict[bytes, Job] = field(default_factory=dict)
     unanswered: list[float] = field(default_factory=list)
-    """When commands were sent that may have taken a job, and whose client does not know."""
+    """When commands were sent that may have taken a job, and whose outcome is unknown."""
     given_up: list[float] = field(default_factory=list)
     """When commands were sent that their server ended without the leader. A job may have been taken for them, too."""
     timeouts: list[tuple[float, float]] = field(default_factory=list)
     """When commands were sent and their timeouts received, for commands that wait for all queues."""
 
-    def take(self, name: bytes, sent_at: float, is_unconfirmed: Callable[[], bool] = bool) -> None:
+    def take(self, name: bytes, sent_at: float, is_unconfirmed: Callable[[], bool] = _never) -> None:
         """Record that a client got this job."""
         job = self.by_name.get(name)
         if job is None:
@@ -79,7 +84,7 @@ class Jobs:
         if job.deleted_at < sent_at:
             raise Violation("what was deleted stays deleted", f"{name!r} was taken after its queue was deleted")
         job.taken_at = min(job.taken_at, sent_at)
-        job.is_unconfirmed = bool if was_gone else is_unconfirmed
+        job.is_unconfirmed = _never if was_gone else is_unconfirmed
 
     def delete(self, sent_at: float, answered_at: float) -> None:
         """Record that a client has deleted the queue DELETED."""
@@ -96,19 +101,20 @@ class Jobs:
         for name in left:
             if self.by_name[name].is_gone:
                 raise Violation("a job is taken once", f"{name!r} was taken, and is in its queue again")
-            if self.by_name[name].deleted_at < float("inf"):
+            if self.by_name[name].deleted_at < inf:
                 raise Violation("what was deleted stays deleted", f"{name!r} is in its queue again")
-        added = {name for name, job in self.by_name.items() if job.added_at < float("inf") and job.queue != DELETED}
-        lost = [name for name in added.difference(left) if self.by_name[name].taken_at == float("inf")]
+        added = {name for name, job in self.by_name.items() if job.added_at < inf and job.queue != DELETED}
+        lost = [name for name in added.difference(left) if self.by_name[name].taken_at == inf]
         if len(lost) > len(self.unanswered):
             raise Violation("no job is lost", f"{sorted(lost)} are, but only {len(self.unanswered)} replies")
         for sent_at, ended_at in self.timeouts:
-            there = [name for name in added.difference(lost) if self._was_there(name, sent_at, ended_at)]
+            available = [name for name in added.difference(lost) if self._was_available(name, sent_at, ended_at)]
             # A job that was taken for a client that has disconnected is put back later.
-            if len(there) > sum(at < ended_at for at in (*self.unanswered, *self.given_up)):
-                raise Violation("a client does not wait while there is a job", f"{there} were at {sent_at:.3f} s")
+            uncertain = [at for at in self.unanswered + self.given_up if at < ended_at]
+            if len(available) > len(uncertain):
+                raise Violation("a client does not wait while there is a job", f"{available} were at {sent_at:.3f} s")
 
-    def _was_there(self, name: bytes, sent_at: float, ended_at: float) -> bool:
+    def _was_available(self, name: bytes, sent_at: float, ended_at: float) -> bool:
         job = self.by_name[name]
         return job.queue in QUEUES and job.added_at < sent_at and job.taken_at > ended_at
 
@@ -128,25 +134,26 @@ class Confirmation:
         self._sent_ms = sent_ms
         self._disconnects = not self._has_ended() and host.redis_server.state.limits.disconnect_on_outage
         self._confirmed_ms: int | None = None
-        loop.call_later(LOOK_AGAIN_S, self._look)
+        loop.call_later(LOOK_AGAIN_S, self._poll)
 
     def may_be_late(self) -> bool:
-        """Whether the server has ended, or the cluster may have stopped to wait for the confirmation.
+        """Whether the server has ended, or the cluster may have stopped waiting for the confirmation.
 
         With `disconnect_on_outage`, a server also puts a job back when it doubts that its client has kept it."""
         if self._has_ended() or self._disconnects:
             return True
-        return (self._confirmed_ms or self._log_time_ms()) - self._sent_ms >= 2 * CONFIRM_MS
+        until_ms = self._confirmed_ms or self._log_time_ms()
+        return until_ms - self._sent_ms >= 2 * CONFIRM_MS
 
     def _has_ended(self) -> bool:
         return self._host.life != self._life or not self._host.running
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         if self._has_ended():
             return
         reports = self._host.redis_server.state.blocked_clients.reports
         if reports.unanswered or reports._unsent:
-            self._loop.call_later(LOOK_AGAIN_S, self._look)
+            self._loop.call_later(LOOK_AGAIN_S, self._poll)
         else:
             self._confirmed_ms = self._log_time_ms()
 
@@ -177,7 +184,7 @@ class QueueClient(RedisClient):
 
         def on_reply(received: list[bytes]) -> None:
             if isinstance(replies.parse(received[0]), int):
-                self._note("RPUSH")
+                self._count_success("RPUSH")
                 for name in names:
                     self.jobs.by_name[name].added_at = self._loop.now
             self._think()
@@ -216,7 +223,7 @@ class QueueClient(RedisClient):
                 case None if keys[0] in QUEUES:
                     self.jobs.timeouts.append((sent_at, self._loop.now))
                 case [_, bytes() as job] | [_, [bytes() as job]]:
-                    self._note("BLPOP")
+                    self._count_success("BLPOP")
                     assert self._host is not None, "a reply comes from a server"
                     confirmation = Confirmation(self._host, self._life, self._loop, self.log_time_ms, sent_ms)
                     self.jobs.take(job, sent_at, confirmation.may_be_late)
@@ -229,5 +236,5 @@ class QueueClient(RedisClient):
         if self._step is not None and self._draw() < DISCONNECT_PROBABILITY:
             self._loop.call_later(about(self._draw, float(timeout) / 2), self._give_up, self._step)
 
-    def _note(self, name: str) -> None:
+    def _count_success(self, name: str) -> None:
         self.done[name] = self.done.get(name, 0) + 1

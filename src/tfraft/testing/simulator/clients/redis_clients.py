@@ -123,7 +123,8 @@ class RedisClient:
         self._protocol: asyncio.Protocol | None = None
         self._transport: SimulatedTransport | None = None
         self._step: SentRequests | None = None
-        self._last_sent_at = self._last_received_at = 0.0
+        self._last_sent_at = 0.0
+        self._last_received_at = 0.0
         """Data on a connection never overtake earlier data."""
         self._stopped = False
         self._pause(think_time_s)
@@ -162,7 +163,8 @@ class RedisClient:
         """Close the connection, and connect to a random server, possibly the same one."""
         self._disconnect()
         self._connection += 1
-        self._host = host = pick(self._draw, self._hosts())
+        host = pick(self._draw, self._hosts())
+        self._host = host
         self._life = host.life
         if host.running and not host.paused:
             host.call("connect", self._open_connection, host)
@@ -174,8 +176,10 @@ class RedisClient:
     def _open_connection(self, host: SimulatedHost) -> None:
         server = self._redis_server_of(host)
         if server is not None:
-            self._transport = transport = SimulatedTransport(server.loop, partial(self._answer, self._connection))
-            self._protocol = transport.protocol = server.admit(transport)
+            transport = SimulatedTransport(server.loop, partial(self._answer, self._connection))
+            self._transport = transport
+            transport.protocol = server.admit(transport)
+            self._protocol = transport.protocol
 
     def _disconnect(self) -> None:
         protocol = self._protocol
@@ -188,10 +192,12 @@ class RedisClient:
     ) -> None:
         """Send requests together, which may block for `wait_s`. Without all replies in time, close the connection."""
         awaited = self._service.sent(requests, self._host, wait_s)
-        step = self._step = SentRequests(len(requests), on_replies, set(operations), awaited)
+        step = SentRequests(len(requests), on_replies, set(operations), awaited)
+        self._step = step
         self._last_sent_at = max(self._last_sent_at, self._loop.now + between(self._delay, *NETWORK_DELAY_S))
         for place, data in enumerate(self._packets([request_of(*words) for words in requests])):
-            self._last_sent_at += about(self._delay, self.gap_s or IN_BURST_S) if place else 0.0
+            if place > 0:
+                self._last_sent_at += about(self._delay, self.gap_s or IN_BURST_S)
             self._loop.call_at(self._last_sent_at, self._deliver_requests, self._connection, data)
         if self.is_patient:
             self._loop.call_later(NOTICE_S, self._give_up_if_ended, step)
@@ -210,12 +216,10 @@ class RedisClient:
 
     def what_is_missing(self) -> str:
         """The requests that a patient client still waits for; an empty string if there are none."""
-        step = self._step if self.is_patient else None
-        return (
-            ""
-            if step is None
-            else f"{self._name} has no reply to {step.awaited.what}, sent at {step.awaited.sent_at:.3f} s"
-        )
+        if not self.is_patient or self._step is None:
+            return ""
+        awaited = self._step.awaited
+        return f"{self._name} has no reply to {awaited.what}, sent at {awaited.sent_at:.3f} s"
 
     def _deliver_requests(self, connection: int, data: bytes) -> None:
         self._at_server(connection, lambda transport: transport.receive(data))
@@ -224,7 +228,8 @@ class RedisClient:
         """Do something with the server's end of a connection, unless that has ended."""
         host = self._host
         protocol = self._protocol
-        if connection == self._connection and host is not None and protocol is not None and host.life == self._life:
+        is_connected = connection == self._connection and protocol is not None
+        if is_connected and host is not None and host.life == self._life:
             host.call("redis", action, self._transport)
 
     def _answer(self, connection: int, data: bytes) -> None:
@@ -251,7 +256,7 @@ class RedisClient:
             at = end
         if step is not None and len(step.replies) == step.count:
             self._step = None
-            self._check_service(step.awaited, list(filter(self._is_failure, step.replies)))
+            self._check_service(step.awaited, [reply for reply in step.replies if self._is_failure(reply)])
             step.on_replies(step.replies)
 
     def _is_failure(self, reply: bytes) -> bool:
@@ -282,8 +287,9 @@ class RedisClient:
         took_s = (self._loop.now - awaited.sent_at) * self.plan.clock_rates[1]
         is_impatient = self.plan.answer_wait_s < min(took_s, ANSWER_WAIT_S)
         was_reset = awaited.host is not None and any(at >= awaited.sent_at for at in awaited.host.resets_at)
-        if not ((was_reset or is_impatient) and setback is Setback.NO_ANSWER):
-            self.excuses.check(setback, awaited.sent_at, facts)
+        if setback is Setback.NO_ANSWER and (was_reset or is_impatient):
+            return
+        self.excuses.check(setback, awaited.sent_at, facts)
 
     def _give_up(self, step: SentRequests) -> None:
         """Close the connection. Requests without a reply may have been executed, or may still be."""
@@ -298,7 +304,7 @@ class RedisClient:
     def _pipeline(self, length: int) -> None:
         """Send several commands at once. Each is an operation in the history, and they must be executed in order."""
         requests = [self._command(place) for place in range(length)]
-        if self.gap_s and self._draw() < 0.5:  # Each change of their order shows.
+        if self.gap_s and self._draw() < 0.5:  # With only INCR, the replies reveal any change of order.
             requests = [(b"INCR", COUNTER)] * length
         operations = [self._record_invocation(place, words) for place, words in enumerate(requests)]
         groups = [self._as_sent(words) for words in requests]
@@ -306,12 +312,17 @@ class RedisClient:
         self.writes.record_sent([words[2] for words in requests if words[0] == b"SET"])
 
         def on_replies(received: list[bytes]) -> None:
-            own = [received[end - 1] for end in accumulate(map(len, groups))]
-            parsed = [self._record_reply(*one) for one in zip(operations, requests, own, strict=True)]
+            # The reply to each command is that to the last request of its group.
+            own = [received[end - 1] for end in accumulate(len(group) for group in groups)]
+            parsed = [
+                self._record_reply(operation, words, reply)
+                for operation, words, reply in zip(operations, requests, own, strict=True)
+            ]
             check_order(requests, parsed)
             sets = [(words, reply) for words, reply in zip(requests, own, strict=True) if words[0] == b"SET"]
             # A read after a write may go through the log, and then also gets this error for an unknown outcome.
-            if any(reply.startswith(b"-CLUSTERDOWN ") for _, reply in [(requests[0], received[0]), *sets]):
+            first_and_sets = [received[0]] + [reply for _, reply in sets]
+            if any(reply.startswith(b"-CLUSTERDOWN ") for reply in first_and_sets):
                 self._check_has_waited(sent_at)
             self.writes.check_acknowledged([words[2] for words, reply in sets if reply == replies.OK])
             self._think()
@@ -323,13 +334,14 @@ class RedisClient:
         host = self._host
         if host is None or not host.running or host.life != self._life or host.is_stopping:
             return
-        if sum(at >= sent_at for at in host.resets_at) >= MAX_REPEATS:  # The request may have had all its attempts.
+        resets = [at for at in host.resets_at if at >= sent_at]
+        if len(resets) >= MAX_REPEATS:  # The request may have had all its attempts.
             return
         if (waited_s := self._loop.now - sent_at) < host.patience_s:
             raise Violation("a request waits for a leader", f"{host.server_id} gives up after {waited_s:.3f} s")
 
     def _as_sent(self, words: Words) -> list[Words]:
-        """The requests to send for a command. The last one has its effect and its reply."""
+        """The requests to send for a command. The last of them has the command's effect and reply."""
         return [words]
 
     def _command(self, place: int) -> Words:
@@ -362,7 +374,8 @@ class RedisClient:
 
     def _watch(self, key: bytes) -> None:
         """Change the value of `key` in a transaction, which fails if another client changes it meanwhile."""
-        new, began_at = self._value().replace(b":", b"?"), self._loop.now  # Not for `writes`: it may be aborted.
+        new = self._value().replace(b":", b"?")  # Not a token for `writes`: the transaction may be aborted.
+        began_at = self._loop.now
 
         def on_value(received: list[bytes]) -> None:
             watched, value = map(replies.parse, received)
@@ -376,9 +389,10 @@ class RedisClient:
 
         def on_end(operation: int, words: Words, received: list[bytes]) -> None:
             reply = replies.parse(received[-1])
-            self._coverage[RareState.WATCH_FAILED] += reply is None
+            if reply is None:
+                self._coverage[RareState.WATCH_FAILED] += 1
             if not isinstance(reply, replies.ErrorReply):
-                received[-1] = b":%d\r\n" % (reply is not None)
+                received[-1] = replies.integer(0 if reply is None else 1)  # The reply of CAS and SETNX.
             self._record_reply(operation, words, received[-1])
             self._think()
 
@@ -417,11 +431,14 @@ def check_order(requests: list[Words], received: list[replies.Reply]) -> None:
             continue
         is_wrong = False
         if words[1] == COUNTER and isinstance(reply, bytes | int | None):
-            is_wrong = int(reply or 0) < count + (words[0] == b"INCR")
+            least = count + 1 if words[0] == b"INCR" else count
             count = int(reply or 0)
+            is_wrong = count < least
         elif words[0] == b"SET":
             written.setdefault(words[1], []).append(words[2])
         else:
-            is_wrong = reply in written.get(words[1], [])[:-1] or (b"SET", words[1], reply) in requests[place:]
+            is_overwritten = reply in written.get(words[1], [])[:-1]
+            is_written_later = (b"SET", words[1], reply) in requests[place:]
+            is_wrong = is_overwritten or is_written_later
         if is_wrong:
             raise Violation("a pipeline is executed in order", f"{requests} were told {received}")

@@ -1,4 +1,4 @@
-"""What the replies to a `RedisProgram` say about its writes, and whether that is true.
+"""Checks the replies to a `RedisProgram` against the writes that were executed.
 
 A program has one key in each database, which no other client uses. Each write sets it to a new token, and returns the
 previous one. So the replies show the order and the database of the writes, and the `WriteLedger` shows the rest.
@@ -58,7 +58,9 @@ class Outcomes:
     def reset_connection(self) -> None:
         """Continue with a new connection, after its HELLO 3."""
         self.session = 0
-        self._in_resp2 = self._is_watching = self._must_abort = False
+        self._in_resp2 = False
+        self._is_watching = False
+        self._must_abort = False
 
     def check(self, actions: list[RedisAction], received: list[bytes]) -> int:
         """Check the replies to a pipeline, of which the last may be missing. Returns how many writes succeeded."""
@@ -93,7 +95,8 @@ class Outcomes:
             case (b"SESSION", b"CLOSE"):
                 self._closed.add(self.session)
                 self._forget_session()
-                self.session = 0 if has_succeeded else self.session
+                if has_succeeded:
+                    self.session = 0
             case _:
                 pass
 
@@ -135,10 +138,12 @@ class Outcomes:
         """The reply to the only command of a transaction, or the error of its EXEC."""
         may_abort = self._is_watching or action.attempts > 1
         must_abort = self._must_abort
-        self._is_watching = self._must_abort = False
+        self._is_watching = False
+        self._must_abort = False
         if reply is None or reply.startswith(b"-"):
             return reply
-        if may_abort and reply == (b"*-1\r\n" if self._in_resp2 else replies.NIL):
+        aborted_reply = b"*-1\r\n" if self._in_resp2 else replies.NIL
+        if may_abort and reply == aborted_reply:
             return b"-EXECABORT a watched key has changed\r\n"
         if must_abort or not reply.startswith(b"*1\r\n"):
             _fail("EXEC fails if and only if a watched key may have changed", action, reply)
@@ -149,7 +154,8 @@ class Outcomes:
         if not reply.startswith(b"-") or reply == OWN_ERROR:
             return False
         is_in_session = action.requests[-1][0] == b"SESSION"
-        if not reply.startswith(_REFUSALS) and not (is_in_session and self._session_explains(reply)):
+        is_explained = reply.startswith(_REFUSALS) or (is_in_session and self._session_explains(reply))
+        if not is_explained:
             _fail("a command is answered", action, reply)
         return True
 

@@ -44,8 +44,10 @@ class RedisProgram(RedisClient):
     _database = 0
     _has_session = False
     """The state of the connection after the actions so far, if they succeed."""
-    _last_number = _lowest = 0
-    """The number of the last write, and the lowest that may still be sent."""
+    _last_number = 0
+    """The sequence number of the last write."""
+    _lowest = 0
+    """The lowest sequence number that may still be sent."""
     _open: tuple[RedisAction, ...] = ()
     """The actions whose replies are awaited."""
 
@@ -134,8 +136,11 @@ class RedisProgram(RedisClient):
         words: Words = (b"SET", self._key, token, *pick(self._draw, ((), (b"GET",), (b"GET",))))
         if self._has("script") and self.plan.script_clients and has_lua():
             words = (b"EVAL", pick(self._draw, _SCRIPTS), b"1", self._key, token)
-        write = RedisAction([(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words], self._database, token)
-        if self._draw() >= (self._session_share if session_share is None else session_share):
+        requests = [(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words]
+        write = RedisAction(requests, self._database, token)
+        if session_share is None:
+            session_share = self._session_share
+        if self._draw() >= session_share:
             return [write]
         write.number = self._last_number
         lowest = (b"%d" % self._lowest,) if self._draw() < 0.8 else ()
@@ -178,7 +183,8 @@ class RedisProgram(RedisClient):
 
     def _packets(self, requests: list[bytes]) -> list[bytes]:
         data = b"".join(requests)
-        cuts = [int(self._draw() * len(data)) for _ in range(3 * self._has("split"))]
+        cut_count = 3 if self._has("split") else 0
+        cuts = [int(self._draw() * len(data)) for _ in range(cut_count)]
         return [data[start:end] for start, end in pairwise(sorted({0, *cuts, len(data)}))]
 
     def _give_up(self, step: SentRequests) -> None:

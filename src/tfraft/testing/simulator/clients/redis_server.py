@@ -48,7 +48,8 @@ class _WatchedReads(list[QueryWithCallback]):
         self._watch = watch
 
     def append(self, read: QueryWithCallback) -> None:
-        super().append((read[0], self._watch(*read)))
+        query, on_answer = read
+        super().append((query, self._watch(query, on_answer)))
 
 
 class CheckedNode:
@@ -65,8 +66,8 @@ class CheckedNode:
 
     def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         """See `RaftNode.request`."""
-        if isinstance(request, ClientRequest):
-            self._coverage[RareState.WRITTEN_TOGETHER] += len(apart(request.command)) > 1
+        if isinstance(request, ClientRequest) and len(apart(request.command)) > 1:
+            self._coverage[RareState.WRITTEN_TOGETHER] += 1
 
         def on_checked(answer: Answer) -> None:
             self._loop.call_in_order(on_answer, answer)
@@ -108,7 +109,8 @@ class ClientPeer:
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         """See `PeerConnection`."""
-        self._coverage[RareState.FORWARDED] += isinstance(request, ClientBatch)
+        if isinstance(request, ClientBatch):
+            self._coverage[RareState.FORWARDED] += 1
         answer = await answer_within(timeout_s, partial(self._send, request))
         self._check(request, answer)
         return answer
@@ -153,10 +155,10 @@ class SimulatedRedisServer(RespServer):
         plan: Plan,
     ) -> None:
         self.checked_node = CheckedNode(node, ask, loop, coverage)
-        judged = cast(RaftNode, self.checked_node)
+        as_node = cast(RaftNode, self.checked_node)
         wait_s = leader_wait_s(node.raft.state.config.election_timeout_s)
         as_asyncio = cast(asyncio.AbstractEventLoop, loop)
-        self.gateway = NodeGateway(judged, connect, wait_s, as_asyncio, answer_wait_s=plan.answer_wait_s)
+        self.gateway = NodeGateway(as_node, connect, wait_s, as_asyncio, answer_wait_s=plan.answer_wait_s)
         super().__init__(*ADDRESS, self.gateway)
         limits = RespLimits(at_most_once_keys=(AT_MOST_ONCE_KEY,), disconnect_on_outage=plan.disconnects_on_outage)
         if plan.has_small_limits:
@@ -194,7 +196,8 @@ class SimulatedTransport:
         self.protocol: asyncio.Protocol | None = None
         self._loop = loop
         self._on_data = on_data
-        self._is_closing = self._is_paused = False
+        self._is_closing = False
+        self._is_paused = False
         self._input = b""
         """What has arrived while the server does not read."""
         self._output: bytes | None = None
@@ -286,7 +289,7 @@ class SimulatedTransport:
         """No effect: replies are too short for the real limit."""
 
     def pause_reading(self) -> None:
-        """Keep further data from the client."""
+        """Hold back further data from the client."""
         self._is_paused = True
 
     def resume_reading(self) -> None:

@@ -25,7 +25,7 @@ LATE_S: Final = (0.05, 6.0)
 
 
 class AttemptOutcome(Enum):
-    """The outcome of an attempt, as far as the caller knows."""
+    """The outcome of an attempt, from the point of view of the caller."""
 
     DONE = "done"
     REFUSED = "refused"

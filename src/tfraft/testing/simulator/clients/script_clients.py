@@ -1,4 +1,4 @@
-"""Redis clients that mix scripts into their pipelines, and commands that expand.
+"""Redis clients that mix scripts into their pipelines, and commands that add much more data than they contain.
 
 Most scripts have the effect and the reply of a plain command, under whose name they are in the history. The others are
 checked in `message_ledger.py`, and by the checksum of their effects.
@@ -34,7 +34,7 @@ _EXPAND: Final = (b"SETRANGE", BALLAST, b"100", b"x")
 _ADD_TO_BALLAST: Final = (b"EVAL", b"redis.call('APPEND', KEYS[1], 'x')", b"1", BALLAST)
 EXPANSION_PROBABILITY: Final = 0.15
 OTHERS_PROBABILITY: Final = 0.3
-"""The probability that a command of a pipeline is none of the history."""
+"""The probability that a command of a pipeline is preceded by others that are not in the history."""
 
 
 class ScriptClient(RedisClient):

@@ -90,7 +90,8 @@ class SessionClient(SimulatedClient):
                 self._client_id = 0
                 self._give_up(write, answer)
             case _:
-                write.may_have_been_executed |= answer.status is AnswerStatus.TIMEOUT
+                if answer.status is AnswerStatus.TIMEOUT:
+                    write.may_have_been_executed = True
                 if write.tries < MAX_ATTEMPTS and not self._stopped:
                     self._failed(answer.leader_hint, partial(self._attempt, write))
                 else:

@@ -52,11 +52,11 @@ class StreamConnection:
         call = _Call(on_answer)
         self._transmit(self.source, self.target, call, partial(self._deliver, request, call))
 
-    def _transmit(self, one: ServerId, other: ServerId, call: _Call, arrive: Callable[[], None]) -> None:
-        link = self.network.link(one, other)
+    def _transmit(self, sender: ServerId, receiver: ServerId, call: _Call, arrive: Callable[[], None]) -> None:
+        link = self.network.link(sender, receiver)
         quality = self.network.link_quality
         if link.blocks:
-            self.loop.call_later(RETRANSMISSION_S, self._transmit, one, other, call, arrive)
+            self.loop.call_later(RETRANSMISSION_S, self._transmit, sender, receiver, call, arrive)
         elif self.draw() < RESET_SHARE * quality.loss:
             if self.source in self.hosts:
                 self.hosts[self.source].resets_at.append(self.loop.now)
@@ -70,16 +70,17 @@ class StreamConnection:
             self._answer(call, _REFUSED)
             return
         self.request_checker.send(host, request, partial(self._answer, call))
-        self.loop.call_later(NOTICE_S, self._break_at_the_end, host, host.life, call)
+        self.loop.call_later(NOTICE_S, self._break_if_server_ends, host, host.life, call)
 
     def _answer(self, call: _Call, answer: Answer) -> None:
         """Once the answer is on its way, the end of the server no longer affects it."""
         if call.is_open:
-            call.is_open, rest = False, _Call(call.on_answer)
-            self._transmit(self.target, self.source, rest, partial(rest, answer))
+            call.is_open = False
+            way_back = _Call(call.on_answer)
+            self._transmit(self.target, self.source, way_back, partial(way_back, answer))
 
-    def _break_at_the_end(self, host: SimulatedHost, life: int, call: _Call) -> None:
+    def _break_if_server_ends(self, host: SimulatedHost, life: int, call: _Call) -> None:
         if not host.running or host.life != life:
             self._answer(call, _BROKEN)
         elif call.is_open:
-            self.loop.call_later(NOTICE_S, self._break_at_the_end, host, life, call)
+            self.loop.call_later(NOTICE_S, self._break_if_server_ends, host, life, call)

@@ -51,14 +51,15 @@ class CounterWatch:
 
     def _check_change(self, change: KeyChange) -> None:
         if change.kind is ChangeKind.RESET:
-            first, second = (int(change.contents.get(key, 0)) for key in _COUNTERS)
+            first = int(change.contents.get(_COUNTERS[0], 0))
+            second = int(change.contents.get(_COUNTERS[1], 0))
             if first != second or first + second < self.seen:
                 raise Violation("a reset has the current contents", f"{change.contents} after {self.seen} changes")
             self.seen = first + second
             return
         position = _COUNTERS.index(change.key)
         number = 2 * (int(change.value) - 1) + position + 1
-        if number != self.seen + 1 or change.is_last != bool(position):
+        if number != self.seen + 1 or change.is_last != (position == 1):
             facts = f"change {number} of the watched keys follows change {self.seen}, at revision {change.revision}"
             raise Violation(_NO_GAPS if number > self.seen + 1 else _IN_ORDER, facts)
         self.seen = number
@@ -93,7 +94,8 @@ class WatchClient:
 
     def _write(self) -> None:
         def on_answer(answer: Answer) -> None:
-            self._acknowledged += answer.status is AnswerStatus.OK and answer.response.startswith(b"*")
+            if answer.status is AnswerStatus.OK and answer.response.startswith(b"*"):
+                self._acknowledged += 1
             if answer.status is not AnswerStatus.OK:
                 self._leader = answer.leader_hint
             self._loop.call_later(between(self._draw, 0.0, 0.2), self._write)
@@ -108,7 +110,10 @@ class WatchClient:
                 self._break_ends_at = self._loop.now + between(self._draw, 0.0, 10.0)
             self._loop.call_later(between(self._draw, 0.0, 0.05), self._poll)
 
-        is_idle = not self.what_is_missing() if self._is_stopped else self._loop.now < self._break_ends_at
+        if self._is_stopped:
+            is_idle = not self.what_is_missing()
+        else:
+            is_idle = self._loop.now < self._break_ends_at
         if is_idle:
             self._loop.call_later(_WAIT_S, self._poll)
             return

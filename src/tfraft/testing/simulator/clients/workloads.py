@@ -88,18 +88,14 @@ def _read_collection(draw: Draw) -> Commands:
 
 def _change_collection(draw: Draw, value: bytes) -> Commands:
     part = pick(draw, FIELDS)
-    return (
-        pick(
-            draw,
-            (
-                (b"HSET", b"hash", part, value),
-                (b"HSETNX", b"hash", part, value),
-                (b"HDEL", b"hash", part),
-                (b"SADD", b"set", part),
-                (b"SREM", b"set", part),
-            ),
-        ),
+    commands = (
+        (b"HSET", b"hash", part, value),
+        (b"HSETNX", b"hash", part, value),
+        (b"HDEL", b"hash", part),
+        (b"SADD", b"set", part),
+        (b"SREM", b"set", part),
     )
+    return (pick(draw, commands),)
 
 
 # --- Counters: each later value reveals an operation that was executed twice, or not at all ---
@@ -127,8 +123,8 @@ def _change_accounts(draw: Draw, value: bytes) -> Commands:
     """Change two accounts at once, and read the first one again."""
     first = pick(draw, ACCOUNTS)
     second = pick(draw, [account for account in ACCOUNTS if account != first])
-    begins = pick(draw, ((b"SET", first, value), (b"SET", first, value), (b"DEL", first)))
-    return begins, (b"SET", second, value), (b"GET", first)
+    change_first = pick(draw, ((b"SET", first, value), (b"SET", first, value), (b"DEL", first)))
+    return change_first, (b"SET", second, value), (b"GET", first)
 
 
 # --- Keys that expire ---
@@ -140,9 +136,11 @@ def _read_expiring_key(draw: Draw) -> Commands:
 
 def _write_expiring_key(draw: Draw, value: bytes) -> Commands:
     """These keys are never deleted, so a missing key has expired."""
-    lease = pick(draw, EXPIRING_KEYS)
+    key = pick(draw, EXPIRING_KEYS)
     life_ms = pick(draw, LIFETIMES_MS)
-    return ((b"SET", lease, value, b"PX", life_ms) if draw() < 0.7 else (b"PEXPIRE", lease, life_ms),)
+    if draw() < 0.7:
+        return ((b"SET", key, value, b"PX", life_ms),)
+    return ((b"PEXPIRE", key, life_ms),)
 
 
 # --- Random results, which must be the same on every server ---
@@ -189,37 +187,53 @@ def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
         return replace(operation, scripts=(TOTAL_MOVED,))
     accounts = (pick(draw, OWNERS), pick(draw, OWNERS))
     amount = int(operation.commands[0][2])
-    if (kind := draw()) > 0.9:
+    kind = draw()
+    if kind > 0.9:
         return replace(operation, scripts=transfer_of_old_class(amount))
     if kind > 0.85:
         return replace(operation, scripts=transfer_of_other_class(amount))
     failing = [transfer(*accounts, amount, fails=True)] if kind < 0.2 else []
     if draw() < 0.5:
         return replace(operation, scripts=(*failing, transfer(*accounts, amount)))
-    first, second = (rebook(pick(draw, OWNERS), pick(draw, OWNERS), amount) for _ in range(2))
+    first = rebook(pick(draw, OWNERS), pick(draw, OWNERS), amount)
+    second = rebook(pick(draw, OWNERS), pick(draw, OWNERS), amount)
     return replace(operation, scripts=(first, *failing, second, transfer(*accounts, amount)), is_batch=True)
 
 
 WORKLOAD_FUNCTIONS: Final = {
     Workload.COLLECTIONS: WorkloadFunctions(
-        _read_collection, _change_collection, ((b"HGETALL", b"hash"), (b"SMEMBERS", b"set"))
+        read=_read_collection,
+        write=_change_collection,
+        read_all=((b"HGETALL", b"hash"), (b"SMEMBERS", b"set")),
     ),
-    Workload.COUNTERS: WorkloadFunctions(_read_counter, _count, tuple((b"GET", counter) for counter in COUNTERS)),
+    Workload.COUNTERS: WorkloadFunctions(
+        read=_read_counter,
+        write=_count,
+        read_all=tuple((b"GET", counter) for counter in COUNTERS),
+    ),
     Workload.TRANSACTIONS: WorkloadFunctions(
-        _read_accounts, _change_accounts, tuple((b"GET", account) for account in ACCOUNTS)
+        read=_read_accounts,
+        write=_change_accounts,
+        read_all=tuple((b"GET", account) for account in ACCOUNTS),
     ),
     Workload.DEADLINES: WorkloadFunctions(
-        _read_expiring_key, _write_expiring_key, tuple((b"GET", lease) for lease in EXPIRING_KEYS)
+        read=_read_expiring_key,
+        write=_write_expiring_key,
+        read_all=tuple((b"GET", key) for key in EXPIRING_KEYS),
     ),
-    Workload.CHANCE: WorkloadFunctions(_read_randomly, _draw_random_member, ((b"SMEMBERS", b"urn"),)),
+    Workload.CHANCE: WorkloadFunctions(
+        read=_read_randomly,
+        write=_draw_random_member,
+        read_all=((b"SMEMBERS", b"urn"),),
+    ),
     Workload.SCRIPTS: WorkloadFunctions(
-        lambda draw: ((b"GET", TOTAL),),
-        lambda draw, value: ((b"INCRBY", TOTAL, pick(draw, AMOUNTS)),),
-        ((b"GET", TOTAL),),
+        read=lambda draw: ((b"GET", TOTAL),),
+        write=lambda draw, value: ((b"INCRBY", TOTAL, pick(draw, AMOUNTS)),),
+        read_all=((b"GET", TOTAL),),
     ),
     Workload.OBJECTS: WorkloadFunctions(
-        lambda draw: ((b"GET", MOVED),),
-        lambda draw, value: ((b"INCRBY", MOVED, pick(draw, AMOUNTS)),),
-        ((b"GET", MOVED),),
+        read=lambda draw: ((b"GET", MOVED),),
+        write=lambda draw, value: ((b"INCRBY", MOVED, pick(draw, AMOUNTS)),),
+        read_all=((b"GET", MOVED),),
     ),
 }

@@ -7,7 +7,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.record import record
 from tfraft.testing.simulator.machine.network import Link
 from tfraft.testing.simulator.simulated_host import SimulatedHost
-from tfraft.trace.step import Changes, Network, Step
+from tfraft.trace.step import Network, Step
 
 INTACT = Network()
 NOTICEABLE_S = 0.0005
@@ -26,13 +26,13 @@ def active_faults_of(
     hosts: Mapping[ServerId, SimulatedHost], links: Mapping[tuple[ServerId, ServerId], Link]
 ) -> ActiveFaults:
     """The current faults."""
-    cuts = {ends for ends, link in links.items() if link.blocks and ends[0] != ends[1]}
+    cuts = {(source, target) for (source, target), link in links.items() if link.blocks and source != target}
     groups = groups_of(list(hosts), cuts)
-    slow = [
-        (one, other, round(delay_s * 1000, 1))
-        for one, other in combinations(hosts, 2)
-        if (delay_s := max(_delay_s(links, one, other), _delay_s(links, other, one))) > NOTICEABLE_S
-    ]
+    slow = []
+    for first, second in combinations(hosts, 2):
+        delay_s = max(_delay_s(links, first, second), _delay_s(links, second, first))
+        if delay_s > NOTICEABLE_S:
+            slow.append((first, second, round(delay_s * 1000, 1)))
     paused = frozenset(server for server, host in hosts.items() if host.running and host.paused)
     return ActiveFaults(Network(groups=groups, cuts=[] if groups else sorted(cuts), slow_links=slow), paused)
 
@@ -47,7 +47,7 @@ def groups_of(servers: list[ServerId], cuts: set[tuple[ServerId, ServerId]]) -> 
     groups: list[list[ServerId]] = []
     for server in servers:
         for group in groups:
-            if not {(server, group[0]), (group[0], server)} & cuts:
+            if (server, group[0]) not in cuts and (group[0], server) not in cuts:
                 group.append(server)
                 break
         else:
@@ -63,15 +63,10 @@ def changes_between(before: ActiveFaults, now: ActiveFaults, t: float) -> Iterat
         action = "Heal" if now.network == INTACT else "Fault"
         yield Step(t, action, text=sentence_of(now.network), network=now.network)
     for server in sorted(before.paused ^ now.paused):
-        is_paused = server in now.paused
-        state: Changes = {"paused": is_paused}
-        yield Step(
-            t,
-            "Pause" if is_paused else "Resume",
-            server,
-            state,
-            text=f"{server} {'is paused' if is_paused else 'continues'}",
-        )
+        if server in now.paused:
+            yield Step(t, "Pause", server, {"paused": True}, text=f"{server} is paused")
+        else:
+            yield Step(t, "Resume", server, {"paused": False}, text=f"{server} continues")
 
 
 def sentence_of(network: Network) -> str:
@@ -80,10 +75,11 @@ def sentence_of(network: Network) -> str:
         return "the network is repaired"
     parts = []
     if network.groups:
-        parts.append(f"the network is partitioned: {' | '.join(map(' '.join, network.groups))}")
+        sides = " | ".join(" ".join(group) for group in network.groups)
+        parts.append(f"the network is partitioned: {sides}")
     sources = dict.fromkeys(source for source, _ in network.cuts)
     for source in sources:
-        targets = " or ".join(target for one, target in network.cuts if one == source)
+        targets = " or ".join(target for sender, target in network.cuts if sender == source)
         parts.append(f"messages from {source} to {targets} are lost")
     parts += [f"messages between {one} and {other} are delayed by {ms:g} ms" for one, other, ms in network.slow_links]
     return "; ".join(parts)

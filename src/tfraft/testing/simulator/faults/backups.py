@@ -99,7 +99,8 @@ class BackupOperator:
             parts = [part async for part in send_backup(BackupSource(host, host.node))]
         except Unavailable:
             return
-        snapshot, *pieces = [piece async for piece in receive_backup(as_async(parts), PART_TIMEOUT_S)]
+        received = [piece async for piece in receive_backup(as_async(parts), PART_TIMEOUT_S)]
+        snapshot, *pieces = received
         assert isinstance(snapshot, Snapshot), "the description comes first"
         self._coverage[RareState.BACKUP_TAKEN] += 1
         self._check(host.server_id, snapshot, [piece for piece in pieces if isinstance(piece, bytes)], committed_before)

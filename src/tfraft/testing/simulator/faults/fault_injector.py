@@ -76,7 +76,7 @@ class FaultInjector:
         self._last_leader_at = 0.0
 
     def begin(self) -> None:
-        """Start injecting faults: those of the schedule, if there is one, or random ones. Drills have theirs."""
+        """Start injecting faults: those of the schedule, if there is one, or random ones. Drills inject their own."""
         # With leases, a report about a healthy leader has no effect, so even runs that must stay calm can have them.
         may_disturb = bool(self._plan.allowed) and not self._plan.has_drills
         if self._plan.has_whole_servers and (may_disturb or self._plan.config.lease_reads):
@@ -88,7 +88,7 @@ class FaultInjector:
                 self._loop.call_at(at_s, self.inject, fault)
             return
         for kind in self._plan.fault_every_s:
-            self._wait(kind)
+            self._schedule_next(kind)
 
     def stop(self) -> None:
         """Repair everything: restore all links and disks, and start all servers."""
@@ -103,7 +103,9 @@ class FaultInjector:
     def on_trigger(self, trigger: Trigger, host: SimulatedHost) -> None:
         """Inject a random fault with some probability, as this event has just happened on `host`."""
         draw = self._streams.stream("strike", f"{trigger} {host.server_id}")
-        if self._stopped or self._plan.schedule is not None or draw() >= self._plan.strike_chance.get(trigger, 0.0):
+        if self._stopped or self._plan.schedule is not None:
+            return
+        if draw() >= self._plan.strike_chance.get(trigger, 0.0):
             return
         kind = pick(draw, TRIGGERED_FAULTS)
         targets = self._side_of(host, draw) if kind is FaultKind.SPLIT else (host.server_id,)
@@ -130,7 +132,7 @@ class FaultInjector:
         """Inject `fault` now, and repair it after its duration.
 
         Ignored if a target does not exist yet, because other faults of the schedule may have been left out."""
-        if self._stopped or not self._hosts.keys() >= set(fault.targets):
+        if self._stopped or any(target not in self._hosts for target in fault.targets):
             return
         self.injected.append((self._loop.now, fault))
         self._on_fault(fault)
@@ -166,9 +168,10 @@ class FaultInjector:
     # --- Reports that a server is gone ---
 
     def _plan_reports(self, fault: PlannedFault) -> None:
-        """Sometimes tell the other servers that the targets of `fault` are gone, whether that is true or not."""
+        """Sometimes report to the other servers that the targets of `fault` are gone, whether that is true or not."""
         draw = self._streams.stream("reports", fault.kind)
-        if draw() >= (TRUE_REPORTS if fault.kind in ENDING_FAULTS else FALSE_REPORTS):
+        probability = TRUE_REPORTS if fault.kind in ENDING_FAULTS else FALSE_REPORTS
+        if draw() >= probability:
             return
         for host, target in product(self._hosts.values(), fault.targets):
             if host.server_id == target or draw() < MISSING_REPORTS:
@@ -195,7 +198,7 @@ class FaultInjector:
 
     # --- Faults at random times ---
 
-    def _wait(self, kind: FaultKind) -> None:
+    def _schedule_next(self, kind: FaultKind) -> None:
         draw = self._streams.stream("next fault", kind)
         at_s = self._plan.near_a_burst(self._loop.now + about(draw, self._plan.fault_every_s[kind]), draw)
         self._loop.call_at(at_s, self._inject_periodically, kind)
@@ -208,7 +211,7 @@ class FaultInjector:
         if self._loop.now - self._last_leader_at < LEADERLESS_S:
             draw = self._streams.stream("fault", kind)
             self.inject(PlannedFault(kind, self._targets(kind), self._duration_s(draw)))
-        self._wait(kind)
+        self._schedule_next(kind)
 
     def _targets(self, kind: FaultKind) -> tuple[ServerId, ...]:
         draw = self._streams.stream("target", kind)
@@ -225,7 +228,9 @@ class FaultInjector:
                 return tuple(sample(draw, servers, 2))
             case _:
                 hits_leader = kind is FaultKind.ISOLATE or draw() < 0.4
-                return (leader.server_id if leader is not None and hits_leader else pick(draw, servers),)
+                if leader is not None and hits_leader:
+                    return (leader.server_id,)
+                return (pick(draw, servers),)
 
     def _side_of(self, host: SimulatedHost, draw: Callable[[], float]) -> tuple[ServerId, ...]:
         """One side of a partition: `host` and about half of the other servers."""
@@ -246,8 +251,9 @@ class FaultInjector:
     def _lose_disk(self, fault: PlannedFault, host: SimulatedHost) -> None:
         """Damage the disk of a voter that the others can do without. No other disk is damaged until it is repaired."""
         fewest = self._plan.servers if self._plan.change_every_s is None else self._plan.fewest_voters
-        votes = host.running and host.server_id in host.raft.configuration
-        if votes and fewest >= MIN_SERVERS_FOR_LOSS and not any(other.disk.repairing for other in self._hosts.values()):
+        is_voter = host.running and host.server_id in host.raft.configuration
+        is_any_repairing = any(other.disk.repairing for other in self._hosts.values())
+        if is_voter and fewest >= MIN_SERVERS_FOR_LOSS and not is_any_repairing:
             host.lose_disk()
             self._repair_later(fault, host.start)
 
@@ -265,7 +271,8 @@ class FaultInjector:
         for source, target in self._links_of(fault):
             link = self._network.link(source, target)
             if fault.kind is FaultKind.SLOW_LINKS:
-                delay_s = self._plan.config.election_timeout_s * self._streams.stream("slow", f"{source}>{target}")()
+                draw = self._streams.stream("slow", f"{source}>{target}")
+                delay_s = self._plan.config.election_timeout_s * draw()
                 link.extra_delay_s += delay_s
                 self._repair_later(fault, link.slow_down, -delay_s)
             else:
@@ -284,5 +291,6 @@ class FaultInjector:
             case FaultKind.MUTE:
                 return [(first, other) for other in others]
             case _:
-                ways = [(one, other) for one in fault.targets for other in others]
-                return ways + [(other, one) for one, other in ways]
+                outgoing = [(target, other) for target in fault.targets for other in others]
+                incoming = [(other, target) for target, other in outgoing]
+                return outgoing + incoming

@@ -1,6 +1,6 @@
 """Long commands: a node uses the processor without running its event loop, and sends the notices of its `BusyWatch`.
 
-If the plan has no other reason for an election, the leader must stay in office.
+If the plan has no other reason for an election, the leader must not change.
 """
 
 from collections.abc import Callable, Mapping
@@ -49,7 +49,8 @@ class LongCommands:
 
     def _start_one(self) -> None:
         leader = self._leader()
-        if self._plan.is_peaceful and self._term and (leader is None or leader.raft.current_term != self._term):
+        has_same_leader = leader is not None and leader.raft.current_term == self._term
+        if self._plan.is_peaceful and self._term and not has_same_leader:
             raise Violation("long commands cause no election", f"the leader of term {self._term} is gone")
         if self._loop.now >= self._plan.duration_s:
             return
@@ -59,7 +60,8 @@ class LongCommands:
             first = pick(self._draw, [leader, leader, *self._hosts.values()])
             self.compute(first, duration_s)
             if first is leader and self._draw() < 0.5:
-                for host in (one for one in self._hosts.values() if one is not leader):
+                followers = [host for host in self._hosts.values() if host is not leader]
+                for host in followers:
                     delay_s = duration_s + between(self._draw, 0.0, 2 * self._plan.config.heartbeat_interval_s)
                     self._loop.call_later(delay_s, self.compute, host, duration_s * between(self._draw, 0.5, 1.5))
         self.begin()
@@ -75,7 +77,7 @@ class LongCommands:
         self._step(host, host.life, until, 0.0)
 
     def _step(self, host: SimulatedHost, life: int, ends_at: float, used_s: float) -> None:
-        """What the second thread does after the command has run for another `used_s` seconds."""
+        """Do the work of the node's `BusyWatch` thread, after the command has run for another `used_s` seconds."""
         if host.node is None or host.life != life or not host.paused:
             return
         host.processor_s += used_s

@@ -155,17 +155,23 @@ class MembershipOperator(PeriodicOperator):
 
     def _is_unused(self, server: ServerId) -> bool:
         leader = self._leader()
-        known = leader.raft.configuration if leader is not None else None
-        return known is None or (server not in known.members and server not in known.removed)
+        if leader is None:
+            return True
+        configuration = leader.raft.configuration
+        return server not in configuration.members and server not in configuration.removed
 
     def _answered(self, request: MembershipChange, answer: Answer) -> None:
         done = answer.status is AnswerStatus.OK
-        self._coverage[RareState.CHANGE_REFUSED] += answer.status is AnswerStatus.REFUSED
+        if answer.status is AnswerStatus.REFUSED:
+            self._coverage[RareState.CHANGE_REFUSED] += 1
         match request:
             case AddServer(learner=learner):
-                self._coverage[RareState.LEARNER_ADDED if learner else RareState.SERVER_ADDED] += done
+                state = RareState.LEARNER_ADDED if learner else RareState.SERVER_ADDED
+                if done:
+                    self._coverage[state] += 1
             case RemoveServer(old_server=server):
-                self._coverage[RareState.SERVER_REMOVED] += done
+                if done:
+                    self._coverage[RareState.SERVER_REMOVED] += 1
                 if done and self._stop_stream() < STOP_PROBABILITY:
                     self._loop.call_later(self._stop_stream(), self._hosts[server].shutdown.begin)
             case ChangeServers() | UpdateServer():

@@ -85,12 +85,15 @@ class ShortageInjector:
             self._loop.call_later(about(self._draw, PROBE_EVERY_S), self._watch, full, since)
 
     def _probe_growth(self, host: SimulatedHost, full: SimulatedHost) -> None:
-        """Raise Violation if `host` accepts more data, although it knows that its log does not fit into `full`."""
+        """Raise Violation if `host` accepts more data, although it has learnt that its log does not fit into `full`."""
         assert host.node is not None
         log = host.raft.log
-        if not (full.disk.lacks and full.running and (host is full or self._has_asked(host, full))):
+        if not full.disk.lacks or not full.running:
             return
-        if log.size_bytes(max(full.raft.last_applied, log.base_index) + 1, log.last_index) <= full.disk.spare_bytes:
+        if host is not full and not self._has_asked(host, full):
+            return
+        first_unapplied = max(full.raft.last_applied, log.base_index) + 1
+        if log.size_bytes(first_unapplied, log.last_index) <= full.disk.spare_bytes:
             return
         host.service.limits.check()
         probe = pick(self._draw, self._probes)
@@ -100,7 +103,8 @@ class ShortageInjector:
         def on_answer(answer: Answer) -> None:
             # A script is judged when it runs, and the shortage may be over by then.
             is_short = host is full and full.disk.lacks and self._short_since[full.server_id] == since
-            if answer.response.endswith(replies.OK) and (probe != _SCRIPT or (is_short and full.disk.spare_bytes < 0)):
+            must_be_refused = probe != _SCRIPT or (is_short and full.disk.spare_bytes < 0)
+            if must_be_refused and answer.response.endswith(replies.OK):
                 raise Violation("a full server adds no data", facts)
 
         if host.service.version.logged and not host.node._pace.is_active:  # Otherwise, it may wait.
@@ -108,9 +112,9 @@ class ShortageInjector:
 
     def _has_asked(self, host: SimulatedHost, full: SimulatedHost) -> bool:
         """Whether `host` has a recent answer from the voter `full` about its shortage, since that was last started."""
-        heard = host.heard.get((full.server_id, ROOM_QUESTION))
+        answer = host.heard.get((full.server_id, ROOM_QUESTION))
         since = max(self._short_since[full.server_id], full.awake_since, self._loop.now - RECENT_S)
-        return heard is not None and heard.asked_at > since and full.server_id in host.raft.configuration.ids
+        return answer is not None and answer.asked_at > since and full.server_id in host.raft.configuration.ids
 
 
 def _is_refused(host: SimulatedHost, command: bytes) -> bool:
@@ -119,4 +123,4 @@ def _is_refused(host: SimulatedHost, command: bytes) -> bool:
     assert host.node is not None
     host.node.request(ClientRequest(command), answers.append)
     shortage = host.service.limits.shortage
-    return shortage is not None and any(one.reason == shortage.reason for one in answers)
+    return shortage is not None and any(answer.reason == shortage.reason for answer in answers)

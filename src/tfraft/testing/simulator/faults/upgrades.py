@@ -66,7 +66,9 @@ class UpgradeOperator:
     def stop(self) -> None:
         """Finish the upgrade."""
         self._is_stopped = True
-        for host in self._hosts.values() if self._every_s is not None else ():
+        if self._every_s is None:
+            return
+        for host in self._hosts.values():
             if not host.is_upgraded:
                 host.install(upgraded=True)
 
@@ -78,17 +80,26 @@ class UpgradeOperator:
         if raft.role is not Role.LEADER or raft.current_term in self._raised_in:
             return
         index = raft.log.last_index_with(EntryKind.VERSION)
-        if not index or raft.log.term_at(index) != raft.current_term or int(raft.log.entry(index).data) < NEXT_VERSION:
+        if not index or raft.log.term_at(index) != raft.current_term:
+            return
+        if int(raft.log.entry(index).data) < NEXT_VERSION:
             return
         self._raised_in.add(raft.current_term)
-        for server in _concerned(raft) if index > 1 else ():
-            heard = host.heard.get((server, QUESTION))
-            has_agreed = heard is not None and heard.response == b"+%d %d\r\n" % (NEXT_VERSION, NEXT_VERSION)
-            if heard is None or not has_agreed or min(self._loop.now - heard.asked_at, host.awake_s) > FRESH_S:
-                facts = f"{host.server_id} appends version {NEXT_VERSION}, and the last answer of {server} is {heard}"
-                raise Violation("the version rises only when all servers support it", facts)
+        if index > 1:
+            for server in _other_members_and_newcomers(raft):
+                self._check_consent(host, server)
         if self._hurries and raft.others and self._draw() < ROLLBACKS_AT_THE_RISE:
             self._loop.call_soon(self._roll_back, self._hosts[pick(self._draw, list(raft.others))])
+
+    def _check_consent(self, leader: SimulatedHost, server: ServerId) -> None:
+        """Raise Violation unless `server` has recently answered `leader` that it supports the next version."""
+        answer = leader.heard.get((server, QUESTION))
+        if answer is not None and answer.response == b"+%d %d\r\n" % (NEXT_VERSION, NEXT_VERSION):
+            age_s = min(self._loop.now - answer.asked_at, leader.awake_s)
+            if age_s <= FRESH_S:
+                return
+        facts = f"{leader.server_id} appends version {NEXT_VERSION}, and the last answer of {server} is {answer}"
+        raise Violation("the version rises only when all servers support it", facts)
 
     def _roll_back(self, host: SimulatedHost) -> None:
         if not self._is_stopped:
@@ -107,10 +118,19 @@ class UpgradeOperator:
         return ""
 
     def _replace_one(self, every_s: float) -> None:
-        if not self._is_stopped:
-            old = [host for host in self._hosts.values() if self._hurries and host.running and not host.is_upgraded]
-            pick(self._draw, old or list(self._hosts.values())).install(upgraded=self._draw() >= ROLLBACKS)
-            self._loop.call_later(about(self._draw, every_s / 3 if old else every_s), self._replace_one, every_s)
+        if self._is_stopped:
+            return
+        hosts = list(self._hosts.values())
+        old = [host for host in hosts if host.running and not host.is_upgraded]
+        if self._hurries and old:
+            candidates = old
+            pause_s = every_s / 3
+        else:
+            candidates = hosts
+            pause_s = every_s
+        host = pick(self._draw, candidates)
+        host.install(upgraded=self._draw() >= ROLLBACKS)
+        self._loop.call_later(about(self._draw, pause_s), self._replace_one, every_s)
 
     def _use_new_command(self) -> None:
         if self._is_stopped:
@@ -128,10 +148,11 @@ class UpgradeOperator:
         return all(self._hosts[server].is_upgraded for server in host.raft.configuration.members)
 
     def _on_answer(self, answer: Answer) -> None:
-        self._acknowledged += answer.status is AnswerStatus.OK and not answer.response.startswith(b"-")
+        if answer.status is AnswerStatus.OK and not answer.response.startswith(b"-"):
+            self._acknowledged += 1
 
 
-def _concerned(raft: RaftState) -> list[ServerId]:
+def _other_members_and_newcomers(raft: RaftState) -> list[ServerId]:
     """The other members, and the servers that are about to become members."""
     joining = raft.change.goal.members if raft.change is not None else ()
     return [server for server in (*raft.configuration.members, *joining) if server != raft.server_id]

@@ -49,7 +49,7 @@ def slow_call(token: bytes, *, is_script: bool) -> Words:
 
 
 class Processor:
-    """Notices the slow calls that one node runs."""
+    """Accounts for the time of the slow calls that one node runs."""
 
     def __init__(self) -> None:
         self.begun: list[bytes] = []

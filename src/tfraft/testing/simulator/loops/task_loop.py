@@ -124,8 +124,6 @@ class OrderedLoop(TaskLoop):
 
     def call_soon(self, callback: Callback, *args: Any, context: Context | None = None) -> NodeTimer:
         """Run `callback` after all earlier ones."""
-        return (
-            self.call_in_order(callback, *args)
-            if context is None
-            else super().call_soon(callback, *args, context=context)
-        )
+        if context is None:
+            return self.call_in_order(callback, *args)
+        return super().call_soon(callback, *args, context=context)

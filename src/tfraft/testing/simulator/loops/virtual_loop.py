@@ -44,7 +44,7 @@ class VirtualLoop:
         """The number of callbacks that have run."""
         self.now = 0.0
         self._max_events = max_events
-        self._made = 0
+        self._timers_created = 0
         self._heap: list[tuple[float, int, Timer]] = []
 
     def time(self) -> float:
@@ -62,8 +62,8 @@ class VirtualLoop:
     def call_at(self, when: float, callback: Callback, *args: Any) -> Timer:
         """Run `callback` at the time `when`, or immediately if that has passed."""
         timer = Timer(when, callback, args)
-        self._made += 1
-        heappush(self._heap, (when if when > self.now else self.now, self._made, timer))
+        self._timers_created += 1
+        heappush(self._heap, (when if when > self.now else self.now, self._timers_created, timer))
         return timer
 
     def run(self, until: float) -> None:

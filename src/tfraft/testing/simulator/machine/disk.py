@@ -160,14 +160,16 @@ class VirtualDisk:
         self._kinds = bytearray()
         self._data = []
         self.incarnation += 1
-        self._written = self.repairing = True
+        self._written = True
+        self.repairing = True
 
     def wipe(self) -> None:
         """Lose all data, without any sign that there ever were any."""
         self.lose()
         self.past.clear()
         self.incarnation = 0
-        self._written = self.repairing = False
+        self._written = False
+        self.repairing = False
 
     def keep(self, snapshot: Snapshot, data: bytes) -> None:
         """Replace the latest snapshot."""

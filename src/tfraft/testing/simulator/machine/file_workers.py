@@ -26,7 +26,7 @@ class ImmediateWorker:
     """Executes everything immediately."""
 
     def submit(self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
-        """See `Hands`."""
+        """See `TaskRunner`."""
         on_done(work())
         afterwards()
 
@@ -78,7 +78,7 @@ class VirtualWorker:
         return bool(self._tasks)
 
     def submit(self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
-        """See `Hands`."""
+        """See `TaskRunner`."""
         self._tasks.append(Task(self.kind, work, on_done, afterwards))
         if len(self._tasks) == 1:
             self._begin()

@@ -33,7 +33,9 @@ class LinkQuality:
 
     def make_reliable(self) -> None:
         """Stop losing, duplicating and repeating messages."""
-        self.loss = self.duplication = self.zombies = 0.0
+        self.loss = 0.0
+        self.duplication = 0.0
+        self.zombies = 0.0
 
 
 CALL_TIMEOUT_S: Final = 1.0
@@ -116,7 +118,7 @@ class SimulatedNetwork:
         if link is None:
             name = f"{source}>{target}"
             stream = self._streams.stream
-            link = self._links[source, target] = Link(
+            link = Link(
                 lost=stream("loss", name),
                 jitter=stream("delay", name),
                 doubled=stream("duplicate", name),
@@ -124,6 +126,7 @@ class SimulatedNetwork:
                 returns=stream("zombie", name),
                 return_time=stream("delay of the zombie", name),
             )
+            self._links[source, target] = link
         return link
 
     @property
@@ -156,13 +159,14 @@ class SimulatedNetwork:
     def request(self, source: ServerId, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Send a request of one node to another. If a link is blocked, there is no answer."""
 
-        def transmit(one: ServerId, other: ServerId, arrive: Callable[..., None], *args: object) -> None:
-            link = self.link(one, other)
+        def transmit(sender: ServerId, receiver: ServerId, arrive: Callable[..., None], *args: object) -> None:
+            link = self.link(sender, receiver)
             if not link.blocks:
                 self._loop.call_later(self.link_quality.latency_s + link.extra_delay_s, arrive, *args)
 
         if target in self._servers:
-            transmit(source, target, self._servers[target].ask, request, partial(transmit, target, source, on_answer))
+            send_answer = partial(transmit, target, source, on_answer)
+            transmit(source, target, self._servers[target].ask, request, send_answer)
 
     def _transmit(self, source: ServerId, target: ServerId, message: Message) -> None:
         """Determine how many copies of a message will arrive, from none to three."""
@@ -177,14 +181,14 @@ class SimulatedNetwork:
             return
         if self._recode is not None:
             message = self._recoded(self._recode, message)
-        call = (self._deliver, source, self._servers[source].life, target, message)
-        self._loop.call_later(delay_s, *call)
+        deliver = partial(self._deliver, source, self._servers[source].life, target, message)
+        self._loop.call_later(delay_s, deliver)
         if link_quality.duplication and link.doubled() < link_quality.duplication:
-            self._loop.call_later(delay_s + about(link.copy_jitter, link_quality.jitter_s), *call)
+            self._loop.call_later(delay_s + about(link.copy_jitter, link_quality.jitter_s), deliver)
             if self._on_event is not None:
                 self._on_event("DuplicateMessage", source, target, message)
         if link_quality.zombies and link.returns() < link_quality.zombies:
-            self._loop.call_later(between(link.return_time, *LATE_COPY_S), *call)
+            self._loop.call_later(between(link.return_time, *LATE_COPY_S), deliver)
 
     @staticmethod
     def _recoded(recode: Callable[[Message], Message], message: Message) -> Message:
@@ -201,9 +205,9 @@ class SimulatedNetwork:
     def _is_refused(self, source: ServerId, target: ServerId) -> bool:
         if not (self.has_handshakes and self._servers[source].running):
             return False
-        one = self._servers[source].versions
-        other = self._servers[target].versions
-        return one.excludes(other) or other.excludes(one)
+        of_source = self._servers[source].versions
+        of_target = self._servers[target].versions
+        return of_source.excludes(of_target) or of_target.excludes(of_source)
 
     def _reply_callback(self, source: ServerId, life: int, target: ServerId) -> OnReply:
         """The callback for the reply to a unary call. It works once, for one second, while the caller is running."""

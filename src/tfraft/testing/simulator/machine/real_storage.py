@@ -78,14 +78,14 @@ class RealState:
         loop: VirtualLoop,
         run: Run,
         save_time_s: Callable[[], float],
-        streams: Draw,
+        draw: Draw,
     ) -> None:
         self.aside: Path | None = None
         """The directory to which a damaged log was moved."""
         self._disk = disk
         self._device = device
         self._loop = loop
-        self._streams = streams
+        self._draw = draw
         self._worker = VirtualWorker(disk, device.files, loop, run, save_time_s, self._is_done)
         self._log = log_on(disk.server_id, device.files, self._worker)
 
@@ -111,7 +111,7 @@ class RealState:
             self.aside = self._log.set_aside()
             saved = self._log.load()
             assert saved is not None, "a log that was set aside is recorded"
-            # The only thing that it remembers is its term.
+            # Only the term survives.
             disk.current_term = saved.current_term
             device.is_damaged = False
         while disk.read() != saved:
@@ -154,8 +154,8 @@ class RealState:
     def crash(self) -> bool:
         """Interrupt the operations in progress, with or without a power failure. Returns whether there were any."""
         was_under_way = self._worker.busy
-        self._worker.crash(self._streams)
-        self._device.files.crash(pick(self._streams, list(CrashMode)), self._streams)
+        self._worker.crash(self._draw)
+        self._device.files.crash(pick(self._draw, list(CrashMode)), self._draw)
         return was_under_way
 
     def close(self) -> None:
@@ -173,7 +173,7 @@ class RealSnapshots:
         loop: VirtualLoop,
         run: Run,
         piece_time_s: Callable[[], float],
-        streams: Draw,
+        draw: Draw,
         is_damaged: Callable[[], bool],
         state: RealState,
     ) -> None:
@@ -182,7 +182,7 @@ class RealSnapshots:
         self.worker = VirtualWorker(disk, device.files, loop, run, piece_time_s, self._is_done)
         self.is_damaged = is_damaged
         """Whether a snapshot from the leader is damaged when it is complete."""
-        self._streams = streams
+        self._draw = draw
         self._state = state
         self._store = FileSnapshotStore(DIRECTORY, files=device.files, worker=self.worker)
 
@@ -226,7 +226,7 @@ class RealSnapshots:
 
     def crash(self) -> None:
         """Interrupt the operations in progress. `RealState.crash` determines what remains of them."""
-        self.worker.crash(self._streams)
+        self.worker.crash(self._draw)
 
     def close(self) -> None:
         """Complete the operations in progress. The files do not change afterwards."""

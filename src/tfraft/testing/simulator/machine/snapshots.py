@@ -37,7 +37,7 @@ class SimulatedSnapshots:
         self._piece_time_s = piece_time_s
         self._survives = survives
         self._finishing: list[SimulatedWriter] = []
-        self._dead = False
+        self._is_closed = False
 
     def load(self) -> Snapshot | None:
         """The latest snapshot."""
@@ -67,14 +67,14 @@ class SimulatedSnapshots:
 
     def crash(self) -> None:
         """Lose all unfinished snapshots. Those that were being finished may be complete."""
-        self._dead = True
+        self._is_closed = True
         for writer in self._finishing:
             if self._survives() < KEPT_IN_A_CRASH:
                 writer.keep()
 
     def close(self) -> None:
         """Complete the snapshots that are being finished. The disk does not change afterwards."""
-        self._dead = True
+        self._is_closed = True
         for writer in self._finishing:
             writer.keep()
 
@@ -83,15 +83,15 @@ class SimulatedSnapshots:
     def later(self, work: Callable[[], None]) -> None:
         """Run `work` when the disk is ready, unless the node is gone by then."""
 
-        def do() -> None:
-            if self._dead:
+        def run_when_ready() -> None:
+            if self._is_closed:
                 return
             if self._loop.now < self.disk.stalled_until:
-                self._loop.call_at(self.disk.stalled_until, do)
+                self._loop.call_at(self.disk.stalled_until, run_when_ready)
             else:
                 work()
 
-        self._loop.call_later(self._piece_time_s() * self.disk.slowness, do)
+        self._loop.call_later(self._piece_time_s() * self.disk.slowness, run_when_ready)
 
     def failure(self) -> TfRaftError | None:
         """The current error of the disk, if any. Resets it."""
@@ -106,7 +106,7 @@ class SimulatedSnapshots:
         """Record that a crash may now leave a complete snapshot of `writer`."""
         self._finishing.append(writer)
 
-    def tell(self, writer: "SimulatedWriter", kind: str, callback: Callable[..., None], outcome: object) -> None:
+    def notify(self, writer: "SimulatedWriter", kind: str, callback: Callable[..., None], outcome: object) -> None:
         """Notify the node of the end of an operation."""
         if writer in self._finishing:
             self._finishing.remove(writer)
@@ -129,7 +129,7 @@ class SimulatedWriter:
         def written() -> None:
             error = None if self._aborted else self._store.failure()
             self._data += data
-            self._store.tell(self, "piece written", on_written, error)
+            self._store.notify(self, "piece written", on_written, error)
 
         self._store.later(written)
 
@@ -137,9 +137,10 @@ class SimulatedWriter:
         """Make this the latest snapshot after a delay, if it matches `expected`."""
 
         def finished() -> None:
-            outcome = (None if self._aborted else self._store.failure()) or self.keep()
+            error = None if self._aborted else self._store.failure()
+            outcome = self.keep() if error is None else error
             kind = "snapshot finished" if expected is None else "snapshot received"
-            self._store.tell(self, kind if isinstance(outcome, Snapshot) else "snapshot failed", on_finished, outcome)
+            self._store.notify(self, kind if isinstance(outcome, Snapshot) else "snapshot failed", on_finished, outcome)
 
         self._expected = expected
         self._store.finishes(self)

@@ -66,24 +66,24 @@ class Inode:
         """The contents after a power failure."""
         match mode:
             case CrashMode.PREFIX:
-                return self._first(pick(draw, range(len(self.unsynced) + 1)))
+                return self._after_writes(pick(draw, range(len(self.unsynced) + 1)))
             case CrashMode.TORN:
-                return self._first_bytes(draw)
+                return self._after_torn_write(draw)
             case CrashMode.SECTORS:
-                return self._any_sectors(draw)
+                return self._after_random_sectors(draw)
             case CrashMode.ZERO_TAIL:
                 size = max([len(self.on_disk), *(offset + len(data) for offset, data in self.unsynced)])
                 return bytes(self.on_disk.ljust(size, b"\0"))
             case _:
                 return bytes(self.on_disk)
 
-    def _first(self, writes: int) -> bytes:
+    def _after_writes(self, writes: int) -> bytes:
         found = bytearray(self.on_disk)
         for offset, data in self.unsynced[:writes]:
             _put(found, offset, data)
         return bytes(found)
 
-    def _first_bytes(self, draw: Draw) -> bytes:
+    def _after_torn_write(self, draw: Draw) -> bytes:
         found = bytearray(self.on_disk)
         left = int(draw() * (sum(len(data) for _, data in self.unsynced) + 1))
         for offset, data in self.unsynced:
@@ -91,13 +91,13 @@ class Inode:
             left -= min(left, len(data))
         return bytes(found)
 
-    def _any_sectors(self, draw: Draw) -> bytes:
-        after = self._first(len(self.unsynced))
+    def _after_random_sectors(self, draw: Draw) -> bytes:
+        after = self._after_writes(len(self.unsynced))
         size = pick(draw, (len(self.on_disk), len(after)))
         found = bytearray(self.on_disk[:size].ljust(size, b"\0"))
-        likely = pick(draw, (0.1, 0.5, 0.9))
+        probability = pick(draw, (0.1, 0.5, 0.9))
         for start in range(0, size, SECTOR):
-            if draw() < likely:
+            if draw() < probability:
                 found[start : start + SECTOR] = after[start : min(start + SECTOR, size)]
         return bytes(found)
 
@@ -155,7 +155,8 @@ class VirtualFiles(LogFiles):
 
     def copy(self) -> "VirtualFiles":
         """A copy of the disk in its current state, without open files."""
-        self.on_operation, on_operation = None, self.on_operation
+        on_operation = self.on_operation
+        self.on_operation = None  # The callback must not be copied.
         other = deepcopy(self)
         self.on_operation = on_operation
         other.crash(CrashMode.KILL, lambda: 0.0)
@@ -210,11 +211,11 @@ class VirtualFiles(LogFiles):
             raise PowerCut("the power goes off")
 
     def _rename(self, operation: str, renaming: NameChange) -> None:
-        def do() -> None:
+        def change_names() -> None:
             renaming.apply(self.inodes)
             self._renamings.append(renaming)
 
-        self._step(operation, do)
+        self._step(operation, change_names)
 
     # --- Files ---
 
