@@ -1,1 +1,1 @@
-"""Tools that test Raft: the simulator, real faults, load, the judge of histories, and the museum of known bugs."""
+"""Tools that test Raft: the simulator, chaos and load tests, the linearizability checker, and known bugs."""

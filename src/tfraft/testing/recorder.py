@@ -28,7 +28,7 @@ class Recorder:
         self._changed = asyncio.Event()
 
     def receive(self, message: Message, on_reply: OnReply | None = None) -> None:
-        if type(message) is Busy and message == still_arriving(message.server_id):  # It depends on speed.
+        if type(message) is Busy and message == still_arriving(message.server_id):  # Sent only if slow.
             self.slow_senders.append(message.server_id)
         else:
             self.messages.append(message)

@@ -11,7 +11,7 @@ import pytest
 
 # Before the imports, so that a failed assertion shows its values, as in a test file.
 pytest.register_assert_rewrite(
-    *(f"{__name__}.{name}" for name in ("network", "snapshot_store", "state_machine", "state_manager"))
+    f"{__name__}.network", f"{__name__}.snapshot_store", f"{__name__}.state_machine", f"{__name__}.state_manager"
 )
 
 from tfraft.testing.contracts.network import NetworkContract  # noqa: E402

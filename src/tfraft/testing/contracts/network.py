@@ -157,7 +157,8 @@ class NetworkContract:
             with pytest.raises(TfRaftError):
                 await started(self, Recorder(), server.address)
             await server.stop()
-            await (await started(self, Recorder(), server.address)).stop()
+            successor = await started(self, Recorder(), server.address)
+            await successor.stop()
 
         self.run(scenario())
 
@@ -171,8 +172,10 @@ class NetworkContract:
             for number, handler in enumerate(handlers):
                 await handler.until(partial(len, handler.messages))
                 assert handler.messages == [heartbeat(number)]
-            for closing in [*(peer.close() for peer in peers), *(server.stop() for server in servers)]:
-                await closing
+            for peer in peers:
+                await peer.close()
+            for server in servers:
+                await server.stop()
 
         self.run(scenario())
 
@@ -304,9 +307,8 @@ class NetworkContract:
 
                 async def arrives_and_times_out() -> bool:
                     """On a busy machine, the time may be up before the request has arrived."""
-                    return await peer.request(REQUESTS[0], 0.5) == Answer(AnswerStatus.TIMEOUT) and bool(
-                        received.requests
-                    )
+                    answer = await peer.request(REQUESTS[0], 0.5)
+                    return answer == Answer(AnswerStatus.TIMEOUT) and bool(received.requests)
 
                 for _ in range(int(2 * DEADLINE_S)):
                     if await arrives_and_times_out():

@@ -76,11 +76,14 @@ async def all_of(store: SnapshotStore, snapshot: Snapshot) -> bytes:
 def found(new_store: NewStore) -> tuple[Snapshot | None, bytes]:
     """The latest snapshot and its bytes, loaded in a separate run."""
 
-    async def look(store: SnapshotStore) -> None:
+    async def do_nothing(store: SnapshotStore) -> None:
         pass
 
-    latest, _ = run(new_store, look)
-    return latest, b"" if latest is None else run(new_store, lambda store: all_of(store, latest))[1]
+    latest, _ = run(new_store, do_nothing)
+    if latest is None:
+        return None, b""
+    _, data = run(new_store, lambda store: all_of(store, latest))
+    return latest, data
 
 
 class SnapshotStoreContract:

@@ -28,16 +28,36 @@ FOUNDING = Base(0, 0, Configuration.of({"n1": "127.0.0.1:50051"}))
 SNAPSHOT = Base(3, 1, Configuration.of({"n1": "127.0.0.1:50051", "n2": "127.0.0.1:50052"}), 2)
 
 ANY_BYTES = (
-    *(b"", b" ", b"a  b", b"a\nb", b"\\", b'"', b"\x00", b"\xff\xfe", bytes(range(256))),
-    *("ñ → 😀\u2028".encode(), b"\xed\xa0\x80"),
-    *(b"null", b"{}", b'{"a":1}', b'{"a": 1}', b"12345678901234567890123", b"1e400", b"[" * 2000),
+    # Whitespace, quoting and binary data.
+    b"",
+    b" ",
+    b"a  b",
+    b"a\nb",
+    b"\\",
+    b'"',
+    b"\x00",
+    b"\xff\xfe",
+    bytes(range(256)),
+    # Valid UTF-8, and a lone surrogate.
+    "ñ → 😀\u2028".encode(),
+    b"\xed\xa0\x80",
+    # Data that an adapter could mistake for its own JSON.
+    b"null",
+    b"{}",
+    b'{"a":1}',
+    b'{"a": 1}',
+    b"12345678901234567890123",
+    b"1e400",
+    b"[" * 2000,
     b'"checksum": "crc32:0"',
 )
 
 
 async def acknowledged(manager: StateManager, step: Step) -> TfRaftError | None:
     """Save or trim, and wait. Returns the argument of the callback."""
-    return await answer_of(partial(manager.trim, step) if isinstance(step, Base) else partial(manager.save, step))
+    if isinstance(step, Base):
+        return await answer_of(partial(manager.trim, step))
+    return await answer_of(partial(manager.save, step))
 
 
 def run(new_manager: NewManager, *steps: Step) -> Saved | None:
@@ -169,7 +189,8 @@ class StateManagerContract:
         """Neither after a restart, nor after later entries are truncated."""
         run(manager, Save(2, None, 1, commands(b"a", b"b", b"c", b"d", b"e")), SNAPSHOT, Save(2, None, cut))
         run(manager)
-        assert run(manager) == Saved(2, None, SNAPSHOT, commands(*[b"d"][: cut - 4]))
+        kept = [b"d"] if cut > 4 else []
+        assert run(manager) == Saved(2, None, SNAPSHOT, commands(*kept))
 
     @pytest.mark.parametrize("first_index", [3, 5])
     def test_a_save_before_the_base_or_after_a_gap_is_not_acknowledged(
@@ -210,7 +231,8 @@ class StateManagerContract:
         self, manager: NewManager, first_index: int
     ) -> None:
         run(manager, Save(1, None, 1, commands(b"a", b"b")), Save(2, None, first_index))
-        assert run(manager) == Saved(2, None, entries=commands(*[b"a", b"b"][: first_index - 1]))
+        kept = [b"a", b"b"][: first_index - 1]
+        assert run(manager) == Saved(2, None, entries=commands(*kept))
 
     @pytest.mark.parametrize("kind", [kind for kind in EntryKind if kind is not EntryKind.CONFIGURATION])
     def test_commands_can_contain_any_bytes(self, manager: NewManager, kind: EntryKind) -> None:

@@ -46,7 +46,7 @@ class CommandSteps:
         for words, model, reply in commands_of(operation):
             if model.whole:
                 members = members_in_reply(words, reply)
-                reply_if_missing = reply if reply is NOT_RECORDED else model.run(None, ())[1]
+                reply_if_missing = reply if reply is NOT_RECORDED else model.reply_to(None, ())
                 for part in self._members[words[1]]:
                     yield CommandStep((words[1], part), model, (), members.get(part, reply_if_missing))
             else:

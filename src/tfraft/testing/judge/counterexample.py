@@ -28,7 +28,7 @@ Numbers = tuple[int, ...]
 def find_counterexample(reply: ImpossibleReply) -> list[Operation]:
     """A small subset that is not linearizable; the whole history if none is found quickly."""
     history = reply.history
-    impossible = next(number for number, one in enumerate(history) if one is reply.operation)
+    impossible = next(number for number, operation in enumerate(history) if operation is reply.operation)
     found = SeenWrites(history, impossible).minimize() or Subhistories(history, impossible).minimize()
     return [history[number] for number in found] or history
 
@@ -39,7 +39,7 @@ class Subhistories:
     def __init__(self, history: Sequence[Operation], impossible: int) -> None:
         steps = CommandSteps(history)
         self.impossible = impossible
-        self.steps = [list(steps.of(one)) for one in history]
+        self.steps = [list(steps.of(operation)) for operation in history]
         others = [number for number in range(len(history)) if number != impossible]
         self.writes = [number for number in others if not all(step.model.reads for step in self.steps[number])]
         self.history = history
@@ -50,12 +50,14 @@ class Subhistories:
         """The smallest subset that is quickly found not to be linearizable; empty if there is none.
 
         The latest operations are tried first, because contradictory operations are usually close together."""
-        tries = iter(range(TRIES))
+        tries_left = TRIES
 
-        def is_contradictory(some: Numbers) -> bool:
-            if next(tries, None) is None:
+        def is_contradictory(chosen: Numbers) -> bool:
+            nonlocal tries_left
+            if tries_left == 0:
                 return False
-            return is_possible(self.operations(some), STEPS) is False
+            tries_left -= 1
+            return is_possible(self.operations(chosen), STEPS) is False
 
         size = 1
         while size < 2 * len(self.choices):
@@ -64,13 +66,13 @@ class Subhistories:
             size *= 2
         return ()
 
-    def complete(self, some: Numbers) -> Numbers:
+    def complete(self, chosen: Numbers) -> Numbers:
         """The complete subset for a selection of `choices`."""
-        return tuple(sorted({*some, *self.writes, self.impossible}))
+        return tuple(sorted({*chosen, *self.writes, self.impossible}))
 
-    def operations(self, some: Numbers) -> list[Operation]:
+    def operations(self, chosen: Numbers) -> list[Operation]:
         """The operations of a subset, without replies that could be wrong only because others are missing."""
-        return [self.history[number] for number in self.complete(some)]
+        return [self.history[number] for number in self.complete(chosen)]
 
 
 class SeenWrites(Subhistories):
@@ -79,21 +81,27 @@ class SeenWrites(Subhistories):
     def __init__(self, history: Sequence[Operation], impossible: int) -> None:
         super().__init__(history, impossible)
         models = [step.model for number in self.writes for step in self.steps[number]]
-        can_do = all(model.overwrites or model.reads for model in models)
-        self.choices = tuple(number for number in range(len(history)) if number != impossible) if can_do else ()
+        if all(model.overwrites or model.reads for model in models):
+            self.choices = tuple(number for number in range(len(history)) if number != impossible)
+        else:
+            self.choices = ()
 
-    def complete(self, some: Numbers) -> Numbers:
-        seen = [self._seen(number, step) for number in (*some, self.impossible) for step in self.steps[number]]
-        return tuple(sorted({*some, self.impossible}.union(*seen)))
+    def complete(self, chosen: Numbers) -> Numbers:
+        numbers = {*chosen, self.impossible}
+        for reader in (*chosen, self.impossible):
+            for step in self.steps[reader]:
+                numbers.update(self._seen(reader, step))
+        return tuple(sorted(numbers))
 
-    def operations(self, some: Numbers) -> list[Operation]:
-        # The reply to a write, or to a read in a transaction, could reveal a write that is left out.
-        return [
-            self.history[number]
-            if number == self.impossible
-            else with_read_replies_only(self.history[number], number in some)
-            for number in self.complete(some)
-        ]
+    def operations(self, chosen: Numbers) -> list[Operation]:
+        operations = []
+        for number in self.complete(chosen):
+            operation = self.history[number]
+            if number != self.impossible:
+                # The reply to a write, or to a read in a transaction, could reveal a write that is left out.
+                operation = with_read_replies_only(operation, keep_reads=number in chosen)
+            operations.append(operation)
+        return operations
 
     def _seen(self, reader: int, read: CommandStep) -> list[int]:
         """The writes that may have caused the reply `read` to `reader`; none if that was OK.
@@ -102,24 +110,28 @@ class SeenWrites(Subhistories):
         one counts."""
         if not read.model.reads and (reader != self.impossible or read.reply == b"OK"):
             return []
-        invoked_at = self.history[reader].invoked_at
-        here = [n for n in self.writes if any(step.place == read.place for step in self.steps[n])]
-        fitting = [n for n in here if any(can_follow(step, read) for step in self.steps[n])]
-        over = (self.history[n].invoked_at for n in here if self.history[n].returned_at < invoked_at)
-        since = min(max(over, default=-inf), max((self.history[n].returned_at for n in fitting), default=inf))
-        return [n for n in fitting if self.history[n].returned_at >= since]
+        history = self.history
+        at_place = [write for write in self.writes if any(step.place == read.place for step in self.steps[write])]
+        fitting = [write for write in at_place if any(can_follow(step, read) for step in self.steps[write])]
+        finished = [write for write in at_place if history[write].returned_at < history[reader].invoked_at]
+        overwritten_at = max((history[write].invoked_at for write in finished), default=-inf)
+        last_fitting_at = max((history[write].returned_at for write in fitting), default=inf)
+        since = min(overwritten_at, last_fitting_at)
+        return [write for write in fitting if history[write].returned_at >= since]
 
 
 def can_follow(write: CommandStep, read: CommandStep) -> bool:
     """Whether the reply `read` is possible after `write`."""
     if read.place != write.place or read.reply is NOT_RECORDED or write.model.reads:
         return False
-    left, _ = write.model.run(None, write.args)
-    return read.model.run(left, read.args)[1] == read.reply
+    value = write.model.value_after(None, write.args)
+    return read.model.reply_to(value, read.args) == read.reply
 
 
 def with_read_replies_only(operation: Operation, keep_reads: bool) -> Operation:
     """The operation without its replies to writes, and to reads unless `keep_reads`."""
-    answered = zip(operation.commands, operation.replies, strict=False)
-    replies = tuple(reply if keep_reads and COMMANDS[words[0]].reads else NOT_RECORDED for words, reply in answered)
-    return replace(operation, replies=replies)
+    replies = []
+    for words, reply in zip(operation.commands, operation.replies, strict=False):
+        is_kept = keep_reads and COMMANDS[words[0]].reads
+        replies.append(reply if is_kept else NOT_RECORDED)
+    return replace(operation, replies=tuple(replies))

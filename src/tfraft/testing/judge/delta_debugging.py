@@ -1,6 +1,7 @@
 """Delta debugging: reduces a failing input to a small one that still fails."""
 
 from collections.abc import Callable
+from math import ceil
 from typing import TypeVar
 
 T = TypeVar("T")
@@ -14,7 +15,7 @@ def minimize(items: tuple[T, ...], is_sufficient: Callable[[tuple[T, ...]], bool
         return ()
     parts = 2
     while len(items) > 1:
-        size = -(-len(items) // parts)
+        size = ceil(len(items) / parts)
         rests = (items[:start] + items[start + size :] for start in range(0, len(items), size))
         fewer = next((rest for rest in rests if is_sufficient(rest)), None)
         if fewer is not None:

@@ -26,7 +26,7 @@ _SKIP: Final = object()
 
 def values_in(text: str) -> Iterator[Any]:
     """The values in `text`. Raises SettingError if it is not valid EDN."""
-    around: list[tuple[str, list[Any]]] = []
+    around: list[tuple[str, list[Any]]] = []  # Each open bracket, with the values before it.
     values: list[Any] = []
     end = 0
     for token in _TOKEN.finditer(text):

@@ -38,14 +38,14 @@ class Explanation:
     @property
     def sentence(self) -> str:
         """The operation, its reply, and possible replies."""
-        one = self.operation
-        alternatives = (
-            f"; possible replies: {' or '.join(map(format_reply, self.alternatives))}" if self.alternatives else ""
-        )
+        operation = self.operation
+        alternatives = ""
+        if self.alternatives:
+            alternatives = "; possible replies: " + " or ".join(format_reply(reply) for reply in self.alternatives)
         return (
-            f"no order of the operations explains the reply {reply_text(one)} to {command_text(one)}, requested "
-            f"by {one.client} "
-            f"from {one.invoked_at:.3f} to {one.returned_at:.3f} s{alternatives}"
+            f"no order of the operations explains the reply {reply_text(operation)} to {command_text(operation)}, "
+            f"requested by {operation.client} "
+            f"from {operation.invoked_at:.3f} to {operation.returned_at:.3f} s{alternatives}"
         )
 
 
@@ -53,7 +53,7 @@ def explain(impossible: ImpossibleReply) -> Explanation:
     """Find the explanation for an impossible reply."""
     operation = impossible.operation
     counterexample = find_counterexample(impossible)
-    others = [one for one in counterexample if one is not operation]
+    others = [other for other in counterexample if other is not operation]
     alternatives = list(islice(possible_replies(impossible), MAX_ALTERNATIVES))
     return Explanation(operation, counterexample, linearize(others), alternatives)
 
@@ -66,7 +66,7 @@ def linearize(operations: Sequence[Operation]) -> Linearization:
         with suppress(OutOfSteps):
             search.run()
         linearization += linearization_of(search)
-    return sorted(linearization, key=lambda one: one[0])
+    return sorted(linearization, key=lambda point: point[0])
 
 
 def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
@@ -77,18 +77,23 @@ def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
     own, *more = steps.of(operation)
     if more:
         return
-    here = [step for one in reversed(history) for step in steps.of(one) if step.place == own.place]
-    values = dict.fromkeys((*(value for step in here for value in values_of(step)), None))
-    replies = dict.fromkeys(own.model.run(value, own.args)[1] for value in values)
+    values: list[Value] = []
+    for other in reversed(history):
+        for step in steps.of(other):
+            if step.place == own.place:
+                values += values_of(step)
+    values.append(None)
+    replies = dict.fromkeys(own.model.reply_to(value, own.args) for value in values)  # In order, without duplicates.
     for reply in islice(replies, TRIES):
-        others = [replace(one, replies=(reply,)) if one is operation else one for one in history]
-        if is_possible(others, STEPS):
+        changed = replace(operation, replies=(reply,))
+        changed_history = [changed if other is operation else other for other in history]
+        if is_possible(changed_history, STEPS):
             yield reply
 
 
 def values_of(step: CommandStep) -> Iterator[Value]:
     """Possible values of the step's place: the value that it writes, and the value in its reply."""
-    yield step.model.run(None, step.args)[0]
+    yield step.model.value_after(None, step.args)
     if isinstance(step.reply, bytes):
         yield step.reply
     elif isinstance(step.reply, int):

@@ -30,14 +30,16 @@ def groups_of(operations: Sequence[Operation]) -> list[OperationGroup]:
     steps = CommandSteps(operations)
     connected = ConnectedPlaces()
     operation_steps = [(operation, list(steps.of(operation))) for operation in operations]
-    for _, steps_of_one in operation_steps:
-        for step in steps_of_one[1:]:
-            connected.merge(steps_of_one[0].place, step.place)
+    for _, own_steps in operation_steps:
+        for step in own_steps[1:]:
+            connected.merge(own_steps[0].place, step.place)
     groups: dict[Place, list[OperationSteps]] = defaultdict(list)
-    for operation, steps_of_one in operation_steps:
+    for operation, own_steps in operation_steps:
         # Reads without a response reveal nothing, nor do reads of a set that was always empty.
-        if steps_of_one and (operation.has_returned or not all(step.model.reads for step in steps_of_one)):
-            groups[connected.representative(steps_of_one[0].place)].append((operation, steps_of_one))
+        only_reads = all(step.model.reads for step in own_steps)
+        if own_steps and (operation.has_returned or not only_reads):
+            representative = connected.representative(own_steps[0].place)
+            groups[representative].append((operation, own_steps))
     return [group_of(operation_steps) for operation_steps in groups.values()]
 
 
@@ -62,16 +64,17 @@ class ConnectedPlaces:
 def group_of(operation_steps: Iterable[OperationSteps]) -> OperationGroup:
     """Convert operations to functions of the state of their places."""
     at_place: dict[Place, list[CommandStep]] = defaultdict(list)
-    for _, steps_of_one in operation_steps:
-        for step in steps_of_one:
+    for _, own_steps in operation_steps:
+        for step in own_steps:
             at_place[step.place].append(step)
     numbers = {place: number for number, place in enumerate(at_place)}
     seen_values = [SeenValues(steps) for steps in at_place.values()]
     kinds: dict[tuple[PlacedCommand, ...], int] = {}
     transitions = []
-    for operation, steps_of_one in operation_steps:
-        parts = tuple(part_of(step, numbers[step.place], seen_values[numbers[step.place]]) for step in steps_of_one)
-        transitions.append(Transition(operation, parts, kinds.setdefault(parts, len(kinds))))
+    for operation, own_steps in operation_steps:
+        parts = tuple(part_of(step, numbers[step.place], seen_values[numbers[step.place]]) for step in own_steps)
+        kind = kinds.setdefault(parts, len(kinds))
+        transitions.append(Transition(operation, parts, kind))
     return OperationGroup(transitions, len(numbers))
 
 
@@ -79,5 +82,6 @@ def part_of(step: CommandStep, place: int, seen_values: SeenValues) -> PlacedCom
     """`step` at place number `place`, with a placeholder for its value if that appears in no reply."""
     args = step.args
     if step.model.stores:
-        args = *args[:-1], seen_values.canonical(args[-1]) or b""
+        stored = seen_values.canonical(args[-1]) or b""
+        args = (*args[:-1], stored)
     return PlacedCommand(place, step.model, args, step.reply, seen_values)

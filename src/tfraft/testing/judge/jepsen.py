@@ -70,6 +70,7 @@ Part = tuple[str, bytes, Any]
 
 def operations_in(text: str, kind: str | None = None) -> list[Operation]:
     """The operations in EDN or in a log. The kind is detected if not given. Raises SettingError if invalid."""
+    # Clients have numbers. A process with a keyword, such as :nemesis, is not a client.
     events = [event for event in events_in(text) if not str(event.get(":process")).startswith(":")]
     try:
         return _operations_of(events, kind)
@@ -84,24 +85,32 @@ def _operations_of(events: Sequence[Event], kind: str | None) -> list[Operation]
     operations = list(_operations(events, parts_of_events, KINDS[kind]))
     if kind not in _INITIAL_VALUES:
         return operations
-    began = min((one.invoked_at for one in operations), default=0.0)
-    keys = dict.fromkeys(words[1] for one in operations for words in one.commands)
-    first = [((b"SET", key, _INITIAL_VALUES[kind]),) for key in keys]
-    return [*(Operation("at first", words, began - 2, began - 1, (b"OK",)) for words in first), *operations]
+    began = min((operation.invoked_at for operation in operations), default=0.0)
+    keys = dict.fromkeys(words[1] for operation in operations for words in operation.commands)
+    initial_writes = []
+    for key in keys:
+        words = (b"SET", key, _INITIAL_VALUES[kind])
+        initial_writes.append(
+            Operation("at first", (words,), invoked_at=began - 2, returned_at=began - 1, replies=(b"OK",))
+        )
+    return initial_writes + operations
 
 
 def events_in(text: str) -> Iterator[Event]:
     """All events in order. Raises SettingError if the text contains anything else."""
     for logged in _LOG_LINE.findall(text):
-        process, type_, name, value = (next(values_in(part), None) for part in logged)
-        if (type_, name) == (":fail", ":cas"):  # Another value: errors are :info.
-            type_ = ":ok"
-            value = False
-        yield {":process": process, ":type": type_, ":f": name, ":value": value}
+        values = [next(values_in(part), None) for part in logged]
+        event: Any = dict(zip((":process", ":type", ":f", ":value"), values, strict=True))
+        if event[":type"] == ":fail" and event[":f"] == ":cas":
+            # The comparison has found another value, which is a valid reply. Errors have the type :info.
+            event[":type"] = ":ok"
+            event[":value"] = False
+        yield event
     if _LOG_LINE.search(text):
         return
     for value in values_in(text):
-        for event in value if isinstance(value, list) else [value]:
+        events = value if isinstance(value, list) else [value]
+        for event in events:
             if not isinstance(event, dict) or ":type" not in event:
                 raise SettingError(f"expected an event such as {{:type :invoke, :f :read}}, not {str(event)[:80]}")
             yield event

@@ -69,7 +69,12 @@ def line_of(operation: Operation) -> HistoryLine:
     is_single = len(commands) == 1
     reply: JsonReply | list[JsonReply | list[JsonReply]] | msgspec.UnsetType = msgspec.UNSET
     if len(replies) == len(commands):
-        reply = replies if not is_single else list(replies[0]) if isinstance(replies[0], list) else replies[0]
+        if not is_single:
+            reply = replies
+        elif isinstance(replies[0], list):
+            reply = list(replies[0])
+        else:
+            reply = replies[0]
     return HistoryLine(
         client=operation.client,
         keys=[_word(key) for key in keys],
@@ -111,7 +116,9 @@ def operations_in(lines: Iterable[bytes]) -> Iterator[Operation]:
             if not has_header:
                 _check(msgspec.json.decode(line, type=HistoryHeader))
                 has_header = True
-            elif (decoded := _LINES.decode(line)).outcome != "refused":
+                continue
+            decoded = _LINES.decode(line)
+            if decoded.outcome != "refused":
                 yield _operation(decoded)
         except (msgspec.DecodeError, UnicodeDecodeError, ValueError) as error:
             raise SettingError(f"line {number} is not a valid line of a history: {error}") from None
@@ -126,9 +133,11 @@ def _operation(line: HistoryLine) -> Operation:
     """The operation in a line. Raises ValueError if its fields are inconsistent."""
     words = [part for part in line.command if not isinstance(part, list)]
     transaction = [part for part in line.command if isinstance(part, list)]
-    if bool(words) == bool(transaction) or not all(transaction):
+    has_one_form = bool(words) != bool(transaction)
+    if not has_one_form or [] in transaction:
         raise ValueError("a command must be a list of strings, and a transaction a list of commands")
-    commands = tuple(tuple(map(_bytes, command)) for command in transaction or [words])
+    json_commands = transaction if transaction else [words]
+    commands = tuple(tuple(_bytes(word) for word in command) for command in json_commands)
     if line.outcome == "unknown":
         return Operation(line.client, commands, line.invoked_at)
     if line.returned_at is None or line.returned_at < line.invoked_at:

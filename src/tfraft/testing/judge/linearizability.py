@@ -43,7 +43,10 @@ def judge(operations: Sequence[Operation], steps: int = STEPS) -> Verdict:
 
     The steps are divided among the groups, so that a difficult group does not hide an error in another one."""
     waiting = groups_of(operations)
-    while waiting and (share := steps // len(waiting)):
+    while waiting:
+        share = steps // len(waiting)
+        if share == 0:
+            break
         undecided = []
         for group in waiting:
             search = OrderSearch(group, share)
@@ -60,8 +63,8 @@ def judge(operations: Sequence[Operation], steps: int = STEPS) -> Verdict:
 def first_impossible(group: OperationGroup, steps: int) -> ImpossibleReply:
     """The first reply in a history that cannot be explained, as far as it can be found within `steps`.
 
-    The search may fail before it. As it knows all replies, it can tell early that no write will produce the value of a
-    read; but at that time, the write could still have had another reply."""
+    A search that looks ahead may fail before that reply: it detects early that no write will produce the value of a
+    read. But at that time, the write could still have had another reply, so this search does not look ahead."""
     search = OrderSearch(group, steps, look_ahead=False)
     with suppress(OutOfSteps):
         search.run()
@@ -71,7 +74,9 @@ def first_impossible(group: OperationGroup, steps: int) -> ImpossibleReply:
     def is_impossible(count: int) -> bool:
         return not is_possible(known_after(group.transitions, responses[:count]), steps)
 
-    count = counts[0] if is_impossible(counts[0]) else counts[bisect_left(counts, True, key=is_impossible)]
+    count = counts[0]
+    if not is_impossible(count):
+        count = counts[bisect_left(counts, True, key=is_impossible)]
     return ImpossibleReply(responses[count - 1].operation, known_after(group.transitions, responses[:count]))
 
 
@@ -87,10 +92,13 @@ def known_after(transitions: Collection[Transition], answered: Sequence[Transiti
     """The history as known just after these responses: without later responses and invocations."""
     known = set(answered)
     now = answered[-1].returned_at
-    return [
-        transition.operation
-        if transition in known
-        else Operation(transition.operation.client, transition.operation.commands, invoked_at)
-        for transition in transitions
-        if (invoked_at := transition.operation.invoked_at) <= now
-    ]
+    history = []
+    for transition in transitions:
+        operation = transition.operation
+        if operation.invoked_at > now:
+            continue
+        if transition in known:
+            history.append(operation)
+        else:
+            history.append(Operation(operation.client, operation.commands, operation.invoked_at))
+    return history

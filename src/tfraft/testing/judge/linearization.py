@@ -32,7 +32,8 @@ def _in_order(search: OrderSearch, taken: list[tuple[int, Transition]]) -> Itera
     for response in search.responses[: search.explained]:
         before = search_state
         search_state = response.begin(search_state)
-        yield from (read for read in response.reads if read.optional_bit & search_state.freedom & ~before.freedom)
+        gained = search_state.freedom & ~before.freedom
+        yield from (read for read in response.reads if read.optional_bit & gained)
         for number, transition in taken:
             if number == response.number:
                 after = response.apply(transition, search_state)
@@ -40,7 +41,7 @@ def _in_order(search: OrderSearch, taken: list[tuple[int, Transition]]) -> Itera
                 gained = after.freedom & ~search_state.freedom
                 search_state = after
                 # Writes that were overwritten unseen took effect just before.
-                yield from (one for one in response.writes if one.optional_bit & gained and one not in seen)
+                yield from (write for write in response.writes if write.optional_bit & gained and write not in seen)
                 yield transition
                 yield from (read for read in response.reads if read.optional_bit & gained)
         search_state = response.end(search_state)

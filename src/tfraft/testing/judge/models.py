@@ -13,6 +13,7 @@ from tfraft.testing.judge.history import NOT_RECORDED, Reply, Words
 
 Value = bytes | None
 Outcome = tuple[Value, Reply]
+"""The new value of a place, and the reply."""
 
 
 @record
@@ -42,6 +43,16 @@ class CommandModel:
     grows: bool = False
     measures: bool = False
     unless: Reply = NOT_RECORDED
+
+    def value_after(self, value: Value, args: Words) -> Value:
+        """The new value of a place that had `value`."""
+        new_value, _ = self.run(value, args)
+        return new_value
+
+    def reply_to(self, value: Value, args: Words) -> Reply:
+        """The reply if the place has `value`."""
+        _, reply = self.run(value, args)
+        return reply
 
 
 def _get(value: Value, _: Words) -> Outcome:
@@ -88,7 +99,8 @@ def _append(value: Value, args: Words) -> Outcome:
 def _increase(sign: int) -> Callable[[Value, Words], Outcome]:
     def run(value: Value, args: Words) -> Outcome:
         try:
-            number = int(value or 0) + sign * int(args[0] if args else 1)
+            amount = int(args[0]) if args else 1
+            number = int(value or 0) + sign * amount
         except ValueError:  # The store returns an error.
             return value, None
         return b"%d" % number, number

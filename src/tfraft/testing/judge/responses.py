@@ -45,7 +45,7 @@ class Response:
         self.reads = reads
         self._invoked = invoked
         self._readers = sum(read.optional_bit for read in reads)
-        self._all_overwrite = all(one.overwrites and one.places == writes[0].places for one in writes)
+        self._all_overwrite = all(write.overwrites and write.places == writes[0].places for write in writes)
         self._last = last
 
     def begin(self, search_state: SearchState) -> SearchState:
@@ -92,7 +92,7 @@ class Response:
         state = transition.after(before)
         if state is None:
             return None
-        freedom = freedom & ~transition.pending_bit | transition.optional_bit
+        freedom = (freedom & ~transition.pending_bit) | transition.optional_bit
         if transition.overwrites:
             for other in self.writes:
                 if not freedom & other.optional_bit and is_unobservable(other, transition, before):
@@ -108,9 +108,9 @@ class Response:
 
     def _can_be_fulfilled(self, condition: Condition, freedom: int) -> bool:
         """Whether a pending or a later operation can fulfil the condition."""
-        return self._last[condition] > self.number or any(
-            freedom & transition.pending_bit and condition in transition.can_fulfil for transition in self.writes
-        )
+        if self._last[condition] > self.number:
+            return True
+        return any(freedom & write.pending_bit and condition in write.can_fulfil for write in self.writes)
 
     def is_useless(self, before: SearchState, after: SearchState) -> bool:
         """Whether the transition between these states is useless: no read has seen it, and it will be overwritten."""
@@ -141,6 +141,7 @@ def responses_of(transitions: Sequence[Transition], *, look_ahead: bool) -> list
     """All responses. At the same time, invocations come first, because such operations may be in either order.
 
     With `look_ahead`, the search fails as soon as a pending read can no longer be correct, not only at its response."""
+    # Each event is (time, whether it is a response, number of the transition).
     events = [(transition.operation.invoked_at, False, number) for number, transition in enumerate(transitions)]
     events += [
         (transition.returned_at, True, number)
@@ -162,11 +163,15 @@ def responses_of(transitions: Sequence[Transition], *, look_ahead: bool) -> list
             pending_now.remove(transition)
             unused.append(transition.pending_bit)
         else:
-            transition.pending_bit = unused.pop() if unused else 1 << 2 * (len(writes) + len(reads))
+            if unused:
+                transition.pending_bit = unused.pop()
+            else:
+                bits_in_use = 2 * (len(writes) + len(reads))
+                transition.pending_bit = 1 << bits_in_use
             transition.optional_bit = transition.pending_bit << 1
             invoked.append(transition)
             pending_now.append(transition)
-            pending_now.sort(key=lambda one: one.returned_at)
+            pending_now.sort(key=lambda pending: pending.returned_at)
             if look_ahead:
                 last.update(dict.fromkeys(transition.can_fulfil, len(responses)))
     return responses

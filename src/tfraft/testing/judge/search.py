@@ -38,19 +38,20 @@ class OrderSearch:
 
     def run(self) -> bool:
         """Whether all responses can be explained. Raises OutOfSteps."""
-        ways = [iter([self.beginning])]
-        while ways:
-            search_state = next(ways[-1], None)
+        # A depth-first search. For each number of explained responses, the stack has the states that are left to try.
+        stack = [iter([self.beginning])]
+        while stack:
+            search_state = next(stack[-1], None)
             if search_state is None:
-                ways.pop()
+                stack.pop()
                 continue
-            explained = len(ways) - 1
+            explained = len(stack) - 1
             if explained > self.explained:
                 self.explained = explained
                 self.trail = search_state.trail
             if explained == len(self.responses):
                 return True
-            ways.append(self._explanations(explained, search_state))
+            stack.append(self._explanations(explained, search_state))
         return False
 
     def _explanations(self, number: int, search_state: SearchState) -> Iterator[SearchState]:
@@ -63,23 +64,28 @@ class OrderSearch:
         if not response.visited.add(search_state):
             return
         found = 0
-        waiting = [(0, 0, 0, found, 0, search_state.freedom & transition.optional_bit > 0, search_state)]
+        is_explained = bool(search_state.freedom & transition.optional_bit)
+        # A heap of (rank, number of transitions taken, whether the response is explained, state).
+        waiting = [((0, 0, 0, found), 0, is_explained, search_state)]
         while waiting:
-            _, _, _, _, taken, is_explained, before = heappop(waiting)
+            _, taken, is_explained, before = heappop(waiting)
             if is_explained:
                 yield response.end(before)
                 if not before.freedom & transition.pending_bit:
                     continue
-            for one in response.choices(before):
+            for choice in response.choices(before):
                 if not self.steps:
                     raise OutOfSteps
                 self.steps -= 1
-                after = response.apply(one, before)
+                after = response.apply(choice, before)
                 if after is None:
                     continue
-                explains = one is transition or after.freedom & ~before.freedom & transition.optional_bit > 0
-                if (explains or not response.is_useless(before, after)) and response.visited.add(after):
+                gained = after.freedom & ~before.freedom
+                explains = choice is transition or bool(gained & transition.optional_bit)
+                if not explains and response.is_useless(before, after):
+                    continue
+                if response.visited.add(after):
                     found += 1
                     distance = response.distance(after)
-                    rank = transition.placeholders(after.state), taken + distance, distance, found
-                    heappush(waiting, (*rank, taken + 1, explains, after))
+                    rank = (transition.placeholders(after.state), taken + distance, distance, found)
+                    heappush(waiting, (rank, taken + 1, explains, after))

@@ -36,8 +36,9 @@ class VisitedStates:
         """Add `search_state` unless it is included in another one. Returns whether it was added."""
         freedom = search_state.freedom
         known = self._freedoms.setdefault(search_state.state, [])
-        if any(not freedom & ~more for more in known):
+        # One freedom is included in another if it has no bit that the other lacks.
+        if any((freedom & ~other) == 0 for other in known):
             return False
-        known[:] = [one for one in known if one & ~freedom]
+        known[:] = [other for other in known if (other & ~freedom) != 0]
         known.append(freedom)
         return True

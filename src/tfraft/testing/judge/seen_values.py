@@ -19,8 +19,11 @@ class SeenValues:
         replies.update(value for step in steps if step.model.stores for value in step.args[:-1])
         self._replies = sorted(replies)
         first_bytes = {reply[:1] for reply in replies}
-        others = (byte for byte in map(bytes, zip(range(256))) if byte not in first_bytes)
-        self._placeholder = b"" if any(step.model.counts for step in steps) else next(others, b"")
+        all_bytes = (bytes([number]) for number in range(256))
+        unused_bytes = (byte for byte in all_bytes if byte not in first_bytes)
+        is_counter = any(step.model.counts for step in steps)
+        self._placeholder = b"" if is_counter else next(unused_bytes, b"")
+        """A byte with which no reply starts; empty if values must not be replaced."""
         self._has_length = any(step.model.measures for step in steps)
         self.is_predictable = not any(step.model.grows or step.model.counts for step in steps)
         """Whether the effect of a command does not depend on the previous value."""
@@ -41,4 +44,6 @@ class SeenValues:
 
     def is_placeholder(self, value: Value) -> bool:
         """Whether `value` is such a placeholder."""
-        return value is not None and value[:1] == self._placeholder != b""
+        if value is None or not self._placeholder:
+            return False
+        return value.startswith(self._placeholder)

@@ -57,53 +57,67 @@ class TimelineBar:
         return safe(f"{command_text(self.operation)} → {reply_text(self.operation)}")
 
 
+@record
+class TimelineLayout:
+    """The client of each row, the bars, and the time of each column."""
+
+    names: list[str]
+    bars: list[TimelineBar]
+    times: list[float]
+
+
 def timeline(title: str, operations: Sequence[Operation], linearization: Linearization, impossible: Operation) -> str:
     """The drawing, with `impossible` marked, and the `linearization` of the other operations. Scrolls if wide."""
-    names, bars, times = laid_out(operations, linearization)
-    positions = positions_of(bars, len(times))
-    height = len(names) * _ROW + 24
+    layout = laid_out(operations, linearization)
+    positions = positions_of(layout.bars, len(layout.times))
+    height = len(layout.names) * _ROW + 24
     dots = sorted(
         (positions[bar.linearization_point], bar.row * _ROW + _BAR)
-        for bar in bars
+        for bar in layout.bars
         if bar.linearization_point is not None
     )
-    drawing = [
-        f'<polyline points="{" ".join(f"{x:.0f},{y}" for x, y in dots)}"/>',
-        *(_drawn(bar, positions, bar.operation is impossible) for bar in bars),
-        *(f'<circle class="c" cx="{x:.0f}" cy="{y}" r="3.5"/>' for x, y in dots),
-        *_ticks(positions, times, height - 8),
-    ]
-    labels = (f'<text x="0" y="{row * _ROW + 16}">{escape(safe(name))}</text>' for row, name in enumerate(names))
+    points = " ".join(f"{x:.0f},{y}" for x, y in dots)
+    drawing = [f'<polyline points="{points}"/>']
+    drawing += [_drawn(bar, positions, bar.operation is impossible) for bar in layout.bars]
+    drawing += [f'<circle class="c" cx="{x:.0f}" cy="{y}" r="3.5"/>' for x, y in dots]
+    drawing += _ticks(positions, layout.times, height - 8)
+    labels = [f'<text x="0" y="{row * _ROW + 16}">{escape(safe(name))}</text>' for row, name in enumerate(layout.names)]
+    labels_width = 12 + _CHARACTER * max((len(name) for name in layout.names), default=0)
     return (
         f'<figure><figcaption>{escape(title)}</figcaption><style>{_STYLE}</style>\n<div class="timeline">'
-        f"{_svg(12 + _CHARACTER * max(map(len, names), default=0), height, labels, 'clients')}\n"
+        f"{_svg(labels_width, height, labels, 'clients')}\n"
         f"<div>{_svg(positions[-1] + _TICKS_APART, height, drawing, title)}</div></div></figure>"
     )
 
 
-def laid_out(
-    operations: Sequence[Operation], linearization: Linearization
-) -> tuple[list[str], list[TimelineBar], list[float]]:
-    """The names of the rows, the bars, and the time of each column."""
-    invocations = [(one.invoked_at, 0, number) for number, one in enumerate(operations)]
-    taken = {id(one): (at, 1, number) for number, (at, one) in enumerate(linearization)}
-    responses = [(one.returned_at, 2, number) for number, one in enumerate(operations)]
-    shown = {id(one) for one in operations}
-    events = sorted([*invocations, *responses, *(event for one, event in taken.items() if one in shown)])
+def laid_out(operations: Sequence[Operation], linearization: Linearization) -> TimelineLayout:
+    """Assign a column to each event, and a row to each operation."""
+    # An event is (time, 0 for an invocation or 1 for a linearization point or 2 for a response, number).
+    invocations = [(operation.invoked_at, 0, number) for number, operation in enumerate(operations)]
+    points = {id(operation): (at, 1, number) for number, (at, operation) in enumerate(linearization)}
+    responses = [(operation.returned_at, 2, number) for number, operation in enumerate(operations)]
+    shown = {id(operation) for operation in operations}
+    shown_points = [event for operation_id, event in points.items() if operation_id in shown]
+    events = sorted(invocations + responses + shown_points)
     columns = {event: column for column, event in enumerate(events)}
-    rows: list[tuple[str, int]] = []
+    names: list[str] = []
+    row_ends: dict[int, int] = {}
     bars = []
     for number in sorted(range(len(operations)), key=lambda number: columns[invocations[number]]):
-        one = operations[number]
+        operation = operations[number]
         start = columns[invocations[number]]
         end = columns[responses[number]]
-        row = next((row for row, (name, free) in enumerate(rows) if name == one.client and free < start), len(rows))
-        rows[row : row + 1] = [(one.client, end)]
-        linearization_point = taken.get(id(one))
-        bars.append(
-            TimelineBar(one, row, start, None if linearization_point is None else columns[linearization_point], end)
-        )
-    return [name for name, _ in rows], bars, [time for time, _, _ in events]
+        free_rows = [row for row, name in enumerate(names) if name == operation.client and row_ends[row] < start]
+        if free_rows:
+            row = free_rows[0]
+        else:
+            row = len(names)
+            names.append(operation.client)
+        row_ends[row] = end
+        point = points.get(id(operation))
+        point_column = None if point is None else columns[point]
+        bars.append(TimelineBar(operation, row, start, point_column, end))
+    return TimelineLayout(names, bars, times=[time for time, _, _ in events])
 
 
 def positions_of(bars: Iterable[TimelineBar], columns: int) -> list[float]:
@@ -114,18 +128,27 @@ def positions_of(bars: Iterable[TimelineBar], columns: int) -> list[float]:
     positions: list[float] = []
     for column in range(columns):
         least = [positions[bar.start] + _CHARACTER * len(bar.text) + 14 for bar in ending[column]]
-        positions.append(max([positions[-1] + _STEP if positions else 2, *least]))
+        after_previous = positions[-1] + _STEP if positions else 2
+        positions.append(max([after_previous, *least]))
     return positions
 
 
 def _drawn(bar: TimelineBar, positions: Sequence[float], is_impossible: bool) -> str:
-    one = bar.operation
+    operation = bar.operation
     left = positions[bar.start]
     top = bar.row * _ROW + 2
-    is_read = all(COMMANDS[words[0]].reads for words in one.commands)
-    css_classes = ["bad" if is_impossible else "b" if is_read else "a", *([] if one.has_returned else ["open"])]
-    until = f"{one.returned_at:.6f} s" if one.has_returned else "unknown"
-    tip = f"<title>{escape(safe(one.client))}: {escape(bar.text)}, from {one.invoked_at:.6f} s to {until}</title>"
+    is_read = all(COMMANDS[words[0]].reads for words in operation.commands)
+    if is_impossible:
+        css_classes = ["bad"]
+    elif is_read:
+        css_classes = ["b"]
+    else:
+        css_classes = ["a"]
+    if not operation.has_returned:
+        css_classes.append("open")
+    until = f"{operation.returned_at:.6f} s" if operation.has_returned else "unknown"
+    client = escape(safe(operation.client))
+    tip = f"<title>{client}: {escape(bar.text)}, from {operation.invoked_at:.6f} s to {until}</title>"
     size = f'x="{left:.0f}" y="{top}" width="{positions[bar.end] - left:.0f}" height="{_BAR}" rx="3"'
     text = f'<text x="{left + 7:.0f}" y="{top + 15}">{escape(bar.text)}</text>'
     return f'<g>{tip}<rect class="{" ".join(css_classes)}" {size}/>{text}</g>'
@@ -142,7 +165,8 @@ def _ticks(positions: Sequence[float], times: Sequence[float], y: int) -> Iterat
 
 def _svg(width: float, height: int, parts: Iterable[str], label: str) -> str:
     size = f'viewBox="0 0 {width:.0f} {height}" style="width: {width:.0f}px; height: {height}px"'
-    return f'<svg class="timeline" {size} role="img" aria-label="{escape(label)}">\n{chr(10).join(parts)}\n</svg>'
+    content = "\n".join(parts)
+    return f'<svg class="timeline" {size} role="img" aria-label="{escape(label)}">\n{content}\n</svg>'
 
 
 def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -> str:
@@ -156,12 +180,12 @@ def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -
         "The dots are the moments at which a single correct server could have executed them, and the line shows their "
         "order. There is no such moment for the red operation.</p>",
         timeline("The contradiction", last_of(counterexample, MAX_CONTRADICTING), explanation.linearization, operation),
-        f'<p class="faint">{len(counterexample) - MAX_CONTRADICTING:,} earlier operations are not shown.</p>'
-        if len(counterexample) > MAX_CONTRADICTING
-        else "",
     ]
+    if len(counterexample) > MAX_CONTRADICTING:
+        left_out = len(counterexample) - MAX_CONTRADICTING
+        parts.append(f'<p class="faint">{left_out:,} earlier operations are not shown.</p>')
     if len(history) > len(counterexample):
-        linearization = linearize([one for one in history if one is not operation])
+        linearization = linearize([other for other in history if other is not operation])
         parts.append(
             timeline("All operations on the same keys", last_of(history, MAX_CONTEXT), linearization, operation)
         )

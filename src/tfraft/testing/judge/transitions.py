@@ -47,18 +47,23 @@ class PlacedCommand:
         if not self.model.grows:
             yield self.place, NEW, None
         if self.seen_values.is_predictable:
-            value = self.args[-1] if self.model.stores else self.model.run(None, self.args)[0]
-            yield from ((self.place, read, read.run(value, ())[1]) for read in self.seen_values.reads)
+            value = self.args[-1] if self.model.stores else self.model.value_after(None, self.args)
+            for read in self.seen_values.reads:
+                yield self.place, read, read.reply_to(value, ())
 
     def unmet_condition(self, value: Value) -> Condition | None:
         """What must change before the reply is correct, if the place has this `value`; None if it is correct now."""
         reply = self.reply
-        if reply is NOT_RECORDED or self.model.run(value, self.args)[1] == reply:
+        if reply is NOT_RECORDED:
+            return None
+        _, current_reply = self.model.run(value, self.args)
+        if current_reply == reply:
             return None
         if self.model.reads and self.seen_values.is_predictable:
             return self.place, self.model, reply
         can_grow = not value or not isinstance(reply, bytes) or reply.startswith(value)
-        return self.place, ADDED if can_grow else NEW, None
+        change = ADDED if can_grow else NEW
+        return self.place, change, None
 
 
 class Transition:
@@ -88,7 +93,8 @@ class Transition:
         self.overwrites = all(part.model.overwrites for part in parts)
         self.places = frozenset(part.place for part in parts)
         self.can_fulfil = frozenset(condition for part in parts for condition in part.can_fulfil)
-        self.pending_bit = self.optional_bit = 0
+        self.pending_bit = 0
+        self.optional_bit = 0
 
     @property
     def has_returned(self) -> bool:

@@ -33,8 +33,8 @@ class Load:
     workload: LoadRequests
     counts: LoadCounts
     pipeline: int
-    handshake: tuple[bytes, int]
-    """The requests that open a connection, and their number."""
+    handshake: list[bytes]
+    """The requests that open a connection."""
     credentials: Credentials = NO_CREDENTIALS
 
 
@@ -49,7 +49,8 @@ class LoadConnection(asyncio.Protocol):
         self._load = load
         self._reader = _new_reader()
         self._pending: deque[tuple[float, bool]] = deque()
-        self._handshake_replies_missing = load.handshake[1]
+        """For each request without an answer: when it was due, and whether it is a read."""
+        self._handshake_replies_missing = len(load.handshake)
         self._has_begun = False
         self._is_open = False
         self._transport: asyncio.Transport | None = None
@@ -79,12 +80,13 @@ class LoadConnection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
-        self._transport.write(self._load.handshake[0])
+        self._transport.write(b"".join(self._load.handshake))
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.close(LOST, perf_counter())
         self._transport = None
-        self._load.counts.lost_connections += self._has_begun
+        if self._has_begun:
+            self._load.counts.lost_connections += 1
         for future in (self.handshake_done, self.lost):
             if not future.done():
                 future.set_result(None)
@@ -126,7 +128,8 @@ class LoadConnection(asyncio.Protocol):
         interval = counts.at(now_s)
         next_reply = self._reader.gets
         next_request = self._pending.popleft
-        answered = errors = 0
+        answered = 0
+        errors = 0
         while (reply := next_reply()) is not _NOTHING:
             due_s, is_read = next_request()
             if isinstance(reply, hiredis.ReplyError):
@@ -219,15 +222,16 @@ class LoadClient:
             _, connection = await loop.create_connection(make, host_of(address), port_of(address), **tls)
             await asyncio.shield(connection.handshake_done)
         except BaseException:
-            for one in made:
-                one.close(LOST, perf_counter())
+            for unfinished in made:
+                unfinished.close(LOST, perf_counter())
             raise
         return connection
 
 
 def error_name(error: Exception) -> str:
     """The first word of an error reply, by which errors are counted."""
-    return (str(error).split(maxsplit=1) or ["ERR"])[0][:40]
+    words = str(error).split(maxsplit=1)
+    return words[0][:40] if words else "ERR"
 
 
 def _new_reader() -> hiredis.Reader:

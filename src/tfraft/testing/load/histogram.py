@@ -59,7 +59,7 @@ class LatencyHistogram:
 
     def percentile(self, thousandths: int) -> int | None:
         """A value that this many thousandths of all do not exceed, at most 1/128 too high; None without values."""
-        rank = max(1, -(-self.count * thousandths // 1000))
+        rank = max(1, (self.count * thousandths + 999) // 1000)  # Rounded up.
         passed = 0
         for bucket in sorted(self._counts):
             passed += self._counts[bucket]

@@ -43,13 +43,10 @@ def _rates(result: LoadResult, intervals: list[Interval]) -> str:
     lines = []
     for name, css_class, count_of in _COUNTS:
         if any(count_of(interval) for interval in intervals):
-            lines.append(
-                ChartLine(
-                    name,
-                    css_class,
-                    [(_middle_s(interval), count_of(interval) / interval.seconds) for interval in intervals],
-                )
-            )
+            points: list[tuple[float, float | None]] = [
+                (_middle_s(interval), count_of(interval) / interval.seconds) for interval in intervals
+            ]
+            lines.append(ChartLine(name, css_class, points))
     return line_chart("requests per second", lines, result.elapsed_s, lambda rate: f"{rate:,.0f}")
 
 
@@ -75,19 +72,17 @@ _COUNTS: Final[tuple[tuple[str, str, Callable[[Interval], int]], ...]] = (
 def _times(result: LoadResult, intervals: list[Interval]) -> list[str]:
     """The response times over time, with a chart each for reads and writes."""
     charts = []
-    for name in ("writes", "reads"):
-        times: list[LatencyHistogram] = [getattr(interval.counts, name) for interval in intervals]
-        if any(one.count for one in times):
+    writes = [interval.counts.writes for interval in intervals]
+    reads = [interval.counts.reads for interval in intervals]
+    for name, times in (("writes", writes), ("reads", reads)):
+        if any(histogram.count for histogram in times):
             lines = [
                 ChartLine(percentile, css_class, _percentile_points(intervals, times, PERCENTILES[percentile]))
                 for percentile, css_class in (("p50", "a"), ("p90", "b"), ("p99", "c"))
             ]
-            longest = [float(one.longest_us) if one.count else None for one in times]
-            lines.append(
-                ChartLine(
-                    "max", "bad", [(_middle_s(interval), us) for interval, us in zip(intervals, longest, strict=True)]
-                )
-            )
+            longest = [float(histogram.longest_us) if histogram.count else None for histogram in times]
+            middles = [_middle_s(interval) for interval in intervals]
+            lines.append(ChartLine("max", "bad", list(zip(middles, longest, strict=True))))
             charts.append(line_chart(f"time of {name}", lines, result.elapsed_s, bound, is_log=True))
     return charts
 
@@ -95,7 +90,10 @@ def _times(result: LoadResult, intervals: list[Interval]) -> list[str]:
 def _percentile_points(
     intervals: list[Interval], times: list[LatencyHistogram], thousandths: int
 ) -> list[tuple[float, float | None]]:
-    return [(_middle_s(interval), one.percentile(thousandths)) for interval, one in zip(intervals, times, strict=True)]
+    return [
+        (_middle_s(interval), histogram.percentile(thousandths))
+        for interval, histogram in zip(intervals, times, strict=True)
+    ]
 
 
 def _middle_s(interval: Interval) -> float:

@@ -81,7 +81,8 @@ class LoadCounts:
 
     def until(self, end_s: float) -> list[IntervalCounts]:
         """The intervals up to this time, including empty ones."""
-        return [*self._intervals, *(IntervalCounts() for _ in range(self._place(end_s) + 1 - len(self._intervals)))]
+        missing = self._place(end_s) + 1 - len(self._intervals)
+        return self._intervals + [IntervalCounts() for _ in range(missing)]
 
     def reads(self) -> LatencyHistogram:
         """The response times of all reads."""
@@ -102,6 +103,6 @@ def width_for(duration_s: float) -> float:
 
 def _merged(histograms: list[LatencyHistogram]) -> LatencyHistogram:
     together = LatencyHistogram()
-    for one in histograms:
-        together.add(one)
+    for histogram in histograms:
+        together.add(histogram)
     return together

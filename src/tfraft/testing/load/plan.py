@@ -52,7 +52,10 @@ class LoadPlan:
     @property
     def handshake(self) -> list[tuple[str, ...]]:
         """The commands that each connection sends before its first request."""
-        return [("PING",), *([("READMODE", *self.read_mode.split(":"))] if self.read_mode else [])]
+        commands: list[tuple[str, ...]] = [("PING",)]
+        if self.read_mode:
+            commands.append(("READMODE", *self.read_mode.split(":")))
+        return commands
 
 
 def checked(plan: LoadPlan) -> LoadPlan:

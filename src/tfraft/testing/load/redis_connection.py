@@ -25,15 +25,15 @@ class RedisConnection:
 
     def __init__(self, address: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.address = address
-        self._from = reader
-        self._to = writer
+        self._reader = reader
+        self._writer = writer
         self._replies = hiredis.Reader(notEnoughData=_NOTHING)
 
     async def execute(self, requests: bytes, count: int = 1) -> list[Any]:
         """Send `count` requests and return their replies; errors are `hiredis.ReplyError`. Raises Unavailable."""
         try:
             async with asyncio.timeout(_ANSWER_WAIT_S):
-                self._to.write(requests)
+                self._writer.write(requests)
                 return [await self._next() for _ in range(count)]
         except TimeoutError:
             raise Unavailable(f"{self.address} does not answer") from None
@@ -44,7 +44,7 @@ class RedisConnection:
 
     async def _next(self) -> Any:
         while (reply := self._replies.gets()) is _NOTHING:
-            data = await self._from.read(65_536)
+            data = await self._reader.read(65_536)
             if not data:
                 raise Unavailable(f"{self.address} closed the connection without a reply")
             self._replies.feed(data)

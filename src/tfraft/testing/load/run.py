@@ -61,7 +61,10 @@ class StopRequests:
 
     def interrupt(self) -> None:
         """Handle an interrupt."""
-        (self.second if self.first.is_set() else self.first).set()
+        if self.first.is_set():
+            self.second.set()
+        else:
+            self.first.set()
 
 
 async def run_load(plan: LoadPlan, progress: ProgressDisplay, interrupts: StopRequests) -> LoadResult:
@@ -102,9 +105,10 @@ async def _measure(
     counts = LoadCounts(width_for(plan.duration_s))
     schedule: RequestSchedule = ClosedLoop() if plan.rate is None else OpenLoop(plan.rate)
     login = plan.credentials.login
-    first = [] if login is None else [packed("AUTH", login.name, login.password)]
-    handshake = [*first, *(packed(*words) for words in plan.handshake)]
-    load = Load(schedule, workload, counts, plan.pipeline, (b"".join(handshake), len(handshake)), plan.credentials)
+    handshake = [packed(*words) for words in plan.handshake]
+    if login is not None:
+        handshake.insert(0, packed("AUTH", login.name, login.password))
+    load = Load(schedule, workload, counts, plan.pipeline, handshake, plan.credentials)
     clients = [LoadClient(load, plan.addresses, number) for number in range(plan.clients)]
     progress.begin("connecting", plan.clients)
     await _run_until(interrupts.first, _connect(clients))
@@ -127,7 +131,15 @@ async def _measure(
     for client in clients:
         client.end(UNANSWERED, ended_s)
     elapsed_s = max(ended_s - began_s, _TICK_S)
-    return LoadResult(plan, counts, began_at_s, elapsed_s, interrupts.first.is_set(), lost_connections, schedule.left)
+    return LoadResult(
+        plan=plan,
+        counts=counts,
+        began_at_s=began_at_s,
+        elapsed_s=elapsed_s,
+        interrupted=interrupts.first.is_set(),
+        lost_connections=lost_connections,
+        not_sent=schedule.left,
+    )
 
 
 async def _connect(clients: list[LoadClient]) -> None:
@@ -158,11 +170,11 @@ async def _show(progress: ProgressDisplay, plan: LoadPlan, counts: LoadCounts) -
     while True:
         now_s = perf_counter()
         before.append((now_s, counts.requests))
-        then_s, then = before[0]
-        many = counts.requests
+        earlier_s, earlier_requests = before[0]
+        requests = counts.requests
         errors = f" · {counts.errors.total():,} errors" if counts.errors else ""
-        rate = (many - then) / (now_s - then_s) if now_s > then_s else 0
-        progress.show(min(now_s - counts.began_s, plan.duration_s), f"{rate:,.0f}/s · {many:,} requests{errors}")
+        rate = (requests - earlier_requests) / (now_s - earlier_s) if now_s > earlier_s else 0
+        progress.show(min(now_s - counts.began_s, plan.duration_s), f"{rate:,.0f}/s · {requests:,} requests{errors}")
         await asyncio.sleep(1 / _UPDATES_PER_S)
 
 
@@ -183,12 +195,12 @@ async def _clean_up(
 ) -> int:
     """Remove all written keys; returns the number of keys that may be left."""
     left = workload.written
-    shown = _progress_counter(progress)
+    show_progress = _progress_counter(progress)
 
     def on_progress(keys: int) -> None:
         nonlocal left
         left -= keys
-        shown(keys)
+        show_progress(keys)
 
     progress.begin("removing its keys", left)
     try:
@@ -202,9 +214,9 @@ def _progress_counter(progress: ProgressDisplay) -> Callable[[int], None]:
     """A function that adds up the numbers it receives, and shows the sum."""
     done = 0
 
-    def on_progress(many: int) -> None:
+    def on_progress(keys: int) -> None:
         nonlocal done
-        done += many
+        done += keys
         progress.show(done)
 
     return on_progress
@@ -243,8 +255,8 @@ class KeyBatch:
 
 async def fill(plan: LoadPlan, workload: LoadRequests, on_progress: OnProgress) -> None:
     """Write every key once. `on_progress` receives the number of keys after each step. Raises Unavailable."""
-    many = max(1, min(_KEYS_PER_BATCH, _BYTES_PER_BATCH // (plan.value_size + 1)))
-    await _execute((KeyBatch(data, count, count) for data, count in workload.writes(many)), plan, on_progress)
+    batch_size = max(1, min(_KEYS_PER_BATCH, _BYTES_PER_BATCH // (plan.value_size + 1)))
+    await _execute((KeyBatch(data, count, count) for data, count in workload.writes(batch_size)), plan, on_progress)
 
 
 async def remove_keys(plan: LoadPlan, workload: LoadRequests, on_progress: OnProgress) -> None:

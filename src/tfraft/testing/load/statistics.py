@@ -33,14 +33,18 @@ class Interval:
 
 def steps_of(reads: LatencyHistogram, writes: LatencyHistogram) -> list[HistogramStep]:
     """The number of requests by response time, in steps of 1, 2, 5, 10 … µs; empty without answers."""
-    used = [one for one in (reads, writes) if one.count]
+    used = [histogram for histogram in (reads, writes) if histogram.count]
     if not used:
         return []
-    bounds = bounds_around(
-        min(one.shortest_us for one in used), max(lowest_of(bucket_of(one.longest_us)) for one in used)
-    )
-    counts = zip(reads.counts_between(bounds), writes.counts_between(bounds), strict=True)
-    return [HistogramStep(lower, upper, *both) for lower, upper, both in zip(bounds, bounds[1:], counts, strict=False)]
+    shortest_us = min(histogram.shortest_us for histogram in used)
+    longest_us = max(lowest_of(bucket_of(histogram.longest_us)) for histogram in used)
+    bounds = bounds_around(shortest_us, longest_us)
+    read_counts = reads.counts_between(bounds)
+    write_counts = writes.counts_between(bounds)
+    return [
+        HistogramStep(from_us=bounds[step], to_us=bounds[step + 1], reads=read_counts[step], writes=write_counts[step])
+        for step in range(len(bounds) - 1)
+    ]
 
 
 def intervals_of(result: LoadResult) -> list[Interval]:
@@ -76,8 +80,8 @@ def document_of(result: LoadResult) -> dict[str, Any]:
         "requests": counts.requests,
         "requests_per_s": _per_s(counts.successes, elapsed_s),
         "errors": dict(counts.errors.most_common()),
-        "reads": {**_kind(reads, elapsed_s), "missing": counts.missing},
-        "writes": _kind(writes, elapsed_s),
+        "reads": {**_figures(reads, elapsed_s), "missing": counts.missing},
+        "writes": _figures(writes, elapsed_s),
         "lost_connections": result.lost_connections,
         "not_sent": result.not_sent,
         "keys_left": result.keys_left,
@@ -111,12 +115,12 @@ def _interval(interval: Interval) -> dict[str, Any]:
         "at_s": round(interval.at_s, 6),
         "seconds": round(seconds, 6),
         "errors": counts.errors,
-        "reads": _kind(counts.reads, seconds),
-        "writes": _kind(counts.writes, seconds),
+        "reads": _figures(counts.reads, seconds),
+        "writes": _figures(counts.writes, seconds),
     }
 
 
-def _kind(times: LatencyHistogram, seconds: float) -> dict[str, Any]:
+def _figures(times: LatencyHistogram, seconds: float) -> dict[str, Any]:
     return {
         "answered": times.count,
         "per_s": _per_s(times.count, seconds),

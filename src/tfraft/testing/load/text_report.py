@@ -57,7 +57,10 @@ def remarks(result: LoadResult) -> list[str]:
 def duration(us: float) -> str:
     """A measured time with about three digits, in a suitable unit."""
     size, unit = _unit_of(us)
-    return f"{us / size:,.{0 if size == 1 else max(3 - len(str(int(us / size))), 0)}f} {unit}"
+    number = us / size
+    whole_digits = len(str(int(number)))
+    decimals = 0 if size == 1 else max(3 - whole_digits, 0)
+    return f"{number:,.{decimals}f} {unit}"
 
 
 def bound(us: float) -> str:
@@ -93,8 +96,13 @@ def rows_of(result: LoadResult, reads: LatencyHistogram, writes: LatencyHistogra
 
 def _aligned(rows: list[tuple[str, ...]]) -> list[str]:
     """Rows as lines: the first column left-aligned, all others right-aligned."""
-    first, *others = (max(map(len, column)) for column in zip(*rows, strict=True))
-    return ["  ".join([row[0].ljust(first), *map(str.rjust, row[1:], others)]) for row in rows]
+    widths = [max(len(cell) for cell in column) for column in zip(*rows, strict=True)]
+    lines = []
+    for row in rows:
+        cells = [row[0].ljust(widths[0])]
+        cells += [cell.rjust(width) for cell, width in zip(row[1:], widths[1:], strict=True)]
+        lines.append("  ".join(cells))
+    return lines
 
 
 def _histogram(steps: Sequence[HistogramStep], style: Style) -> list[str]:
@@ -111,6 +119,11 @@ def _histogram(steps: Sequence[HistogramStep], style: Style) -> list[str]:
 
 def bar(share: float) -> str:
     """A bar for this share, exact to an eighth of a character; a share above 0 is always visible."""
-    eighths = round(share * _BAR_WIDTH * 8) or (1 if share else 0)
+    eighths = round(share * _BAR_WIDTH * 8)
+    if share and eighths == 0:
+        eighths = 1
     whole, rest = divmod(eighths, 8)
-    return ("█" * whole + (_EIGHTHS[rest] if rest else "")).ljust(_BAR_WIDTH)
+    text = "█" * whole
+    if rest:
+        text += _EIGHTHS[rest]
+    return text.ljust(_BAR_WIDTH)

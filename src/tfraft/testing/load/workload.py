@@ -27,7 +27,7 @@ class LoadRequests:
         self._written = bytearray(plan.keys)
 
     def next(self) -> tuple[bool, bytes]:
-        """The next request, and whether it is a read."""
+        """Whether the next request is a read, and that request."""
         number = int(self._random() * self._keys)
         if self._reads and self._random() < self._reads:
             return True, self._get % number
@@ -39,17 +39,17 @@ class LoadRequests:
         """The number of keys that may have been written."""
         return sum(self._written)
 
-    def writes(self, many: int) -> Iterator[tuple[bytes, int]]:
-        """Requests that write every key once, in batches of `many`, with the size of each batch."""
-        for first in range(0, self._keys, many):
-            numbers = range(first, min(first + many, self._keys))
+    def writes(self, batch_size: int) -> Iterator[tuple[bytes, int]]:
+        """Requests that write every key once, in batches of `batch_size`, with the size of each batch."""
+        for first in range(0, self._keys, batch_size):
+            numbers = range(first, min(first + batch_size, self._keys))
             self._written[numbers.start : numbers.stop] = b"\1" * len(numbers)
             yield b"".join([self._set % number for number in numbers]), len(numbers)
 
-    def removals(self, many: int) -> Iterator[tuple[bytes, int]]:
-        """Requests that remove all keys that may have been written, in batches of up to `many`, with their sizes."""
+    def removals(self, batch_size: int) -> Iterator[tuple[bytes, int]]:
+        """Requests that remove all keys that may have been written, in batches, with the size of each."""
         numbers = compress(range(self._keys), self._written)
-        while part := list(islice(numbers, many)):
+        while part := list(islice(numbers, batch_size)):
             yield packed("DEL", *[self._key % number for number in part]), len(part)
 
 

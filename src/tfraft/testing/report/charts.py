@@ -70,7 +70,7 @@ def line_chart(title: str, lines: Sequence[ChartLine], duration_s: float, label:
     """Lines over time, from 0 to `duration_s`; `label` formats the numbers of the vertical axis."""
     values = [value for line in lines for _, value in line.points if value is not None]
     x = Axis(0.0, max(duration_s, 1e-9), _LEFT, _RIGHT)
-    y = _log_axis(values) if is_log else Axis(0.0, max(values, default=0.0) * 1.05 or 1.0, _BOTTOM, _TOP)
+    y = _log_axis(values) if is_log else _linear_axis(values)
     parts = [*_grid(y, label), *(_at_bottom(x.place(tick), f"{tick:g} s") for tick in x.ticks())]
     parts += [piece for line in lines for piece in _line_shapes(line, x, y)]
     return _figure(title, parts, [(line.css_class, line.name) for line in lines])
@@ -78,20 +78,21 @@ def line_chart(title: str, lines: Sequence[ChartLine], duration_s: float, label:
 
 def bar_chart(title: str, bars: Sequence[ChartBar], names: Sequence[tuple[str, str]], label: Label) -> str:
     """Bars side by side; `names` maps the CSS classes of their parts to the names in the legend."""
-    y = Axis(0.0, max((sum(size for _, size in bar.parts) for bar in bars), default=0.0) * 1.05 or 1.0, _BOTTOM, _TOP)
-    each = (_RIGHT - _LEFT) / max(len(bars), 1)
+    heights = [sum(size for _, size in bar.parts) for bar in bars]
+    y = _linear_axis(heights)
+    slot = (_RIGHT - _LEFT) / max(len(bars), 1)
     parts = _grid(y, label)
     for number, bar in enumerate(bars):
-        left = _LEFT + number * each
+        left = _LEFT + number * slot
         below = 0.0
         for css_class, size in bar.parts:
             top = y.place(below + size)
             bottom = y.place(below)
             below += size
             tip = f"<title>{escape(bar.label)}: {escape(label(size))}</title>"
-            place = f'x="{left + each * 0.08:.1f}" y="{top}" width="{each * 0.84:.1f}" height="{bottom - top:.1f}"'
+            place = f'x="{left + slot * 0.08:.1f}" y="{top}" width="{slot * 0.84:.1f}" height="{bottom - top:.1f}"'
             parts.append(f'<rect class="{css_class}" {place}>{tip}</rect>')
-        parts.append(_at_bottom(left + each / 2, bar.label, is_small=len(bars) > 10))
+        parts.append(_at_bottom(left + slot / 2, bar.label, is_small=len(bars) > 10))
     return _figure(title, parts, names)
 
 
@@ -119,6 +120,12 @@ def round_step(least: float) -> float:
     return next((digit * power for digit in (1, 2, 5) if digit * power >= least), 10 * power)
 
 
+def _linear_axis(values: Sequence[float]) -> Axis:
+    """A vertical axis from 0 to a little above the highest value; to 1 if all values are 0."""
+    highest = max(values, default=0.0)
+    return Axis(0.0, highest * 1.05 if highest else 1.0, _BOTTOM, _TOP)
+
+
 def _log_axis(values: Sequence[float]) -> Axis:
     lowest = min(values, default=1.0)
     highest = max(values, default=1.0)
@@ -128,7 +135,7 @@ def _log_axis(values: Sequence[float]) -> Axis:
 def _line_shapes(line: ChartLine, x: Axis, y: Axis) -> Iterable[str]:
     """A line, interrupted at gaps; a single point between two gaps becomes a dot."""
     run: list[str] = []
-    for at, value in [*line.points, (0.0, None)]:
+    for at, value in [*line.points, (0.0, None)]:  # The additional gap ends the last run.
         if value is not None:
             run.append(f"{x.place(at)},{y.place(max(value, y.lowest))}")
         elif len(run) == 1:

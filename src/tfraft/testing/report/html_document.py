@@ -33,7 +33,7 @@ def html(title: str, parts: Iterable[str]) -> str:
         "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\"/>\n"
         f"<title>{escape(title)}</title>\n<style>{_STYLE}</style>"
     )
-    body = "\n".join(filter(None, parts))
+    body = "\n".join(part for part in parts if part)
     return f'<!DOCTYPE html>\n<html lang="en">\n<head>\n{head}\n</head>\n<body>\n{body}\n</body>\n</html>\n'
 
 
