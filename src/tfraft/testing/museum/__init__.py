@@ -7,6 +7,8 @@
     bug_search          searches for a bug, stores the results, and shows the shortest run with the bug
     all other modules   one chapter each
 
+A chapter first saves the functions that its bugs wrap, as `correct_…`. Then come its scripts, and then its bugs.
+
 The command is `tf-raft museum`. A bug that is not found reveals a gap in the simulator.
 
 The docstring of each bug is its description, which the command and the website show to users.

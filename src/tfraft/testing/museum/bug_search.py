@@ -1,4 +1,4 @@
-"""Has the simulator search for a bug, and shows the shortest run with it.
+"""Searches for a bug with the simulator, and shows the shortest run with it.
 
 `make museum` writes the results of a search for all bugs to `found.json`: for each, the number of seeds that were
 needed, and the broken rule. The website shows them.
@@ -112,45 +112,51 @@ def story_by_seeds(exhibit: Exhibit, seeds: Iterable[int], shrink_runs: int, tra
     if finding is None:
         return None
     with exhibit.on_show():
-        least = shrink(finding.plan, finding.report, shrink_runs)
+        shrunk = shrink(finding.plan, finding.report, shrink_runs)
         with recorded_events() as lines:
-            violation = run_plan(least.plan, trace).violation
+            violation = run_plan(shrunk.plan, trace).violation
     assert violation is not None, "the same plan gives the same run"
-    lines += [StoryLine(at_s, sentence_of(fault)) for at_s, fault in least.report.injected]
-    return ExhibitResult(violation, in_order(lines), run_plan(least.plan, Trace()).violation, finding.runs, least.plan)
+    lines += [StoryLine(at_s, sentence_of(fault)) for at_s, fault in shrunk.report.injected]
+    with_correct_code = run_plan(shrunk.plan, Trace())
+    return ExhibitResult(
+        violation, in_order(lines), truth=with_correct_code.violation, runs=finding.runs, plan=shrunk.plan
+    )
 
 
 def story_by_script(exhibit: Exhibit, trace: Trace) -> ExhibitResult | None:
     """Run the script of the bug. Returns None if there is no violation."""
     with exhibit.on_show(), recorded_events() as lines:
         violation = exhibit.script.play(lines, trace)
-    return None if violation is None else ExhibitResult(violation, in_order(lines), exhibit.script.play())
+    if violation is None:
+        return None
+    return ExhibitResult(violation, in_order(lines), truth=exhibit.script.play())
 
 
 def in_order(lines: list[StoryLine]) -> list[StoryLine]:
     """The sentences in order of time, without repetitions."""
-    lines = sorted(lines, key=lambda line: line.at_s)
-    return [
-        line for line, before in zip(lines, [None, *lines], strict=False) if before is None or line.text != before.text
-    ]
+    kept: list[StoryLine] = []
+    for line in sorted(lines, key=lambda line: line.at_s):
+        if not kept or line.text != kept[-1].text:
+            kept.append(line)
+    return kept
 
 
 @contextmanager
 def recorded_events() -> Iterator[list[StoryLine]]:
     """Collects all events that nodes report within the block."""
     lines: list[StoryLine] = []
-    hear = SimulatedHost._on_event
+    original_on_event = SimulatedHost._on_event
 
     def record_and_handle(self: SimulatedHost, event: Event) -> None:
         if self._loop.now:  # Leave out the start of the cluster, which is always the same.
             lines.append(StoryLine(self._loop.now, event.text, event.section))
-        hear(self, event)
+        original_on_event(self, event)
 
     SimulatedHost._on_event = record_and_handle  # type: ignore[method-assign]
     try:
         yield lines
     finally:
-        SimulatedHost._on_event = hear  # type: ignore[method-assign]
+        SimulatedHost._on_event = original_on_event  # type: ignore[method-assign]
 
 
 def sentence_of(fault: PlannedFault) -> str:

@@ -38,7 +38,7 @@ class DiskScript:
         """Run the script, and return the violation, if any. The trace contains only text, as there are no nodes."""
         trace = trace or Trace()
         sentence = (self.actions.__doc__ or "").strip()
-        trace.begin(0, [], float)
+        trace.begin(seed=0, servers=[], time=lambda: 0.0)
         trace.note(0.0, sentence, "Tell")
         if story is not None:
             story.append(StoryLine(0.0, sentence))
@@ -128,5 +128,5 @@ def a_bit_flips() -> None:
             continue  # The damage was detected.
         if saved != STATES[DONE]:
             where = f"a bit flips at byte {offset} of {path.name}"
-            due = ends_at(STATES[DONE])
-            raise Violation("damage is detected", f"{where}, and the log {ends_at(saved)}, where it {due}")
+            expected = ends_at(STATES[DONE])
+            raise Violation("damage is detected", f"{where}, and the log {ends_at(saved)}, where it {expected}")

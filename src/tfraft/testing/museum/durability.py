@@ -11,10 +11,10 @@ from tfraft.testing.simulator.machine.disk import SimulatedState, VirtualDisk
 chapter = Chapter("Durability")
 exhibit = chapter.exhibit
 
-take_effects = Raft.take_effects
-take_save = Raft._take_save
-put = SimulatedState._put
-write = VirtualDisk.write
+correct_take_effects = Raft.take_effects
+correct_take_save = Raft._take_save
+correct_put = SimulatedState._put
+correct_write = VirtualDisk.write
 
 
 # --- Scenarios ---
@@ -75,7 +75,7 @@ def a_term_comes_with_its_entries(cluster: ScriptedCluster) -> None:
 def replies_do_not_wait_for_the_save(self: Raft) -> Effects:
     """Votes and acknowledgements are sent while the disk is still writing. Everything is faster, and all tests pass,
     until a power failure."""
-    effects = take_effects(self)
+    effects = correct_take_effects(self)
     early = self.state.replies
     self.state.replies = []
     effects.messages.extend(effects.replies + early)
@@ -88,9 +88,9 @@ def a_term_is_written_after_its_entries(self: Raft) -> Save:
     """Entries of a new term are written first, and the term itself only with the next write. After a crash between the
     two, the server has entries of a term that it does not know, and can vote in that term again."""
     raft = self.state
-    is_new = raft.current_term > raft.saved_term and raft.dirty_from and raft.saved_term
-    save = take_save(self)
-    if not is_new:
+    has_entries_of_new_term = 0 < raft.saved_term < raft.current_term and raft.dirty_from
+    save = correct_take_save(self)
+    if not has_entries_of_new_term:
         return save
     late = Save(raft.saved_term, raft.saved_vote, save.first_index, save.entries, save.base)
     raft.save_in_progress = late
@@ -101,7 +101,7 @@ def a_term_is_written_after_its_entries(self: Raft) -> Save:
 def a_disk_says_done_before_it_is(self: SimulatedState, save: Save, on_saved: OnSaved) -> None:
     """A write is reported as durable when it has only reached the page cache. This survives a crash of the process, but
     not of the machine."""
-    put(self, save, lambda error: None)
+    correct_put(self, save, lambda error: None)
     self._run("saved", on_saved, None)
 
 
@@ -111,7 +111,7 @@ def a_disk_says_done_before_it_is(self: SimulatedState, save: Save, on_saved: On
 def a_disk_forgets_the_vote(self: VirtualDisk, save: Save) -> None:
     """The log is stored, but the vote is not, because it is "only for elections". A restart during an election can then
     lead to two leaders in one term."""
-    write(self, save)
+    correct_write(self, save)
     self.voted_for = None
 
 
@@ -119,14 +119,12 @@ def a_disk_forgets_the_vote(self: VirtualDisk, save: Save) -> None:
 def a_disk_appends_and_never_overwrites(self: VirtualDisk, save: Save) -> None:
     """Conflicting entries are removed from the log in memory, but stay in the file, before the new ones. After a
     restart they are back."""
-    kept = save.first_index - 1 - self.base.index
-    rest = (
-        self._terms[kept + len(save.entries) :],
-        self._kinds[kept + len(save.entries) :],
-        self._data[kept + len(save.entries) :],
-    )
-    write(self, save)
+    end = save.first_index - 1 - self.base.index + len(save.entries)
+    old_terms = self._terms[end:]
+    old_kinds = self._kinds[end:]
+    old_data = self._data[end:]
+    correct_write(self, save)
     if save.first_index and save.base is None:
-        self._terms.extend(rest[0])
-        self._kinds += rest[1]
-        self._data += rest[2]
+        self._terms.extend(old_terms)
+        self._kinds += old_kinds
+        self._data += old_data

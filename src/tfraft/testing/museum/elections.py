@@ -29,9 +29,9 @@ class VoteCount(set[ServerId]):
         self.repeated = 0
 
 
-become_candidate = roles.become_candidate
-become_pre_candidate = roles.become_pre_candidate
-on_pre_vote = election.on_pre_vote
+correct_become_candidate = roles.become_candidate
+correct_become_pre_candidate = roles.become_pre_candidate
+correct_on_pre_vote = election.on_pre_vote
 
 
 # --- Scenarios ---
@@ -45,7 +45,7 @@ def an_election(cluster: ScriptedCluster) -> None:
 
 
 @script(pre_vote=False)
-def a_voter_has_heard_of_the_term(cluster: ScriptedCluster) -> None:
+def a_voter_is_already_in_the_term(cluster: ScriptedCluster) -> None:
     """s2 refuses its vote to s3 in term 2, and is then asked by s1 in the same term."""
     cluster.elect("s1")
     cluster.partition("s1 s2", "s3")
@@ -63,7 +63,7 @@ def a_voter_has_heard_of_the_term(cluster: ScriptedCluster) -> None:
 
 
 @script(pre_vote=False)
-def two_stand_in_one_term(cluster: ScriptedCluster) -> None:
+def two_candidates_in_one_term(cluster: ScriptedCluster) -> None:
     """s3 has voted for s1, which has crashed. s2 asks for its vote in the same term."""
     cluster.partition("s1 s3", "s2")
     cluster.elect("s1")
@@ -143,7 +143,7 @@ def an_old_pre_vote_arrives(cluster: ScriptedCluster) -> None:
 
 
 @script(servers=5)
-def the_only_one_who_can_win_is_behind(cluster: ScriptedCluster) -> None:
+def the_longest_log_has_an_old_term(cluster: ScriptedCluster) -> None:
     """s3 has the longest log. s1 and s2, whose votes it needs, have a higher term."""
     cluster.elect("s3")
     cluster.settle()
@@ -160,7 +160,7 @@ def the_only_one_who_can_win_is_behind(cluster: ScriptedCluster) -> None:
 
 
 @script(servers=2)
-def a_vote_that_its_owner_has_not_heard_of(cluster: ScriptedCluster) -> None:
+def a_learner_misses_its_promotion(cluster: ScriptedCluster) -> None:
     """A learner becomes a voter, but the leader crashes before informing it. s2 needs its vote."""
     cluster.elect("s1")
     cluster.settle()
@@ -178,7 +178,7 @@ def a_vote_that_its_owner_has_not_heard_of(cluster: ScriptedCluster) -> None:
 # --- Bugs ---
 
 
-@exhibit(raft_module, "needs_save", "§3.8", "PySyncObj 84 and 202", script=a_voter_has_heard_of_the_term)
+@exhibit(raft_module, "needs_save", "§3.8", "PySyncObj 84 and 202", script=a_voter_is_already_in_the_term)
 def a_vote_is_not_saved(raft: RaftState) -> bool:
     """The vote is not written to disk before the reply is sent. After a restart, the voter has forgotten it, votes
     again in the same term, and two servers lead that term. Anything that other servers rely on must be on disk before
@@ -190,12 +190,12 @@ def a_vote_is_not_saved(raft: RaftState) -> bool:
 def a_candidate_counts_its_own_vote_before_it_is_saved(raft: RaftState) -> None:
     """A candidate's vote for itself needs the disk, too. If it counts while it is still being written, the candidate
     can win an election, forget its vote in a restart, and vote for another server in the same term."""
-    become_candidate(raft)
+    correct_become_candidate(raft)
     raft.votes_granted.add(raft.server_id)
     election.become_leader_if_elected(raft)
 
 
-@exhibit(election, "on_request_vote", "§3.4", "the first tf-raft, in TypeScript", script=two_stand_in_one_term)
+@exhibit(election, "on_request_vote", "§3.4", "the first tf-raft, in TypeScript", script=two_candidates_in_one_term)
 def a_second_candidate_gets_a_vote_too(raft: RaftState, request: RequestVote) -> None:
     """A server must check and record its vote in one step. The first tf-raft had an `await` between the two: while one
     request waited for the disk, a second one found no vote, and both were granted. Here the check is missing
@@ -219,7 +219,8 @@ def a_vote_that_comes_twice_counts_twice(raft: RaftState, reply: PreVoteReply | 
     if not isinstance(raft.votes_granted, VoteCount):
         raft.votes_granted = VoteCount(raft.votes_granted)
     if reply.vote_granted:
-        raft.votes_granted.repeated += reply.server_id in raft.votes_granted
+        if reply.server_id in raft.votes_granted:
+            raft.votes_granted.repeated += 1
         raft.votes_granted.add(reply.server_id)
 
 
@@ -228,9 +229,11 @@ def has_as_many_votes(self: Configuration, servers: Iterable[ServerId]) -> bool:
     """The second part of this bug: counts as many votes as a majority has."""
     repeated = servers.repeated if isinstance(servers, VoteCount) else 0
     granted = set(servers)
-    return all(
-        2 * (sum(voter in granted for voter, _ in voters) + repeated) > len(voters) for voters in self._sets_of_voters()
-    )
+    for voters in self._sets_of_voters():
+        votes = repeated + len([voter for voter, _ in voters if voter in granted])
+        if 2 * votes <= len(voters):
+            return False
+    return True
 
 
 @exhibit(
@@ -267,7 +270,8 @@ def half_of_an_even_number_is_a_quorum(self: Configuration, servers: Any) -> boo
     """Two of four servers count as a majority, and so do the other two, so each half elects a leader. A majority is
     more than half. Tests should therefore not always use three servers."""
     granted = set(servers)
-    return sum(voter in granted for voter, _ in self.voters) >= (len(self.voters) + 1) // 2
+    votes = [voter for voter, _ in self.voters if voter in granted]
+    return len(votes) >= (len(self.voters) + 1) // 2
 
 
 # --- PreVote, and what it is for ---
@@ -286,10 +290,10 @@ def a_pre_vote_goes_to_any_log(raft: RaftState, request: PreVote) -> None:
 def a_pre_vote_is_given_while_a_leader_is_heard(raft: RaftState, request: PreVote) -> None:
     """A server that receives heartbeats needs no other leader. If it grants a pre-vote anyway, any server with a broken
     link to the leader causes an election in the whole cluster."""
-    heard = raft.leader_heard_at
+    last_contact_at = raft.leader_heard_at
     raft.leader_heard_at = float("-inf")
-    on_pre_vote(raft, request)
-    raft.leader_heard_at = heard
+    correct_on_pre_vote(raft, request)
+    raft.leader_heard_at = last_contact_at
 
 
 @exhibit(election, "on_pre_vote_reply", "§9.6", CLASSIC, script=an_old_pre_vote_arrives)
@@ -315,7 +319,7 @@ def one_pre_vote_is_enough_to_stand(raft: RaftState) -> None:
 def a_pre_candidate_takes_the_next_term_already(raft: RaftState) -> None:
     """PreVote exists so that a disconnected server does not increase its term. If it increases the term before it asks,
     it returns with the highest term, and deposes a leader that all others follow."""
-    become_pre_candidate(raft)
+    correct_become_pre_candidate(raft)
     raft.current_term += 1
     raft.voted_for = None
 
@@ -327,20 +331,18 @@ def a_leader_that_is_heard_is_not_protected(raft: RaftState) -> bool:
     return raft.role is Role.LEADER
 
 
-@exhibit(election, "on_pre_vote", "§9.6", "openraft 1796; etcd 8501", the_only_one_who_can_win_is_behind)
+@exhibit(election, "on_pre_vote", "§9.6", "openraft 1796; etcd 8501", the_longest_log_has_an_old_term)
 def a_refusal_does_not_tell_the_term(raft: RaftState, request: PreVote) -> None:
     """A server requests votes in an old term, and the refusal does not contain the current one. It never learns the
     current term and repeats the same request forever. If only this server has a log that can win, there is never a
     leader again."""
-    on_pre_vote(raft, request)
+    correct_on_pre_vote(raft, request)
     reply = raft.messages[-1][1]
     assert isinstance(reply, PreVoteReply)
     raft.messages[-1] = (request.candidate_id, replace(reply, term=min(reply.term, request.term - 1)))
 
 
-@exhibit(
-    election, "may_vote", "§4.2.1", "etcd-io/raft, campaign_learner_must_vote", a_vote_that_its_owner_has_not_heard_of
-)
+@exhibit(election, "may_vote", "§4.2.1", "etcd-io/raft, campaign_learner_must_vote", a_learner_misses_its_promotion)
 def only_who_knows_of_its_vote_votes(raft: RaftState) -> bool:
     """A server finds itself listed as a learner in its own log, and refuses to vote. It has become a voter, but has not
     received that entry yet. If its vote is needed to elect the leader that would send the entry, the cluster is

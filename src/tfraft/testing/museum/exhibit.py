@@ -50,14 +50,14 @@ class Exhibit:
 @contextmanager
 def patched(patches: Sequence[Patch]) -> Iterator[None]:
     """Activate the patches within the block."""
-    truth = [getattr_static(patch.owner, patch.name) for patch in patches]
-    for patch, original in zip(patches, truth, strict=True):
+    originals = [getattr_static(patch.owner, patch.name) for patch in patches]
+    for patch, original in zip(patches, originals, strict=True):
         is_property = isinstance(original, property)
         setattr(patch.owner, patch.name, property(patch.bug) if is_property else patch.bug)
     try:
         yield
     finally:
-        for patch, original in zip(patches, truth, strict=True):
+        for patch, original in zip(patches, originals, strict=True):
             setattr(patch.owner, patch.name, original)
 
 
@@ -75,22 +75,22 @@ class Chapter:
 
         The function must have the same signature as the original. Its docstring is the description of the bug."""
 
-        def show(bug: Bug) -> Bug:
+        def register(bug: Bug) -> Bug:
             lesson = " ".join(cleandoc(bug.__doc__ or "").split())
             title = named(bug)
             self.exhibits[title] = Exhibit(title, section, source, lesson, script, [Patch(owner, name, bug)])
             return bug
 
-        return show
+        return register
 
     def also(self, exhibit: Callable[..., Any], owner: Any, name: str) -> Callable[[Bug], Bug]:
         """A decorator for a further function of the bug `exhibit`, which replaces the attribute `name` of `owner`."""
 
-        def show(bug: Bug) -> Bug:
+        def register(bug: Bug) -> Bug:
             self.exhibits[named(exhibit)].patches.append(Patch(owner, name, bug))
             return bug
 
-        return show
+        return register
 
 
 def named(bug: Callable[..., Any]) -> str:

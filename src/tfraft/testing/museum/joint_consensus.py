@@ -23,7 +23,7 @@ def agreed_among(voters: Members, reached: Mapping[ServerId, float]) -> float:
     return numbers[len(voters) // 2] if voters else 0
 
 
-advance_membership = membership.advance_membership
+correct_advance_membership = membership.advance_membership
 
 
 # --- Scenarios ---
@@ -63,7 +63,7 @@ def the_new_configuration_does_not_wait_for_the_joint_one(raft: RaftState) -> No
     """The second step starts before the first one is committed. If the leader crashes now, some servers have neither
     step, and others have both. Old and new voters can then decide independently, which joint consensus should
     prevent."""
-    advance_membership(raft)
+    correct_advance_membership(raft)
     if raft.role is Role.LEADER and raft.configuration.is_joint and raft.has_committed_in_term:
         token = raft.joint_token
         raft.joint_token = None

@@ -15,15 +15,15 @@ from tfraft.testing.museum.scripted_cluster import ScriptedCluster
 chapter = Chapter("Leadership transfer")
 exhibit = chapter.exhibit
 
-leave_leadership = roles.leave_leadership
-propose = Raft.propose
+correct_leave_leadership = roles.leave_leadership
+correct_propose = Raft.propose
 
 
 # --- Scenarios ---
 
 
 @script()
-def a_call_comes_late(cluster: ScriptedCluster) -> None:
+def timeout_now_comes_late(cluster: ScriptedCluster) -> None:
     """s1 tells s2 to start an election, but the message arrives when s3 is the leader."""
     cluster.elect("s1")
     cluster.settle()
@@ -36,7 +36,7 @@ def a_call_comes_late(cluster: ScriptedCluster) -> None:
 
 
 @script()
-def a_call_comes_after_the_removal(cluster: ScriptedCluster) -> None:
+def timeout_now_comes_after_the_removal(cluster: ScriptedCluster) -> None:
     """s1 tells s2 to start an election, abandons the transfer, and removes s2, which learns of its removal first."""
     cluster.elect("s1")
     cluster.settle()
@@ -75,7 +75,7 @@ def a_transfer_fails(cluster: ScriptedCluster) -> None:
 # --- Bugs ---
 
 
-@exhibit(transfer, "on_timeout_now", "§3.10", CLASSIC, script=a_call_comes_late)
+@exhibit(transfer, "on_timeout_now", "§3.10", CLASSIC, script=timeout_now_comes_late)
 def a_call_to_stand_of_an_older_term_is_obeyed(raft: RaftState, request: TimeoutNow) -> None:
     """A request to take over the leadership (TimeoutNow) arrives seconds late. Another server is the leader by now, and
     voters cannot ignore the resulting election, because it is marked as a transfer."""
@@ -83,7 +83,7 @@ def a_call_to_stand_of_an_older_term_is_obeyed(raft: RaftState, request: Timeout
         become_candidate(raft, leadership_transfer=True)
 
 
-@exhibit(transfer, "on_timeout_now", "§3.10", CLASSIC, script=a_call_comes_after_the_removal)
+@exhibit(transfer, "on_timeout_now", "§3.10", CLASSIC, script=timeout_now_comes_after_the_removal)
 def a_server_that_was_removed_obeys_a_call_to_stand(raft: RaftState, request: TimeoutNow) -> None:
     """A server was removed while a request to take over the leadership was on its way. It starts an election in a
     cluster to which it no longer belongs, and the others cannot ignore it, because it is marked as a transfer."""
@@ -96,7 +96,7 @@ def writes_that_waited_for_a_transfer_are_forgotten(raft: RaftState) -> None:
     """Writes that arrive during a transfer of leadership wait for its end. The transfer succeeds, but the waiting
     clients get no reply, and do not learn that they must ask the new leader."""
     raft.delayed_proposals = []
-    leave_leadership(raft)
+    correct_leave_leadership(raft)
 
 
 @exhibit(transfer, "abort_transfer", "§3.10", CLASSIC, script=a_transfer_fails)
@@ -139,4 +139,4 @@ def writes_go_into_the_log_during_a_transfer_and_are_refused(
         self.state.append_entry(kind, data)
         self.state.settle(token, AnswerStatus.NOT_LEADER)
     else:
-        propose(self, data, token, kind)
+        correct_propose(self, data, token, kind)

@@ -6,14 +6,14 @@ from tfraft.core.effects import Token
 from tfraft.core.requests import Consistency, TransferLeadership
 from tfraft.core.state import RaftState
 from tfraft.testing.museum.exhibit import CLASSIC, OURS, Chapter
-from tfraft.testing.museum.reads import lead_without_knowing_what_is_committed
+from tfraft.testing.museum.reads import elect_a_leader_with_an_old_commit_index
 from tfraft.testing.museum.script import script
 from tfraft.testing.museum.scripted_cluster import MOMENT_S, ScriptedCluster
 
 chapter = Chapter("Lease reads")
 exhibit = chapter.exhibit
 
-query = reads.query
+correct_query = reads.query
 
 
 @script(clocks=(0.75, 1.33), lease_reads=True, clock_drift_bound=1.8)
@@ -23,18 +23,18 @@ def a_slow_leader_is_cut_off(cluster: ScriptedCluster) -> None:
     cluster.elect(leader)
     cluster.settle()
     with cluster.drop_messages(leader):
-        read_on(cluster, leader)
+        keep_reading(cluster, leader)
 
 
 @script(lease_reads=True, clock_drift_bound=1.05)
-def a_leader_hears_late_answers(cluster: ScriptedCluster) -> None:
+def replies_to_a_leader_are_late(cluster: ScriptedCluster) -> None:
     """Each reply takes half a second, and no more messages from the leader arrive."""
     cluster.elect("s1")
     cluster.settle()
     with cluster.delay_messages("s2", "s1", 0.5), cluster.delay_messages("s3", "s1", 0.5):
         cluster.settle(1.0)
         with cluster.drop_messages("s1"):
-            read_on(cluster, "s1")
+            keep_reading(cluster, "s1")
 
 
 @script(lease_reads=True)
@@ -49,16 +49,16 @@ def a_leader_hands_over(cluster: ScriptedCluster) -> None:
 
 
 @script(servers=5, lease_reads=True, max_batch_entries=1)
-def a_new_leader_has_what_it_does_not_know_to_be_committed(cluster: ScriptedCluster) -> None:
+def a_new_leader_has_an_old_commit_index(cluster: ScriptedCluster) -> None:
     """s1 has confirmed a write. s2, which has it as well, becomes the leader of servers that do not."""
-    lead_without_knowing_what_is_committed(cluster)
+    elect_a_leader_with_an_old_commit_index(cluster)
     for _ in range(100):
         cluster.read("s2", Consistency.LEASE)
         cluster.settle(MOMENT_S)
 
 
 @script(lease_reads=True)
-def a_leader_stands_still(cluster: ScriptedCluster) -> None:
+def a_leader_is_paused(cluster: ScriptedCluster) -> None:
     """During a pause of the leader, another one is elected and writes. After the pause, the old one gets a read."""
     cluster.elect("s1")
     cluster.settle()
@@ -73,7 +73,7 @@ def a_leader_stands_still(cluster: ScriptedCluster) -> None:
     cluster.settle()
 
 
-def read_on(cluster: ScriptedCluster, server: ServerId) -> None:
+def keep_reading(cluster: ScriptedCluster, server: ServerId) -> None:
     """Send lease reads to `server` for longer than any lease lasts."""
     for _ in range(150):
         cluster.read(server, Consistency.LEASE)
@@ -111,7 +111,7 @@ def a_lease_outlives_a_transfer(raft: RaftState) -> bool:
     return holds(raft, 1 / raft.config.clock_drift_bound)
 
 
-@exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_leader_hears_late_answers)
+@exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, replies_to_a_leader_are_late)
 def a_lease_begins_when_the_answer_comes(raft: RaftState) -> bool:
     """A follower's timeout starts when it receives the heartbeat, and its reply may take a second. If the lease starts
     with the reply, it ends a second after the timeout. It must start when the heartbeat was sent."""
@@ -123,7 +123,7 @@ def a_lease_begins_when_the_answer_comes(raft: RaftState) -> bool:
     return raft.config.lease_reads and not raft.lease_broken and raft.has_committed_in_term and raft.now < lease_end
 
 
-@exhibit(reads, "lease_is_valid", "§6.4", CLASSIC, a_new_leader_has_what_it_does_not_know_to_be_committed)
+@exhibit(reads, "lease_is_valid", "§6.4", CLASSIC, a_new_leader_has_an_old_commit_index)
 def a_lease_needs_no_entry_of_the_term(raft: RaftState) -> bool:
     """A lease proves that there is no other leader, but not which entries are committed. A new leader only knows this
     after an entry of its own term is committed."""
@@ -135,10 +135,10 @@ def a_lease_needs_no_entry_of_the_term(raft: RaftState) -> bool:
     return raft.config.lease_reads and not raft.lease_broken and raft.now < lease_end
 
 
-@exhibit(reads, "query", "§6.4.1", OURS, a_leader_stands_still)
+@exhibit(reads, "query", "§6.4.1", OURS, a_leader_is_paused)
 def a_lease_is_judged_by_an_old_clock(
     raft: RaftState, token: Token, now: float, consistency: Consistency, max_staleness_s: float
 ) -> None:
     """The process was paused for seconds, by a debugger or a garbage collector. The next read is compared with the time
     of the last message before the pause, so the lease still seems valid."""
-    query(raft, token, raft.now, consistency, max_staleness_s)
+    correct_query(raft, token, raft.now, consistency, max_staleness_s)

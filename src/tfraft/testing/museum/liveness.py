@@ -12,7 +12,7 @@ from tfraft.testing.museum.scripted_cluster import ScriptedCluster
 chapter = Chapter("Liveness")
 exhibit = chapter.exhibit
 
-on_append_entries = replication.on_append_entries
+correct_on_append_entries = replication.on_append_entries
 
 
 # --- Scenarios ---
@@ -51,7 +51,7 @@ def a_disk_hangs_while_clients_read(cluster: ScriptedCluster) -> None:
 
 
 @script(pre_vote=False)
-def one_is_behind_a_wall(cluster: ScriptedCluster) -> None:
+def a_follower_is_isolated(cluster: ScriptedCluster) -> None:
     """s3 is isolated, and starts one election after another. Then the connection is restored."""
     cluster.elect("s1")
     cluster.settle()
@@ -111,10 +111,10 @@ def a_hung_disk_goes_unnoticed_under_reads(self: Raft, now: float) -> None:
         replication.on_heartbeat_timeout(raft)
 
 
-@exhibit(replication, "on_append_entries", "§3.3", "etcd-io/raft, the comment in `Step`", script=one_is_behind_a_wall)
+@exhibit(replication, "on_append_entries", "§3.3", "etcd-io/raft, the comment in `Step`", script=a_follower_is_isolated)
 def a_leader_of_an_older_term_gets_no_answer(raft: RaftState, request: AppendEntries) -> None:
     """Messages of an older term are ignored. But their sender may be the leader of all others, while this server has
     increased its term behind a broken link. It accepts no entries from the leader, and the others do not vote for it. A
     reply would tell the leader the higher term, and one election would solve the problem."""
     if request.term >= raft.current_term:
-        on_append_entries(raft, request)
+        correct_on_append_entries(raft, request)

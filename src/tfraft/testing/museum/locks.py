@@ -30,7 +30,8 @@ def response_to(cluster: ScriptedCluster, words: list[bytes]) -> bytes:
 
 def acquire(cluster: ScriptedCluster, holder: bytes) -> int:
     """Take the free lock, and return the fencing token."""
-    return int(result_in(response_to(cluster, [b"TF.ACQUIRE", b"lock", holder, b"%d" % (1000 * TTL_S), b""]))[0])
+    response = response_to(cluster, [b"TF.ACQUIRE", b"lock", holder, b"%d" % (1000 * TTL_S), b""])
+    return int(result_in(response)[0])
 
 
 def write(cluster: ScriptedCluster, holder: bytes, token: int) -> None:
@@ -38,7 +39,8 @@ def write(cluster: ScriptedCluster, holder: bytes, token: int) -> None:
     value = b"%d %b" % (token, holder)
     words = transaction([], [encode([b"SET", b"fenced", value, b"GET"])], (b"lock", b"#%d" % token))
     with suppress(LeaseLost):
-        (before,) = values_in(response_to(cluster, words)) or [None]
+        values = values_in(response_to(cluster, words))
+        (before,) = values if values else [None]
         check_fencing(before, value)
 
 

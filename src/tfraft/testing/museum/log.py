@@ -1,5 +1,7 @@
 """Bugs in log replication and in the commit rule (§3.5, §3.6.2)."""
 
+from typing import Any
+
 from tfraft.core import replication, roles
 from tfraft.core.log import Log
 from tfraft.core.messages import AppendEntries, AppendEntriesReply
@@ -13,9 +15,9 @@ from tfraft.testing.museum.scripted_cluster import ScriptedCluster
 chapter = Chapter("Log and commitment")
 exhibit = chapter.exhibit
 
-success_reply = replication.success_reply
-truncate_log = RaftState.truncate_log
-accepted = Progress.accepted
+correct_success_reply = replication.success_reply
+correct_truncate_log = RaftState.truncate_log
+correct_accepted = Progress.accepted
 
 
 @script(servers=5, max_batch_entries=1, max_inflight=1, pre_vote=False)
@@ -214,7 +216,7 @@ def entries_are_dropped_without_a_conflict(raft: RaftState, request: AppendEntri
 def a_follower_acknowledges_all_that_it_has(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
     """The reply contains the last index of the follower's log instead of the last one of the request. Later entries
     were never compared, so entries of an old leader count as copies of the new leader's."""
-    reply = success_reply(raft, request)
+    reply = correct_success_reply(raft, request)
     reply.match_index = raft.log.last_index  # type: ignore[misc]
     return reply
 
@@ -247,9 +249,9 @@ def an_answer_that_comes_twice_moves_twice(self: Progress, match_index: int) -> 
     """For each reply, the leader adds the number of entries in its last request to the follower's match index. If a
     reply is duplicated, the leader counts entries that it has never sent."""
     advanced = match_index - self.match_index
-    accepted(self, match_index)
+    correct_accepted(self, match_index)
     if advanced == 0 and self.inflight:
-        accepted(self, self.inflight[0][0])
+        correct_accepted(self, self.inflight[0][0])
 
 
 @exhibit(RaftState, "truncate_log", "§10.2.1", "etcd-io/raft, append_aba_race", script=a_write_is_overtaken)
@@ -257,17 +259,18 @@ def a_late_save_counts_what_was_overwritten(self: RaftState, index: int) -> None
     """While entries are being written to disk, another leader replaces them. Then the disk reports completion of the
     old ones. If the report only contains an index, the new entries count as durable before they are written."""
     saving_through = self.saving_through
-    truncate_log(self, index)
+    correct_truncate_log(self, index)
     self.saving_through = saving_through
 
 
 @exhibit(Raft, "_settle_orphans", "§3.6.3", CLASSIC, script=a_write_is_replaced)
-def an_overwritten_write_is_acknowledged(self: Raft, committed: object) -> None:
+def an_overwritten_write_is_acknowledged(self: Raft, committed: Any) -> None:
     """A client waits for the entry at index 7. Another leader overwrites it, and the new entry is committed: the client
     gets OK for a write that was lost. A waiting request must be identified by index and term."""
     raft = self.state
-    tokens = committed.tokens  # type: ignore[attr-defined]
+    tokens = committed.tokens
     if not tokens:
-        tokens.extend([None] * len(committed.entries))  # type: ignore[attr-defined]
-    for index, term in [place for place in raft.orphans if place[0] <= raft.commit_index]:
-        tokens[index - committed.first_index] = raft.orphans.pop((index, term))  # type: ignore[attr-defined]
+        tokens.extend([None] * len(committed.entries))
+    for index, term in list(raft.orphans):
+        if index <= raft.commit_index:
+            tokens[index - committed.first_index] = raft.orphans.pop((index, term))

@@ -30,9 +30,8 @@ chapter = Chapter("Files, byte by byte")
 exhibit = chapter.exhibit
 also = chapter.also
 
-classify_tail = segment_module.classify_tail
-sync_data = VirtualFiles.sync_data
-install = FileSnapshotStore.install
+correct_sync_data = VirtualFiles.sync_data
+correct_install = FileSnapshotStore.install
 
 
 # --- The end of the log ---
@@ -85,9 +84,9 @@ def a_sync_that_failed_is_tried_again(self: VirtualFiles, file: int) -> None:
     as clean after the error, so the second sync had nothing to write. After such an error, only a restart shows what is
     on disk."""
     try:
-        sync_data(self, file)
+        correct_sync_data(self, file)
     except OSError:
-        sync_data(self, file)
+        correct_sync_data(self, file)
 
 
 @exhibit(VirtualFiles, "sync_directory", "§3.8", "etcd 6378", the_power_goes_while_a_snapshot_is_taken)
@@ -147,7 +146,7 @@ def the_old_snapshot_goes_before_the_new_one_is_there(
     for path in self._existing().values():
         self._files.remove(path)
     self._files.sync_directory(self._directory)
-    return install(self, writer, file, temporary, stored)
+    return correct_install(self, writer, file, temporary, stored)
 
 
 @exhibit(FileSnapshotStore, "install", "§5.1", CLASSIC, the_power_goes_while_a_snapshot_is_taken)

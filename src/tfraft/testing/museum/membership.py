@@ -19,7 +19,7 @@ chapter = Chapter("Membership changes")
 exhibit = chapter.exhibit
 also = chapter.also
 
-change_membership = membership.change_membership
+correct_change_membership = membership.change_membership
 
 
 # --- Scenarios ---
@@ -137,7 +137,7 @@ def a_server_comes_back_under_its_old_name(cluster: ScriptedCluster) -> None:
 
 
 @script()
-def a_removal_that_would_be_the_end(cluster: ScriptedCluster) -> None:
+def a_removal_would_lose_the_quorum(cluster: ScriptedCluster) -> None:
     """s3 is down, and an operator wants to remove s2. Then only one of two servers would be left."""
     cluster.elect("s1")
     cluster.crash("s3")
@@ -173,7 +173,7 @@ def two_changes_are_under_way_at_once(raft: RaftState) -> bool:
 
 
 @also(two_changes_are_under_way_at_once, membership, "in_progress_reason")
-def only_what_is_not_in_the_log_is_in_progress(raft: RaftState) -> str:
+def an_appended_change_is_not_in_progress(raft: RaftState) -> str:
     """The second part of this bug: the same condition is also checked here."""
     return "a change is in progress" if raft.change is not None else ""
 
@@ -223,8 +223,10 @@ def a_new_server_votes_before_it_is_caught_up(raft: RaftState, change: state.Pen
 def a_learner_counts_for_the_majority(self: Configuration, reached: Mapping[ServerId, float]) -> float:
     """Learners receive all entries, but have no vote. If their copies count, an entry seems committed although most
     voters, who elect the next leader, do not have it."""
-    sets = [(*self.voters, *self.learners)] + ([self.old_voters] if self.old_voters else [])
-    return min(agreed_among(members, reached) for members in sets)
+    agreed = agreed_among(self.voters + self.learners, reached)
+    if self.old_voters:
+        return min(agreed, agreed_among(self.old_voters, reached))
+    return agreed
 
 
 @exhibit(membership, "change_membership", "§4.1", OURS, script=a_change_is_asked_for_twice)
@@ -234,7 +236,7 @@ def a_change_that_is_not_committed_is_confirmed(raft: RaftState, request: Member
     if raft.role is Role.LEADER and membership.already_done_reason(raft.configuration, request):
         raft.settle(token, AnswerStatus.OK, "done already")
     else:
-        change_membership(raft, request, token)
+        correct_change_membership(raft, request, token)
 
 
 @exhibit(RaftState, "address_of", "§4.2.2", f"{OURS}: seed 26", script=a_removal_is_open)
@@ -264,7 +266,7 @@ def the_removed_are_forgotten(self: Configuration, server: ServerId) -> Configur
     )
 
 
-@exhibit(membership, "quorum_loss_reason", "§4.1", CLASSIC, script=a_removal_that_would_be_the_end)
+@exhibit(membership, "quorum_loss_reason", "§4.1", CLASSIC, script=a_removal_would_lose_the_quorum)
 def a_server_is_removed_that_is_needed(raft: RaftState, request: MembershipChange) -> str:
     """One of three servers is down, and an operator removes another one, perhaps by mistake. Both of the remaining two
     are now needed, but one does not answer: nothing can be committed, not even the reverse change. The leader knows

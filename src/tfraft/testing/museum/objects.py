@@ -15,7 +15,7 @@ from tfraft.testing.simulator.ledger import transfer
 chapter = Chapter("Replicated objects")
 exhibit = chapter.exhibit
 
-run = MethodCall._run
+correct_run = MethodCall._run
 
 
 # --- Scenarios ---
@@ -25,8 +25,10 @@ run = MethodCall._run
 def transfers_overlap(cluster: ScriptedCluster) -> None:
     """Two transfers, each before the other is committed; then one that raises an exception halfway."""
     cluster.elect("s1")
-    both = transfer("ada", "bob", 10), transfer("ada", "eve", 10)
-    for together in both[:1], both[1:], both, [transfer("bob", "eve", 1, fails=True)]:
+    to_bob = transfer("ada", "bob", 10)
+    to_eve = transfer("ada", "eve", 10)
+    failing = transfer("bob", "eve", 1, fails=True)
+    for together in ([to_bob], [to_eve], [to_bob, to_eve], [failing]):
         cluster.settle()
         for words in together:
             cluster.request("s1", ClientRequest(codec.encode(list(words))))
@@ -49,7 +51,7 @@ def a_method_that_raises_keeps_its_writes(self: MethodCall, state: ObjectState, 
     """A transfer debits one account, and then raises an exception. The caller is told that it has failed, but the money
     is gone."""
     try:
-        return run(self, state, work)
+        return correct_run(self, state, work)
     except Exception:
         self.writes += state.writes()
         raise

@@ -15,8 +15,8 @@ from tfraft.testing.museum.scripted_cluster import MOMENT_S, ScriptedCluster
 chapter = Chapter("Reads")
 exhibit = chapter.exhibit
 
-on_append_entries = replication.on_append_entries
-raft_begins = Raft.__init__
+correct_on_append_entries = replication.on_append_entries
+correct_init = Raft.__init__
 
 
 # --- Scenarios ---
@@ -34,7 +34,7 @@ def a_leader_reads(cluster: ScriptedCluster) -> None:
     cluster.settle()
 
 
-def lead_without_knowing_what_is_committed(cluster: ScriptedCluster) -> None:
+def elect_a_leader_with_an_old_commit_index(cluster: ScriptedCluster) -> None:
     """s1 has confirmed a write, which s2 has as well. s2 becomes the leader of servers that lack it."""
     cluster.elect("s1")
     cluster.settle()
@@ -49,7 +49,7 @@ def lead_without_knowing_what_is_committed(cluster: ScriptedCluster) -> None:
 @script(servers=5, max_batch_entries=1)
 def a_new_leader_is_asked_at_once(cluster: ScriptedCluster) -> None:
     """s1 has confirmed a write. s2, which has it as well, becomes the leader of servers that do not."""
-    lead_without_knowing_what_is_committed(cluster)
+    elect_a_leader_with_an_old_commit_index(cluster)
     for _ in range(100):
         cluster.read("s2")
         cluster.settle(MOMENT_S)
@@ -173,7 +173,7 @@ def a_server_is_cut_off(cluster: ScriptedCluster) -> None:
 
 
 @script(max_batch_entries=1)
-def a_server_sleeps(cluster: ScriptedCluster) -> None:
+def a_follower_is_paused(cluster: ScriptedCluster) -> None:
     """s3 is paused while another leader is elected and writes. The leader's messages and a read wait for it."""
     cluster.elect("s1")
     cluster.settle()
@@ -235,7 +235,7 @@ def a_late_request_of_an_older_term_confirms_reads(raft: RaftState, request: App
     if request.term < raft.current_term:
         raft.replies.append((request.leader_id, replication.rejection_reply(raft, request)))
     else:
-        on_append_entries(raft, request)
+        correct_on_append_entries(raft, request)
 
 
 # --- Bugs on other servers ---
@@ -294,10 +294,10 @@ def an_index_to_read_at_needs_no_round(raft: RaftState, request: ReadIndex) -> N
 
 
 @exhibit(Raft, "__init__", "§6.4", OURS, script=a_follower_restarts)
-def a_server_that_restarts_numbers_its_questions_anew(self: Raft, *args: Any, **more: Any) -> None:
+def a_server_that_restarts_numbers_its_questions_anew(self: Raft, *args: Any, **kwargs: Any) -> None:
     """After a restart, requests are numbered from 1 again. A late reply to request 1 from before the restart then
     matches the new request 1."""
-    raft_begins(self, *args, **more)
+    correct_init(self, *args, **kwargs)
     self.state.read_index_requests = 0
 
 
@@ -328,7 +328,7 @@ def a_stale_read_may_be_of_any_age(raft: RaftState) -> float:
     return 0.0
 
 
-@exhibit(RaftState, "set_time", "§6.4", f"{OURS}: seed 102680", script=a_server_sleeps)
+@exhibit(RaftState, "set_time", "§6.4", f"{OURS}: seed 102680", script=a_follower_is_paused)
 def what_has_waited_is_taken_for_fresh(self: RaftState, now: float) -> None:
     """A follower estimates the difference between its clock and the leader's from the fastest message. Its process is
     paused, and then receives hours of messages from a new leader at once. Judged by the first of them, the state of

@@ -30,7 +30,7 @@ def a_disk_is_lost(cluster: ScriptedCluster) -> None:
 
 
 @script(max_batch_entries=1, max_inflight=1)
-def a_disk_is_lost_and_nobody_leads(cluster: ScriptedCluster) -> None:
+def a_disk_is_lost_and_the_leader_crashes(cluster: ScriptedCluster) -> None:
     """s3 has received a single entry when the leader s1 crashes. s2 asks s3 for its vote."""
     cluster.elect("s1")
     cluster.write_many("s1", 3)
@@ -57,7 +57,7 @@ def a_new_leader_has_only_a_lost_disk(cluster: ScriptedCluster) -> None:
 
 
 @script(pre_vote=False)
-def a_disk_is_lost_and_nobody_knows(cluster: ScriptedCluster) -> None:
+def a_disk_is_wiped(cluster: ScriptedCluster) -> None:
     """s3 has voted for s1 in term 1, and restarts with a disk that looks new. s2 asks for its vote in term 1."""
     cluster.partition("s1 s3", "s2")
     cluster.elect("s1")
@@ -73,7 +73,7 @@ def a_disk_is_lost_and_nobody_knows(cluster: ScriptedCluster) -> None:
 
 
 @script()
-def a_backup_comes_to_life(cluster: ScriptedCluster) -> None:
+def a_backup_is_started_elsewhere(cluster: ScriptedCluster) -> None:
     """A copy of s3 was restored elsewhere, is the leader of its own cluster in term 9, and knows the address of s2."""
     cluster.elect("s1")
     cluster.write_many("s1", 3)
@@ -88,7 +88,7 @@ def a_backup_comes_to_life(cluster: ScriptedCluster) -> None:
 # --- Bugs ---
 
 
-@exhibit(election, "count_vote", "§3.8", "openraft, its FAQ; NATS 7587", script=a_disk_is_lost_and_nobody_leads)
+@exhibit(election, "count_vote", "§3.8", "openraft, its FAQ; NATS 7587", script=a_disk_is_lost_and_the_leader_crashes)
 def a_vote_counts_whatever_its_voter_has_forgotten(raft: RaftState, reply: PreVoteReply | RequestVoteReply) -> None:
     """A server returns with an empty disk under its old id, and votes. It may already have voted for another candidate
     in this term, and it may elect a leader that lacks entries that it had stored."""
@@ -128,14 +128,14 @@ def a_server_is_never_told_that_it_is_repaired(raft: RaftState) -> bool:
     return False
 
 
-@exhibit(election, "may_vote", "§3.8", "openraft, its FAQ", script=a_disk_is_lost_and_nobody_knows)
+@exhibit(election, "may_vote", "§3.8", "openraft, its FAQ", script=a_disk_is_wiped)
 def an_empty_server_votes(raft: RaftState) -> bool:
     """The data directory of a server was emptied, and the server was restarted under its old id. It looks like a new
     server without a cluster. It must not vote, because it may have voted before."""
     return True
 
 
-@exhibit(Claim, "objection", "§4.1", CLASSIC, script=a_backup_comes_to_life)
+@exhibit(Claim, "objection", "§4.1", CLASSIC, script=a_backup_is_started_elsewhere)
 def a_restored_backup_talks_to_the_old_members(self: Claim, cluster_id: str, server_id: ServerId) -> str:
     """Yesterday's backup is restored for a test. Its servers have the ids and addresses of the running ones, connect to
     them, and overwrite entries that were committed today. A restored cluster needs a new id, and each server must check

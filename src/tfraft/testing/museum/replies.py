@@ -20,12 +20,12 @@ from tfraft.testing.museum.scripted_cluster import ScriptedCluster
 chapter = Chapter("Replies and state")
 exhibit = chapter.exhibit
 
-leave_leadership = roles.leave_leadership
-propose = Raft.propose
-settle = RaftState.settle
-apply = Store.apply
-raft_begins = Raft.__init__
-turns = count()
+correct_leave_leadership = roles.leave_leadership
+correct_propose = Raft.propose
+correct_settle = RaftState.settle
+correct_apply = Store.apply
+correct_init = Raft.__init__
+applied_commands = count()
 
 
 # --- Scenarios ---
@@ -90,7 +90,7 @@ def writes_are_refused_at_step_down(raft: RaftState) -> None:
     same index."""
     waiting = list(raft.proposals.values())
     raft.proposals.clear()
-    leave_leadership(raft)
+    correct_leave_leadership(raft)
     for token in waiting:
         raft.settle(token, AnswerStatus.NOT_LEADER)
 
@@ -99,7 +99,7 @@ def writes_are_refused_at_step_down(raft: RaftState) -> None:
 def writes_are_forgotten_at_step_down(raft: RaftState) -> None:
     """When a leader steps down, it drops the list of waiting requests. Their clients never get a reply."""
     raft.proposals.clear()
-    leave_leadership(raft)
+    correct_leave_leadership(raft)
 
 
 @exhibit(Raft, "propose", "§3.6", "the first tf-raft", script=a_write)
@@ -107,7 +107,7 @@ def writes_are_acknowledged_when_they_are_appended(
     self: Raft, data: bytes, token: Token, kind: EntryKind = EntryKind.COMMAND
 ) -> None:
     """The client gets OK as soon as the entry is in the leader's log. If this server is lost, so is the write."""
-    propose(self, data, lambda answer: None, kind)
+    correct_propose(self, data, lambda answer: None, kind)
     self.state.settle(token, AnswerStatus.OK if self.state.role is Role.LEADER else AnswerStatus.NOT_LEADER)
 
 
@@ -115,8 +115,8 @@ def writes_are_acknowledged_when_they_are_appended(
 def everybody_is_told_twice(self: RaftState, token: Token, status: AnswerStatus, reason: str = "") -> None:
     """Each request gets two replies. The second one is taken for the reply to the next request, so from then on every
     client receives wrong replies."""
-    settle(self, token, status, reason)
-    settle(self, token, status, reason)
+    correct_settle(self, token, status, reason)
+    correct_settle(self, token, status, reason)
 
 
 @exhibit(Store, "apply", "§2.1", "many systems: order of sets, random numbers, clocks", script=many_writes)
@@ -124,7 +124,9 @@ def the_state_machine_is_not_deterministic(self: Store, command: bytes) -> bytes
     """Equal logs only lead to equal states if each command does the same on all servers. Commands that depend on
     clocks, random numbers or the order of a hash table do not, and the states differ without any error. Here, one
     command of fifty is skipped."""
-    return apply(self, command) if next(turns) % 50 else b"+OK\r\n"
+    if next(applied_commands) % 50 == 0:
+        return b"+OK\r\n"
+    return correct_apply(self, command)
 
 
 @exhibit(
@@ -140,9 +142,10 @@ def a_command_that_fails_stops_the_server(self: Sessions, command: bytes) -> Out
 
 
 @exhibit(Raft, "__init__", "§3.8", "etcd 3.5, its post-mortem", script=a_server_restarts_after_some_writes)
-def what_is_applied_is_known_before_the_state_is(self: Raft, *args: Any, **more: Any) -> None:
+def what_is_applied_is_known_before_the_state_is(self: Raft, *args: Any, **kwargs: Any) -> None:
     """The index of the last applied entry is stored separately from the state. After a crash, the index is on disk, but
     the state is not: the entries between are never applied on this server."""
-    raft_begins(self, *args, **more)
+    correct_init(self, *args, **kwargs)
     raft = self.state
-    raft.commit_index = raft.last_applied = max(raft.commit_index, raft.log.last_index)
+    raft.commit_index = max(raft.commit_index, raft.log.last_index)
+    raft.last_applied = raft.commit_index

@@ -43,7 +43,11 @@ def script(
     servers: int = 3, clocks: tuple[float, float] = (1.0, 1.0), settings: NodeSettings | None = None, **config: Any
 ) -> Callable[[Callable[[ScriptedCluster], None]], BugScript]:
     """A decorator that makes a script of a function. `config` contains Raft settings."""
-    return lambda actions: BugScript(actions, servers, clocks, settings or NodeSettings(), config)
+
+    def decorate(actions: Callable[[ScriptedCluster], None]) -> BugScript:
+        return BugScript(actions, servers, clocks, settings or NodeSettings(), config)
+
+    return decorate
 
 
 def quiet_plan(script: BugScript) -> Plan:

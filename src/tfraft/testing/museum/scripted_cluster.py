@@ -7,7 +7,7 @@ which election timer fires first.
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from itertools import product
+from itertools import permutations, product
 from random import Random
 from typing import Final
 
@@ -142,9 +142,12 @@ class ScriptedCluster:
         raft = host.raft
         if not isinstance(raft.rng, FixedRandom):
             raft.rng = FixedRandom()
-        raft.rng.share = (
-            0.0 if host.server_id == self._preferred else OTHERS_WAIT * bool(self._preferred) + 0.1 * number
-        )
+        if host.server_id == self._preferred:
+            raft.rng.share = 0.0
+        elif self._preferred:
+            raft.rng.share = OTHERS_WAIT + 0.1 * number
+        else:
+            raft.rng.share = 0.1 * number
         # Any request makes the node read the clock, and then check its timers.
         host.call("question", host.node.request, CLOCK_CHECK, lambda answer: None)
         raft.reset_election_timer()
@@ -210,21 +213,20 @@ class ScriptedCluster:
         """Partition the network until `heal` or the next call, for example `partition("s1 s2", "s3")`."""
         self.heal()
         members = [group.split() for group in groups]
-        separated = [(one, other) for one in members for other in members if one is not other]
-        self._blocked_links = [
-            self.world.network.link(*link) for one, other in separated for link in product(one, other)
-        ]
-        for link in self._blocked_links:
-            link.block()
+        for sources, targets in permutations(members, 2):
+            for source, target in product(sources, targets):
+                link = self.world.network.link(source, target)
+                link.block()
+                self._blocked_links.append(link)
         self._record(f"the network is partitioned: {' | '.join(groups)}")
 
     def heal(self) -> None:
         """End the partition."""
-        parted = self._blocked_links
+        blocked = self._blocked_links
         self._blocked_links = []
-        for link in parted:
+        for link in blocked:
             link.unblock()
-        if parted:
+        if blocked:
             self._record("the network is repaired")
 
     @contextmanager
@@ -263,7 +265,11 @@ class ScriptedCluster:
         """Send a request to a server. The answer arrives while time passes."""
         request_sent = ScriptedRequest()
         self._record(f"{server} receives a request: {_request_text(request)}")
-        self._sender().send(server, request, lambda answer: setattr(request_sent, "answer", answer))
+
+        def on_answer(answer: Answer) -> None:
+            request_sent.answer = answer
+
+        self._sender().send(server, request, on_answer)
         return request_sent
 
     def write(self, server: ServerId, value: str) -> ScriptedRequest:

@@ -21,11 +21,11 @@ from tfraft.testing.simulator.clients.redis_clients import COUNTER
 chapter = Chapter("Client sessions")
 exhibit = chapter.exhibit
 
-advance = Sessions._advance
-apply_in_session = Sessions._apply_in_session
-own_reply = Retry.own_reply
-restore = Sessions.restore
-snapshot = Sessions.snapshot
+correct_advance = Sessions._advance
+correct_apply_in_session = Sessions._apply_in_session
+correct_own_reply = Retry.own_reply
+correct_restore = Sessions.restore
+correct_snapshot = Sessions.snapshot
 
 
 # --- Scenarios ---
@@ -110,9 +110,8 @@ def a_session_is_in_a_snapshot(cluster: ScriptedCluster) -> None:
     cluster.crash("s3")
     cluster.slow_down("s1")
     for number in range(1, 30):
-        cluster.request(
-            "s1", ClientRequest(codec.encode([b"SET", b"apart", b"%d" % number]), client, number, max(number - 3, 0))
-        )
+        command = codec.encode([b"SET", b"apart", b"%d" % number])
+        cluster.request("s1", ClientRequest(command, client, number, lowest_unanswered=max(number - 3, 0)))
         cluster.settle(0.002)
     cluster.crash("s1")
     cluster.start("s1", "s3")
@@ -165,7 +164,7 @@ def what_was_answered_long_ago_is_executed_again(self: Session, sequence_num: in
 def a_request_of_a_session_that_is_gone_is_executed(self: Sessions, command: CommandEnvelope) -> Outcome:
     """The session has expired, and with it all stored results. Executing the request would assume that it is new. The
     client must be told that the outcome is unknown."""
-    outcome = apply_in_session(self, command)
+    outcome = correct_apply_in_session(self, command)
     return self._execute(command.command) if outcome.kind is OutcomeKind.EXPIRED else outcome
 
 
@@ -173,10 +172,10 @@ def a_request_of_a_session_that_is_gone_is_executed(self: Sessions, command: Com
 def a_request_of_a_session_that_is_gone_opens_it_anew(self: Sessions, command: CommandEnvelope) -> Outcome:
     """An expired session is created again automatically. It has no stored results, so a repeated request is executed a
     second time."""
-    outcome = apply_in_session(self, command)
+    outcome = correct_apply_in_session(self, command)
     if outcome.kind is OutcomeKind.EXPIRED:
         self._sessions[command.client_id] = Session(1_000_000, self.time_ms, self._generation)
-        outcome = apply_in_session(self, command)
+        outcome = correct_apply_in_session(self, command)
     return outcome
 
 
@@ -184,8 +183,9 @@ def a_request_of_a_session_that_is_gone_opens_it_anew(self: Sessions, command: C
 def sessions_end_by_a_local_clock(self: Sessions, time_ms: int) -> None:
     """Each server expires sessions by its own clock. One executes a command that another one refuses, and their states
     differ from then on. Time that affects the state must be part of the log."""
-    advance(self, time_ms)
-    ahead_ms = 4000 * int(getattr(self, "_server", "s0").removeprefix("s"))
+    correct_advance(self, time_ms)
+    server_id = getattr(self, "_server", "s0")  # Only the simulator's subclass has this attribute.
+    ahead_ms = 4000 * int(server_id.removeprefix("s"))
     for client_id, session in list(self._sessions.items()):
         if time_ms + ahead_ms - session.last_used_ms > session.timeout_ms:
             del self._sessions[client_id]
@@ -212,7 +212,7 @@ def sessions_are_not_in_the_snapshot(self: Sessions) -> Generator[bytes, None, N
     kept = self._sessions
     self._sessions = OrderedDict()
     try:
-        yield from snapshot(self)
+        yield from correct_snapshot(self)
     finally:
         self._sessions = kept
 
@@ -221,7 +221,7 @@ def sessions_are_not_in_the_snapshot(self: Sessions) -> Generator[bytes, None, N
 def sessions_stay_what_they_were_when_a_snapshot_comes(self: Sessions, pieces: Iterable[bytes]) -> None:
     """A snapshot replaces the state machine, but not the table of sessions, which is then too old for the new state."""
     kept = self._sessions
-    restore(self, pieces)
+    correct_restore(self, pieces)
     self._sessions = kept
 
 
@@ -239,4 +239,4 @@ def sessions_in_a_snapshot_are_younger_than_the_state(self: Sessions) -> Generat
 def a_retry_takes_the_reply_of_a_neighbour(self: Retry, response: bytes, position: int) -> bytes | None:
     """A client combines concurrent calls into one request, whose response has a reply for each. A call that is retried
     gets the stored response, but forgets its place in it. Each call is executed once, yet two get the same number."""
-    return own_reply(self, response, 0)
+    return correct_own_reply(self, response, 0)

@@ -26,10 +26,10 @@ chapter = Chapter("Snapshots")
 exhibit = chapter.exhibit
 also = chapter.also
 
-on_install_snapshot = core.on_install_snapshot
-on_snapshot_received = core.on_snapshot_received
-snapshot_taken = Raft.snapshot_taken
-replace_log = RaftState.replace_log
+correct_on_install_snapshot = core.on_install_snapshot
+correct_on_snapshot_received = core.on_snapshot_received
+correct_snapshot_taken = Raft.snapshot_taken
+correct_replace_log = RaftState.replace_log
 
 OFTEN: Final = NodeSettings(snapshot_log_entries=5)
 """Takes a snapshot every few entries."""
@@ -198,7 +198,8 @@ def a_new_server_takes_a_snapshot_before_it_knows_its_cluster(self: SnapshotTake
     before one of them contains the configuration. A server that installs this snapshot belongs to no cluster."""
     raft = self._raft.state
     if self._writer is None and raft.last_applied:
-        self._entries = self._bytes = 0
+        self._entries = 0
+        self._bytes = 0
         self._writer = self._create(raft.base_at(raft.last_applied))
         self._pieces = self._machine.snapshot()
         self._write_next(self._writer)
@@ -214,7 +215,8 @@ def a_snapshot_goes_backwards(raft: RaftState, snapshot: Snapshot) -> None:
     raft.snapshot = snapshot
     raft.receiving = None
     raft.replace_log(snapshot.base)
-    raft.installed = raft.installing = snapshot
+    raft.installed = snapshot
+    raft.installing = snapshot
     core.settle_replaced_proposals(raft)
     if raft.leader_id is not None and raft.leader_id != raft.server_id:
         raft.replies.append((raft.leader_id, core.snapshot_success_reply(raft, snapshot.base)))
@@ -255,7 +257,7 @@ def a_log_that_conflicts_with_the_snapshot_is_kept(raft: RaftState, snapshot: Sn
 def the_new_base_is_not_saved(raft: RaftState, snapshot: Snapshot) -> None:
     """The snapshot is installed, but the log on disk still starts where it did before. The next entries do not continue
     that log."""
-    on_snapshot_received(raft, snapshot)
+    correct_on_snapshot_received(raft, snapshot)
     raft.dirty_base = None
 
 
@@ -263,7 +265,7 @@ def the_new_base_is_not_saved(raft: RaftState, snapshot: Snapshot) -> None:
 def a_snapshot_is_acknowledged_before_it_is_whole(raft: RaftState, request: InstallSnapshot) -> None:
     """After the first part of a snapshot, the follower acknowledges all of it. The leader then counts this server for
     entries that it has not received."""
-    on_install_snapshot(raft, request)
+    correct_on_install_snapshot(raft, request)
     if raft.receiving is not None:
         raft.replies.append((request.leader_id, core.snapshot_success_reply(raft, request.snapshot.base)))
 
@@ -273,7 +275,7 @@ def pieces_are_taken_in_any_order(raft: RaftState, request: InstallSnapshot) -> 
     """Parts of a snapshot are written in the order of their arrival. If one is lost or delayed, the result differs from
     the original."""
     if request.term < raft.current_term or request.snapshot.base.index <= raft.commit_index:
-        on_install_snapshot(raft, request)
+        correct_on_install_snapshot(raft, request)
         return
     on_leader_contact(raft, request.term, request.leader_id)
     if raft.receiving is None or raft.receiving.snapshot != request.snapshot:
@@ -287,7 +289,8 @@ def pieces_are_taken_in_any_order(raft: RaftState, request: InstallSnapshot) -> 
 def the_state_machine_is_not_replaced(self: Compaction, snapshot: Snapshot) -> None:
     """Log and commit index move to the end of the snapshot, but the state does not change. The server continues
     without the commands in the snapshot, so its data differ from those of the others."""
-    self._installing = no_steps = iter(())
+    no_steps = iter(())
+    self._installing = no_steps
     self._install_next(no_steps, snapshot)
 
 
@@ -331,7 +334,7 @@ def a_snapshot_is_never_taken_note_of(self: Raft, taken: Snapshot) -> Base | Non
     """The log is compacted, but the leader has not recorded which snapshot contains the removed entries. A server that
     has been away needs it, and receives nothing."""
     before = self.state.snapshot
-    base = snapshot_taken(self, taken)
+    base = correct_snapshot_taken(self, taken)
     self.state.snapshot = before
     return base
 
@@ -340,8 +343,8 @@ def a_snapshot_is_never_taken_note_of(self: Raft, taken: Snapshot) -> Base | Non
 def a_snapshot_leaves_a_configuration_in_force(self: RaftState, base: Base) -> None:
     """A snapshot replaces the log, but the list of configurations is only trimmed at its beginning. A later one that
     was never committed stays in use, so the server requests and counts votes of the wrong servers."""
-    later = [place for place in self.configurations if place[0] > base.index]
-    replace_log(self, base)
+    later = [(index, configuration) for index, configuration in self.configurations if index > base.index]
+    correct_replace_log(self, base)
     self.configurations += later
     self.apply_latest_configuration()
 
@@ -354,6 +357,6 @@ def a_snapshot_is_replaced_while_it_is_sent(raft: RaftState) -> list[OutgoingSna
 
 
 @also(a_snapshot_is_replaced_while_it_is_sent, node_snapshots, "active_transfers")
-def nothing_is_on_its_way(raft: RaftState) -> list[OutgoingSnapshot]:
+def the_next_snapshot_does_not_wait(raft: RaftState) -> list[OutgoingSnapshot]:
     """The second part of this bug: the next snapshot does not wait either."""
     return []

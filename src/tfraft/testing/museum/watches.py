@@ -15,7 +15,7 @@ from tfraft.testing.simulator.clients.watch_clients import INCREMENT, CounterWat
 chapter = Chapter("Watches")
 exhibit = chapter.exhibit
 
-last_changes = watching._last_changes
+correct_last_changes = watching._last_changes
 
 
 # --- Scenarios ---
@@ -65,4 +65,9 @@ def history_outlives_a_snapshot(self: ChangeFeed, revision: int, changes: int) -
 def changes_sorted_by_key(group: Iterator[ChangeRecord], pattern: KeyPattern) -> list[ChangeRecord]:
     """The changes of a transaction are sent in the order of their keys. Their revisions then go back, and a client
     that continues from the cursor of one of them gets others twice, or never."""
-    return sorted(last_changes(group, pattern), key=lambda change: change[3])
+
+    def key_of(change: ChangeRecord) -> bytes:
+        _, _, _, key, _, _ = change
+        return key
+
+    return sorted(correct_last_changes(group, pattern), key=key_of)
