@@ -45,6 +45,8 @@ TOO_LATE_TO_BEGIN = "the server is overloaded, and could not begin the request i
 """The start of the reason with which a server refuses a request whose caller is about to give up."""
 OVERTAKEN = "a later request of the session has been executed"
 """The reason with which a server refuses a write that is `in_order`, and comes too late."""
+SESSION_FULL = " bytes are stored for the session"
+"""A part of the reason with which a server refuses a write whose session has too many unacknowledged responses."""
 REFUSAL_REPLIES = (
     b"-OOM command not allowed when used memory",
     b"-BUSY the disk of ",

@@ -1,4 +1,8 @@
-"""The Python client. What users call is here; `typed/`, `locking/` and `sending/` have the rest.
+"""The Python client. The classes that users call are in this folder.
+
+* `typed/` has a typed method for each command.
+* `locking/` has locks, leases and elections.
+* `sending/` takes requests to the leader, and has each write executed once.
 
 Earlier releases had all modules in this folder. Programs and pickles can still import them from here.
 """
@@ -9,21 +13,45 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any, Final, cast
 
+_MODULES_BY_FOLDER: Final = {
+    "typed": [
+        "bits",
+        "blocking_pops",
+        "commands",
+        "hash_fields",
+        "hashes",
+        "keys",
+        "lists",
+        "options",
+        "return_types",
+        "scans",
+        "sets",
+        "sorted_sets",
+        "strings",
+    ],
+    "locking": ["contender", "elections", "holders", "leases", "lock_queue", "locks"],
+    "sending": [
+        "combined_writes",
+        "combining",
+        "large_writes",
+        "leader_search",
+        "leavable_peer",
+        "reading_scripts",
+        "retry_unknown",
+        "routing",
+        "session",
+    ],
+}
 _MOVED: Final = {
     f"{__name__}.{module}": f"{__name__}.{folder}.{module}"
-    for folder, modules in (
-        ("typed", "bits blocking_pops commands hash_fields hashes keys lists options return_types scans sets"),
-        ("typed", "sorted_sets strings"),
-        ("locking", "contender elections holders leases lock_queue locks"),
-        ("sending", "combined_writes combining large_writes leader_search leavable_peer reading_scripts"),
-        ("sending", "retry_unknown routing session"),
-    )
-    for module in modules.split()
+    for folder, modules in _MODULES_BY_FOLDER.items()
+    for module in modules
 }
+"""The current name of each moved module, by its former name."""
 
 
 class _MovedModules:
-    """A finder and loader for `sys.meta_path`, with which a former name gives the same module as the current one."""
+    """A finder and loader for `sys.meta_path`. Importing a former name returns the module with the current name."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         return ModuleSpec(name, cast(Any, self)) if name in _MOVED else None

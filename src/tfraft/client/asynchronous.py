@@ -54,17 +54,18 @@ class AsyncClient(AwaitedScans):
         if request.once is not None:
             if not command.writes:
                 raise CommandError("once= is only for writes: reads can always be repeated")
-            values = Once(self.cluster, request.once, [command.encoded], ttl_s=call.once_ttl_s).execute(call.left_s)
+            once = Once(self.cluster, request.once, [command.encoded], ttl_s=call.once_ttl_s)
+            values = once.execute(call.left_s)
             return await convert_reply(values, lambda values: read(or_raise(values[0])), call.timeout_s)
         if words[0].upper() in MAY_WAIT and (timeout_s := timeout_of(words)) is not None:
-            reply = WaitingCall(self.cluster, call, words, command, timeout_s).reply(lambda: request.is_received)
+            waiting_call = WaitingCall(self.cluster, call, words, command, timeout_s)
+            reply = waiting_call.reply(lambda: request.is_received)
             return await convert_reply(reply, lambda reply: read(result_in(reply)), call.timeout_s)
         if command.writes:
             reply = self.cluster.write(command, call.left_s)
             return await convert_reply(reply, lambda reply: read(result_in(reply)), call.timeout_s)
-        return read(
-            result_in(await self.cluster.query(command.encoded, call.left_s, call.consistency, call.max_staleness_s))
-        )
+        response = await self.cluster.query(command.encoded, call.left_s, call.consistency, call.max_staleness_s)
+        return read(result_in(response))
 
     async def execute(self, *words: Word, once: Text | None = None) -> Any:
         """Run any command of the store. Returns None, bytes, int, float, bool, list, dict or set."""
@@ -179,7 +180,7 @@ class AsyncClient(AwaitedScans):
         ends when the client is closed, or at its deadline."""
         return observed(Holders(self.cluster, self.settings, prefix))
 
-    # --- The end ---
+    # --- Closing ---
 
     def borrowed(self) -> "AsyncClient":
         """The same client for code that does not own it: its `close` does nothing."""

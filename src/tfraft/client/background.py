@@ -22,7 +22,7 @@ _CLOSE_TIMEOUT_S: Final = 1.0
 
 
 class _Handover(Generic[T]):
-    """Work that a thread hands to the loop. Takes a third of the time of `asyncio.run_coroutine_threadsafe`."""
+    """Work that a thread submits to the loop. Takes a third of the time of `asyncio.run_coroutine_threadsafe`."""
 
     __slots__ = ("_done", "_error", "_loop", "_result", "_work", "task")
 
@@ -44,11 +44,15 @@ class _Handover(Generic[T]):
                 pass
         except BaseException:
             with suppress(RuntimeError):  # The loop is closed.
-                self._loop.call_soon_threadsafe(lambda: self.task and self.task.cancel())
+                self._loop.call_soon_threadsafe(self._cancel)
             raise
         if self._error is not None:
             raise self._error
         return self._result
+
+    def _cancel(self) -> None:
+        if self.task is not None:
+            self.task.cancel()
 
     async def run(self) -> None:
         """Do the work, and wake the thread."""
@@ -63,11 +67,12 @@ class _Handover(Generic[T]):
 
 
 class _Tasks:
-    """Runs handovers concurrently. One task stays for the next: a new one would add a tenth to the cost of a call."""
+    """Runs handovers concurrently. One idle task is kept for reuse: a new task adds a tenth to the cost of a call."""
 
     def __init__(self) -> None:
         self.loop = asyncio.get_running_loop()
         self._idle: tuple[asyncio.Task[None], asyncio.Future[_Handover[Any]]] | None = None
+        """The idle task, and the future through which it receives its next handover."""
         self._is_closed = False
 
     def start(self, handover: _Handover[Any]) -> None:
@@ -83,13 +88,16 @@ class _Tasks:
         """End each task as soon as it is idle."""
         self._is_closed = True
         if self._idle is not None:
-            self._idle[0].cancel()
+            task, _ = self._idle
+            task.cancel()
 
     async def _serve(self, handover: _Handover[Any]) -> None:
         task = handover.task
         while True:
             await handover.run()
-            if task is None or task.cancelling() or self._idle is not None or self._is_closed:
+            if task is None or task.cancelling():
+                return
+            if self._idle is not None or self._is_closed:
                 return
             del handover  # Its result may be large.
             self._idle = task, self.loop.create_future()
@@ -160,7 +168,7 @@ class BackgroundLoop:
         _Handover(self._tasks, end)
 
     def _pause(self) -> None:
-        """Hold the thread when the program ends: a callback of uvloop would crash an interpreter that is shutting down.
+        """Pause the thread when the program ends: a uvloop callback would crash an interpreter that is shutting down.
 
         The loop is not closed, since a later exit handler may still use it."""
         if self._process_id != os.getpid() or self._closed:
@@ -181,7 +189,8 @@ class BackgroundLoop:
             runner.run(self._run_until_closed())
 
     async def _run_until_closed(self) -> None:
-        self._tasks, self._end = _Tasks(), asyncio.Event()
+        self._tasks = _Tasks()
+        self._end = asyncio.Event()
         self._started.set()
         await self._end.wait()
         self._tasks.close()
@@ -191,9 +200,10 @@ class BackgroundLoop:
 
 
 def _loop_for_green_threads() -> asyncio.AbstractEventLoop:
-    """A loop that other green threads do not take for their own: Django would refuse to use its database in them.
+    """An event loop that is invisible to other green threads. Otherwise Django would refuse database calls in them.
 
-    Python has one running loop per real thread, so it must be hidden wherever it can switch to another green one."""
+    Python records one running loop per real thread. So that record is cleared during every call that can switch to
+    another green thread."""
 
     def hidden(wait: Callable[..., T]) -> Callable[..., T]:
         def call(*args: Any) -> T:
@@ -209,11 +219,12 @@ def _loop_for_green_threads() -> asyncio.AbstractEventLoop:
     async def end_threads(*_: object) -> None:
         hidden(threads.shutdown)()
 
+    threads = ThreadPoolExecutor()
     selector: Any = selectors.DefaultSelector()
     selector.select = hidden(selector.select)
     loop: Any = asyncio.SelectorEventLoop(selector)
     loop.run_in_executor = hidden(loop.run_in_executor)  # It waits for a new thread to start.
-    loop.set_default_executor(threads := ThreadPoolExecutor())
+    loop.set_default_executor(threads)
     loop.shutdown_default_executor = end_threads
     return cast(asyncio.AbstractEventLoop, loop)
 
@@ -229,8 +240,10 @@ def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
 
     class ClientLoop(uvloop.Loop):
         async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
-            """Use a thread that ends with the lookup. The four of uvloop would stay after the client is closed, and a
-            worker that uWSGI forks would wait for an idle one of its parent when it exits."""
+            """Look up `host` in a thread that ends afterwards.
+
+            The four lookup threads of uvloop would outlive the client. A worker forked by uWSGI would then wait at its
+            exit for an idle thread of its parent."""
             threads = ThreadPoolExecutor(1)
             lookup = threads.submit(socket.getaddrinfo, host, port, **options)
             try:

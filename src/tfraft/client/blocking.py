@@ -49,7 +49,8 @@ class Client(BlockingScans):
             result = run_blocking(background, partial(self._awaiting.send, request))
             request.is_received = True
         except BaseException as error:
-            # The bytes are in that error. If they were put back, each further pop would raise it, too.
+            # A UnicodeDecodeError contains the popped bytes, so they count as received. If they were put back, each
+            # further pop would raise the same error.
             request.is_received = isinstance(error, UnicodeDecodeError)
             raise
         return result
@@ -154,7 +155,8 @@ class Client(BlockingScans):
         Returns the results. Pauses between the attempts, and raises `WatchedKeyChanged` at the timeout."""
         if iscoroutinefunction(change):
             raise TypeError("an async function needs the client of tfraft.aconnect, not that of connect")
-        with BlockingConflicts(self._connection.current()[0], watch, self.settings.left_s) as conflicts:
+        cluster, _ = self._connection.current()
+        with BlockingConflicts(cluster, watch, self.settings.left_s) as conflicts:
             while True:
                 conflicts.wait()
                 try:
@@ -187,7 +189,7 @@ class Client(BlockingScans):
         ends when the client is closed, or at its deadline."""
         return observed_blocking(self._connection, self.settings, prefix)
 
-    # --- The end ---
+    # --- Closing ---
 
     def borrowed(self) -> "Client":
         """The same client for code that does not own it: its `close` does nothing."""

@@ -57,7 +57,9 @@ class CommandQueue(Commands, Queueing):
 
         Without arguments, send the queued commands and return the results. Raises the first error; without
         `raise_on_error`, the error replies and refusals of single commands are among the results instead."""
-        return self.send(Request(words, as_it_is)) if words else self.send_all(raise_on_error)
+        if not words:
+            return self.send_all(raise_on_error)
+        return self.send(Request(words, as_it_is))
 
     execute_command = execute
     """The name in redis-py."""
@@ -97,7 +99,7 @@ class CommandQueue(Commands, Queueing):
         self._finished = self._take()
 
     def _adapt_retry(self, error: TfRaftError) -> None:
-        """Prepare the `retry` of an error among the results for the user of this queue."""
+        """Hook for an error among the results. A blocking queue makes its `retry` blocking, too."""
 
 
 class AsyncQueue(CommandQueue):

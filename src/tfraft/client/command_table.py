@@ -11,6 +11,7 @@ MAX_VALUE_BYTES: Final = 8 * 1024 * 1024
 MAX_COMMAND_BYTES: Final = 2 * MAX_VALUE_BYTES
 
 _ANY: Final = 1 << 30
+"""Stands for an unlimited number of arguments."""
 _READS: Final = {
     range(1): "RANDOMKEY DBSIZE",
     range(1, 2): "GET STRLEN TYPE KEYS TTL PTTL EXPIRETIME PEXPIRETIME HLEN HGETALL HKEYS HVALS SCARD SMEMBERS LLEN "
@@ -59,8 +60,9 @@ WITH_SHORT_REPLIES: Final = frozenset(
     b"EXPIREAT PEXPIREAT PERSIST HSET HMSET HSETNX HDEL HINCRBY HINCRBYFLOAT SSET SDEL SADD SREM LPUSH RPUSH LPUSHX "
     b"RPUSHX LSET LTRIM LREM ZADD ZINCRBY ZREM PFADD XADD XACK XDEL EVALMETHOD".split()
 )
-"""The writes that are combined, unless they have the option GET. The replies to one entry have a limit, beyond which
-what LPOP has taken would be lost. A method whose reply does not fit changes nothing."""
+"""The writes that may be combined, unless they have the option GET. The replies to one log entry have a size limit,
+and a longer reply, such as the items that LPOP has removed, would be lost. EVALMETHOD is safe, because a method whose
+reply does not fit changes nothing."""
 
 WITH_LARGE_VALUES: Final = frozenset(b"SET SETEX PSETEX SETNX GETSET APPEND HSET LPUSH RPUSH XADD".split())
-"""Commands that often have arguments which are too long for a key. Only their first one is a key."""
+"""Commands whose values are often longer than a key may be. Only their first argument is a key."""

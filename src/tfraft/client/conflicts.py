@@ -1,8 +1,9 @@
 """How `transact` backs off after a watched key has changed.
 
 Of the callers that try at the same time, only one succeeds, so each success could cost an attempt of every caller.
-After a conflict, the callers of one client for the same keys therefore take turns. The one whose turn it is competes
-with other clients: it pauses for a random time, whose range follows the duration of an attempt, and keeps growing.
+After a conflict, the callers of one client that watch the same keys therefore take turns, using a shared lock. The
+holder of that lock still competes with other clients, so it backs off for a random time. The range of this pause is at
+least twice the duration of an attempt, and doubles with each conflict.
 """
 
 import asyncio
@@ -18,7 +19,7 @@ from tfraft.client.sending.routing import ClusterClient
 
 MAX_SHARE: Final = 0.2
 MAX_PAUSE_S: Final = 2.0
-"""A pause takes at most this share of the timeout, and this time."""
+"""A pause takes at most `MAX_SHARE` of the timeout, and at most `MAX_PAUSE_S`."""
 _is_inside: Final = ContextVar("is inside transact", default=False)
 
 
@@ -30,8 +31,10 @@ class _Conflicts:
         self._random = cluster.random
         self._turns = cluster.conflict_turns
         self._turn = lock
-        self._keys = type(lock), *words_of(each_of(watch))
-        self._has_turn = self._has_tried = False
+        self._keys = (type(lock), *words_of(each_of(watch)))
+        """Identifies the queue. Tasks and threads have separate queues, since their locks differ."""
+        self._has_turn = False
+        self._has_tried = False
         self._attempted_at = self._clock()
         self._ends_at = self._attempted_at + timeout_s
         self._longest_s = min(MAX_SHARE * timeout_s, MAX_PAUSE_S)
@@ -43,15 +46,19 @@ class _Conflicts:
         return max(0.0, self._ends_at - self._clock())
 
     def _joins_queue(self) -> bool:
-        """A queue begins with a conflict, and exists as long as it has callers. A nested call would wait for itself."""
-        if self._has_turn or self._is_nested:
+        """Whether this call must wait for its turn. If so, `_turn` becomes the shared lock of the queue.
+
+        A queue is created by a conflict, and exists as long as it has callers."""
+        if self._has_turn or self._is_nested:  # A nested call would wait for the call around it.
             return False
-        if joins := self._has_tried or self._keys in self._turns:
-            self._turn = self._turns.setdefault(self._keys, self._turn)
-        return joins
+        if not self._has_tried and self._keys not in self._turns:
+            return False
+        self._turn = self._turns.setdefault(self._keys, self._turn)
+        return True
 
     def _pause_s(self) -> float:
-        self._range_s = min(2 * max(self._range_s, self._clock() - self._attempted_at), self._longest_s)
+        attempt_s = self._clock() - self._attempted_at
+        self._range_s = min(2 * max(self._range_s, attempt_s), self._longest_s)
         return min(self._random.random() * self._range_s, self.left_s)
 
     def __enter__(self) -> Self:
@@ -67,7 +74,7 @@ class _Conflicts:
 
 
 class AsyncConflicts(_Conflicts):
-    """For a task."""
+    """The back-off for an asyncio task."""
 
     def __init__(self, cluster: ClusterClient, watch: Sequence[Text], timeout_s: float) -> None:
         super().__init__(cluster, watch, timeout_s, asyncio.Lock())
@@ -80,11 +87,12 @@ class AsyncConflicts(_Conflicts):
                     self._has_turn = await self._turn.acquire()
         elif self._has_tried:
             await asyncio.sleep(self._pause_s())
-        self._has_tried, self._attempted_at = True, self._clock()
+        self._has_tried = True
+        self._attempted_at = self._clock()
 
 
 class BlockingConflicts(_Conflicts):
-    """For a thread."""
+    """The back-off for a thread."""
 
     def __init__(self, cluster: ClusterClient, watch: Sequence[Text], timeout_s: float) -> None:
         super().__init__(cluster, watch, timeout_s, threading.Lock())
@@ -95,4 +103,5 @@ class BlockingConflicts(_Conflicts):
             self._has_turn = self._turn.acquire(timeout=min(self.left_s, threading.TIMEOUT_MAX))
         elif self._has_tried:
             time.sleep(self._pause_s())
-        self._has_tried, self._attempted_at = True, self._clock()
+        self._has_tried = True
+        self._attempted_at = self._clock()

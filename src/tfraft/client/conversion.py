@@ -46,7 +46,7 @@ def decoded(value: Any) -> Any:
         case bytes():
             return value.decode()
         case dict():
-            return {decoded(name): decoded(one) for name, one in value.items()}
+            return {decoded(name): decoded(item) for name, item in value.items()}
         case list() | tuple() | set():
             return type(value)(map(decoded, value))
         case _:
@@ -88,7 +88,9 @@ def value_of(reply: bytes) -> Any:
     if kind == b":":
         return int(reply[1:])
     value = _read(reply)
-    return set(value) if kind == b"~" and all(isinstance(one, bytes) for one in value) else value
+    if kind == b"~" and all(isinstance(member, bytes) for member in value):
+        return set(value)
+    return value
 
 
 def result_in(reply: bytes) -> Any:
@@ -105,16 +107,19 @@ def or_raise(value: Any) -> Any:
 
 def of_transaction(values: list[Any]) -> list[Any]:
     """The results of a transaction, with `LostReply` for those that were too large."""
-    return [
-        LostReply("the transaction was executed, but this result is lost: the results are too large")
-        if isinstance(value, CommandError) and verdict_of_error(value, is_atomic=True) is WriteOutcome.EXECUTED
-        else value
-        for value in values
-    ]
+    results = []
+    for value in values:
+        if isinstance(value, CommandError) and verdict_of_error(value, is_atomic=True) is WriteOutcome.EXECUTED:
+            results.append(
+                LostReply("the transaction was executed, but this result is lost: the results are too large")
+            )
+        else:
+            results.append(value)
+    return results
 
 
 def value_of_reply(reply: bytes) -> Any:
-    """The value of one complete reply, read without hiredis. Like there, a set is a list."""
+    """The value of one complete reply, parsed in Python. A set becomes a list, as with hiredis."""
     value, _ = _value_at(reply, 0)
     return value
 

@@ -1,8 +1,10 @@
 """Closes a client that was dropped without `close`, with a ResourceWarning, as Python does for a file.
 
-The tasks of a connection keep it alive, and a lease, a watcher or a pipeline may outlive the client that made it. What
-all that can still make calls have in common is their `CallSettings`. So these refer to a `Usage`, and the connection is
-closed when that is collected.
+The connection is never garbage-collected, because its tasks keep it alive. Closing it when the client object is
+collected would be too early: a lease, a watcher or a pipeline can still make calls after its client is gone.
+
+But every object that can make calls holds a `CallSettings`, and all `CallSettings` of a connection refer to the same
+`Usage` object. So the connection is closed when its `Usage` is garbage-collected.
 """
 
 import asyncio
@@ -14,29 +16,37 @@ from contextlib import suppress
 from typing import Any, Final
 
 _closing: Final[set[asyncio.Task[None]]] = set()
+"""The tasks that are closing a connection. The event loop itself keeps only weak references to tasks."""
 
 
 class Usage:
-    """Exists while a connection can be used. Then `close_soon` is called in any thread, unless it `is_closed`."""
+    """A marker that lives as long as any object can still use a connection.
+
+    When it is garbage-collected, it calls `close_soon`, unless `is_closed()` is true. This can happen in any thread."""
 
     def __init__(self, is_closed: Callable[[], bool], close_soon: Callable[[], None]) -> None:
-        weakref.finalize(self, _on_dropped, is_closed, close_soon).atexit = False
+        finalizer = weakref.finalize(self, _on_dropped, is_closed, close_soon)
+        finalizer.atexit = False
 
     @classmethod
     def in_this_loop(cls, is_closed: Callable[[], bool], close: Callable[[], Coroutine[Any, Any, None]]) -> "Usage":
-        """For a connection of the running event loop."""
+        """A `Usage` that runs the coroutine `close` in the current event loop. It does nothing in a forked child."""
         loop = asyncio.get_running_loop()
         process_id = os.getpid()
 
-        def start() -> None:
-            _closing.add(task := loop.create_task(close()))
+        def is_closed_here() -> bool:
+            return os.getpid() != process_id or is_closed()
+
+        def start_closing() -> None:
+            task = loop.create_task(close())
+            _closing.add(task)
             task.add_done_callback(_closing.discard)
 
         def close_soon() -> None:
             with suppress(RuntimeError):  # The loop is closed.
-                loop.call_soon_threadsafe(start)
+                loop.call_soon_threadsafe(start_closing)
 
-        return cls(lambda: os.getpid() != process_id or is_closed(), close_soon)
+        return cls(is_closed_here, close_soon)
 
 
 def _on_dropped(is_closed: Callable[[], bool], close_soon: Callable[[], None]) -> None:

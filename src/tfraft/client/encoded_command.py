@@ -22,6 +22,8 @@ encode: Final[Callable[[list[bytes]], bytes]] = msgspec.msgpack.Encoder().encode
 MAX_COMBINED_BYTES: Final = 16 * 1024
 """A longer command is sent alone."""
 _LEASE_LOST: Final = b"-LEASELOST"
+_NOT_COMMON: Final = (range(0), False)
+"""The entry for a command that is not in `COMMON_COMMANDS`. No number of arguments matches it."""
 
 
 @record
@@ -31,8 +33,8 @@ class EncodedCommand:
     encoded: bytes
     writes: bool
     scripts: tuple[bytes, ...] = ()
-    """If it writes only by calling scripts, which may turn out to be reads: the SHA-1 or the function of each call,
-    and nothing for an EVAL."""
+    """Set only for script calls, which may turn out to be reads: the SHA-1 or the function name of each call, or
+    empty bytes for an EVAL."""
     can_combine: bool = False
     """Whether it may share a request with concurrent writes (see `combining.py`)."""
     is_method: bool = False
@@ -44,12 +46,13 @@ def prepare(args: Sequence[bytes]) -> EncodedCommand:
     if not words:
         raise CommandError("a command needs a name")
     name = words[0].upper()
-    common = COMMON_COMMANDS.get(name)
+    argument_counts, writes = COMMON_COMMANDS.get(name, _NOT_COMMON)
     scripts: tuple[bytes, ...] = ()
-    if common is not None and len(words) - 1 in common[0] and _is_within_limits(words):
-        writes = common[1]
-    elif writes := _check_with_store(words):
-        scripts = _script_in(words)
+    is_known_valid = len(words) - 1 in argument_counts and _is_within_limits(words)
+    if not is_known_valid:
+        writes = _check_with_store(words)
+        if writes:
+            scripts = _script_in(words)
     encoded = encode(words)
     can_combine = writes and len(encoded) <= MAX_COMBINED_BYTES and _has_short_reply(name, words)
     return EncodedCommand(encoded, writes, scripts, can_combine, name == b"EVALMETHOD")
@@ -99,7 +102,9 @@ def transaction(
     """The words of a transaction (see `store/transactions.py`) of encoded commands, with the versions of its keys.
 
     `fence` is the result of `Contender.fence`."""
-    pairs = [*fence, *(word for key, version in watched for word in (key, b"%d" % version))]
+    pairs = list(fence)
+    for key, version in watched:
+        pairs += [key, b"%d" % version]
     return [b"TF.EXEC", b"%d" % (len(pairs) // 2), *pairs, *commands]
 
 
@@ -108,7 +113,9 @@ def values_in(reply: bytes) -> list[Any] | None:
     if reply.startswith(_LEASE_LOST):
         raise LeaseLost(reply.removeprefix(_LEASE_LOST).decode().strip())
     values: list[Any] | None = result_in(reply)
-    return values and of_transaction(values)
+    if values is None:
+        return None
+    return of_transaction(values)
 
 
 def prepare_transaction(words: list[bytes], *, writes: bool, scripts: tuple[bytes, ...] = ()) -> EncodedCommand:

@@ -1,8 +1,8 @@
-"""Gives each forked process its own connection of a blocking client.
+"""Gives a blocking client a separate connection in each forked process.
 
 A forked child (gunicorn --preload, Celery, multiprocessing) has a copy of the client, but not its background thread. It
 shares the sockets and the epoll instance with its parent, so even closing them would disturb the parent. The child
-therefore leaves them alone, and connects again at its first call. It notices the fork by its process id, since uWSGI
+therefore leaves them alone, and connects again at its first call. It detects the fork by its process id, since uWSGI
 does not run the hooks of `os.register_at_fork`.
 """
 
@@ -55,7 +55,8 @@ class ForkSafeConnection:
             self._is_closed = True
             current = self._current
         if current is not None:
-            current[1].close(self._end)
+            _, background = current
+            background.close(self._end)
 
     def is_closed_here(self) -> bool:
         """Whether this process has no open connection."""
@@ -65,7 +66,8 @@ class ForkSafeConnection:
         """Like `close`, for a connection that nothing uses any more. Takes no lock, and does not wait."""
         self._is_closed = True
         if self._current is not None:
-            self._current[1].close_soon(self._end)
+            _, background = self._current
+            background.close_soon(self._end)
 
     def _connect_here(self) -> tuple[ClusterClient, BackgroundLoop]:
         background = BackgroundLoop()
@@ -84,10 +86,10 @@ class ForkSafeConnection:
             yield
 
     def after_fork(self) -> None:
-        """Leave the connection to the parent, in a child that has not used it yet."""
+        """In a forked child: stop using the parent's connection, without closing it."""
         if self._current is not None:
             _CONNECTIONS_OF_PARENTS.append((self._current, self._end))
-            self._parent = self._current[0]
+            self._parent, _ = self._current
             self._current = None
         self._process_id = os.getpid()
 

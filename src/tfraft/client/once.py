@@ -2,9 +2,11 @@
 
 The key is stored in the replicated store, with commands that every version supports. The write becomes a transaction
 that also stores a *marker*, the string `tf-raft:once:KEY`, and that is executed only if there is no marker yet. The
-marker has the write's session and sequence number, so a later call can get the response from the session table (§6.3),
-as if it repeated the write. When the response has arrived, a second write stores it in the marker, which outlives the
-session. That write has no effect if another call has replaced the marker meanwhile.
+marker contains the write's session and sequence number, so a later call can get the response from the session table
+(§6.3), as if it repeated the write. When the response has arrived, a second write stores it in the marker, which
+outlives the session. That write has no effect if another call has replaced the marker meanwhile.
+
+The marker has one of two forms, before and after that second write:
 
     digest of the commands (16 bytes) · "?" · client id · " " · sequence number
     digest of the commands (16 bytes) · "=" · response
@@ -68,6 +70,7 @@ class Once:
     ) -> None:
         self._guard = guard
         self._read_from = ""
+        """The id of the cluster from which the marker was read."""
         self._cluster = cluster
         self._marker = PREFIX + words_of([key])[0]
         self._commands = list(commands)
@@ -79,7 +82,7 @@ class Once:
         """The write that a retry continues."""
         self._own_marker = b""
         self._is_in_doubt = False
-        """Whether the commands may have been executed, and only the marker can tell."""
+        """Whether the commands may have been executed, and only reading the marker can show that."""
 
     async def execute(self, timeout_s: float) -> list[Any]:
         """The results of the first execution, including errors.
@@ -94,7 +97,8 @@ class Once:
         try:
             while True:
                 with suppress(_Replaced):
-                    if (values := await self._attempt(deadline)) is not None:
+                    values = await self._attempt(deadline)
+                    if values is not None:
                         return values
         except ExecutionFailed:
             raise
@@ -123,17 +127,19 @@ class Once:
                 return await self._earlier_result(marker, deadline)
             if not self._commands:
                 return []
-            if versions[1:] != [version for _, version in self._watched]:
+            marker_version, *key_versions = versions
+            if key_versions != [version for _, version in self._watched]:
                 self._is_in_doubt = False  # No earlier attempt was executed, and now none can be.
                 raise WatchedKeyChanged("nothing was executed: a watched key has changed")
-            watched = [(self._marker, versions[0]), *self._watched]
+            watched = [(self._marker, marker_version), *self._watched]
             self._write = Write(b"".join(self._commands), make=partial(self._transaction, watched))
         write = self._write
         await self._cluster.send_writes([write], deadline, is_retry=is_retry)
         if is_retry and write.is_settled and type(write.result) is OutcomeUnknown:  # Its session has ended.
             self._is_in_doubt = True
         elif not isinstance(write.result, _Replaced):
-            values = values_in(await write.hand_over(partial(self._keep, self._own_marker, deadline)))
+            keep = partial(self._keep, self._own_marker, deadline)
+            values = values_in(await write.hand_over(keep))
             if values is not None:
                 return _without_marker(values)
         self._write = None
@@ -145,9 +151,10 @@ class Once:
 
     async def _read_marker(self, deadline: Deadline) -> tuple[list[int], bytes | None]:
         """The versions of the marker and the watched keys, and the marker, read atomically."""
-        keys = [self._marker, *(key for key, _ in self._watched)]
+        keys = [self._marker] + [key for key, _ in self._watched]
         reads = [encode([b"TF.VERSIONS", *keys]), encode([b"GET", self._marker])]
-        versions, marker = result_in(await self._cluster.query(encode(transaction([], reads)), _left_s(deadline)))
+        reply = await self._cluster.query(encode(transaction([], reads)), _left_s(deadline))
+        versions, marker = result_in(reply)
         self._check_cluster()
         if isinstance(marker, CommandError):
             raise marker
@@ -157,31 +164,38 @@ class Once:
         """The transaction, for this session and sequence number."""
         self._check_cluster()
         self._guard()
-        marker = self._own_marker = self._digest + _OPEN + b"%d %d" % (client_id, number)
-        marking = encode([b"SET", self._marker, marker, b"PX", b"%d" % self._ttl_ms])
-        return prepare_transaction(transaction(watched, [*self._commands, marking], self._fence), writes=True).encoded
+        self._own_marker = self._digest + _OPEN + b"%d %d" % (client_id, number)
+        set_marker = encode([b"SET", self._marker, self._own_marker, b"PX", b"%d" % self._ttl_ms])
+        words = transaction(watched, [*self._commands, set_marker], self._fence)
+        return prepare_transaction(words, writes=True).encoded
 
     async def _keep(self, marker: bytes, deadline: Deadline, reply: bytes) -> None:
-        """Store the response in `marker`, if that is still there. If nothing has changed, the key can be used again."""
+        """Store the response in the marker, if its value is still `marker`.
+
+        If the commands have changed nothing, the marker is deleted instead, so that the key can be used again."""
         values = value_of(reply)
         if not isinstance(values, list) or len(reply) > MAX_KEPT_BYTES:
             return
-        if all(map(has_changed_nothing, self._commands, _without_marker(values))):
+        results = zip(self._commands, _without_marker(values), strict=False)
+        if all(has_changed_nothing(command, value) for command, value in results):
             command = [b"DEL", self._marker]
         else:
             command = [b"SET", self._marker, self._digest + _DONE + reply, b"XX", b"KEEPTTL"]
-        while True:  # The version also changes with other keys. SET with IFEQ would need cluster version 2.
+        # The version of the marker also changes with other keys, so this may take several attempts. SET with IFEQ
+        # would avoid that, but needs cluster version 2.
+        while True:
             versions, found = await self._read_marker(deadline)
             if found != marker:
                 return
             change = encode(transaction([(self._marker, versions[0])], [encode(command)]))
-            if values_in(await self._cluster.apply(change, _left_s(deadline), self._check_cluster)) is not None:
+            change_reply = await self._cluster.apply(change, _left_s(deadline), self._check_cluster)
+            if values_in(change_reply) is not None:
                 return
 
     async def _earlier_result(self, marker: bytes, deadline: Deadline) -> list[Any] | None:
         """The response of the first execution; None if the marker has changed since it was read."""
         digest = marker[:_DIGEST_BYTES]
-        state = marker[_DIGEST_BYTES:][:1]
+        state = marker[_DIGEST_BYTES : _DIGEST_BYTES + 1]
         rest = marker[_DIGEST_BYTES + 1 :]
         if digest != self._digest and self._watched:  # The first execution has changed what its commands depend on.
             raise LostReply(f"{self._name} was executed before, with other commands: do not repeat it with a new key")
@@ -196,7 +210,8 @@ class Once:
         reply = await self._cluster.response_to(client_id, number, harmless, deadline)
         self._check_cluster()
         if reply is None:
-            if (await self._read_marker(deadline))[1] != marker:  # The first call has just moved its response there.
+            _, current_marker = await self._read_marker(deadline)
+            if current_marker != marker:  # The first call has just moved its response there.
                 return None
             raise ResultUnknown(f"{self._name} was executed, but its result is no longer stored")
         values = result_in(reply)

@@ -8,7 +8,7 @@
 They are executed in order, but commands of other clients may come between them. Use a `Transaction` for atomicity.
 
 A long pipeline takes several requests, one after another, and stops at the first that gets no answer. A retry first
-settles the writes of that request, and then sends all commands behind the last one that has a reply.
+settles the writes of that request, and then sends all commands after the last one that has a reply.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -34,6 +34,7 @@ MAX_REQUEST_COMMANDS: Final = 250
 MAX_REQUEST_BYTES: Final = 4 * 1024 * 1024
 """Maximum size of a request with more than one command."""
 MAX_LOGGED_READS: Final = 16
+"""Up to this many reads between two writes are sent through the log, in the same request as those writes."""
 
 _NOT_SENT: Final = Unavailable("it was not sent: an earlier command of the pipeline has no answer")
 _NO_ANSWER: Final = (Unavailable, OutcomeUnknown)
@@ -55,11 +56,13 @@ class Pipeline(CommandQueue):
     async def _send(self, queued: QueuedCommands, *, raise_on_error: bool) -> list[Any]:
         run = _PipelineRun(self._cluster, self._call, queued, self._adapt_retry)
         await run.start()
-        return run.results_or_raise(raise_on_error) if self._raise_errors else queued.outcomes
+        if self._raise_errors:
+            return run.results_or_raise(raise_on_error)
+        return queued.outcomes
 
 
 class _PipelineRun:
-    """The commands of one use of a pipeline. `adapt_retry` gets each error among their results that can be retried."""
+    """One execution of a pipeline. `adapt_retry` is called for each refusal or timeout among the results."""
 
     def __init__(
         self,
@@ -79,27 +82,33 @@ class _PipelineRun:
         self._next = 0
         """The position from which a retry continues."""
         self._unsettled: list[Write] = []
-        """The writes from there on, up to the last one that is not settled."""
+        """The writes from `_next` on, up to the last one that is not settled."""
 
     async def start(self) -> None:
         """Send the commands, and set their results."""
         end = len(self._commands)
-        await self._send_until(end, SlidingDeadline(self._call.timeout_s, self._call.until_deadline_s), is_retry=False)
+        deadline = SlidingDeadline(self._call.timeout_s, self._call.until_deadline_s)
+        await self._send_until(end, deadline, is_retry=False)
         self._set_results(range(end))
 
     # --- Sending ---
 
     async def _send_until(self, end: int, deadline: Deadline, *, is_retry: bool) -> None:
         position = self._next + len(self._unsettled)
-        if self._unsettled and not await self._write(self._next, self._unsettled, deadline, is_retry=is_retry):
-            return
+        if self._unsettled:
+            is_answered = await self._write(self._next, self._unsettled, deadline, is_retry=is_retry)
+            if not is_answered:
+                return
         for commands in split_requests(self._commands[position:end]):
-            read = await self._read(commands, deadline)
-            if not self._take(position, read, are_reads=True):
+            read_results = await self._read(commands, deadline)
+            is_answered = self._take(position, read_results, are_reads=True)
+            if not is_answered:
                 return
-            writes = [Write(command.encoded) for command in commands[len(read) :]]
-            if writes and not await self._write(position + len(read), writes, deadline, is_retry=is_retry):
-                return
+            writes = [Write(command.encoded) for command in commands[len(read_results) :]]
+            if writes:
+                is_answered = await self._write(position + len(read_results), writes, deadline, is_retry=is_retry)
+                if not is_answered:
+                    return
             position += len(commands)
 
     async def _read(self, commands: list[EncodedCommand], deadline: Deadline) -> list[Result]:
@@ -112,6 +121,7 @@ class _PipelineRun:
         return await self._cluster.reading_scripts.try_as_queries(commands, deadline)
 
     async def _write(self, position: int, writes: list[Write], deadline: Deadline, *, is_retry: bool) -> bool:
+        """Send the writes that start at `position`. Returns whether all of them were answered."""
         try:
             await self._cluster.send_writes(writes, deadline, is_retry=is_retry)
         finally:  # A retry that is cancelled can be repeated.
@@ -120,7 +130,9 @@ class _PipelineRun:
             while self._unsettled and self._unsettled[-1].is_settled:
                 self._unsettled.pop()
             if self._unsettled:
-                self._next, self._unsettled = position, writes[: max(len(self._unsettled), self._next - position)]
+                count = max(len(self._unsettled), self._next - position)
+                self._unsettled = writes[:count]
+                self._next = position
             elif not is_answered and any(isinstance(write.result, OutcomeUnknown) for write in writes):
                 self._next = len(self._commands)  # The outcome stays unknown, so no later command may be sent.
         return is_answered
@@ -135,7 +147,8 @@ class _PipelineRun:
                     self._next = position + 1
             else:
                 self._values[position] = result
-                is_answered = is_answered and not isinstance(result, _NO_ANSWER)
+                if isinstance(result, _NO_ANSWER):
+                    is_answered = False
         return is_answered
 
     # --- Results and retries ---
@@ -144,12 +157,15 @@ class _PipelineRun:
         for position in positions:
             value = self._values[position]
             if isinstance(value, _FAILURES):
-                self._adapt_retry(value := self._error_at(position))
+                value = self._error_at(position)
+                self._adapt_retry(value)
             self._queued.results[position].take(value)
 
     def _error_at(self, position: int) -> TfRaftError:
         error: TfRaftError = copy(self._values[position])
-        return error if position < self._next else self._retries.offer(error, partial(self._retry_one, position))
+        if position < self._next:
+            return error
+        return self._retries.offer(error, partial(self._retry_one, position))
 
     async def _continue_until(self, end: int, timeout_s: float) -> None:
         positions = range(self._next, max(end, self._next + len(self._unsettled)))
@@ -169,14 +185,15 @@ class _PipelineRun:
         return self.results_or_raise(raise_on_error)
 
     def results_or_raise(self, raise_on_error: bool) -> list[Any]:
-        """The results. Raises an error that holds for the whole pipeline, or else the first one of a command.
+        """The results. Raises an error for the whole pipeline, or else the first error of a command.
 
         Without `raise_on_error`, it raises only if an answer is missing, and a write may have been executed."""
         errors = [value for value in self._values if isinstance(value, TfRaftError)]
         failures = [error for error in errors if isinstance(error, _FAILURES)]
         if failures:
             error = self._error_of_the_whole(failures)
-            is_interrupted = isinstance(error, OutcomeUnknown) and any(isinstance(one, _NO_ANSWER) for one in failures)
+            lacks_answer = any(isinstance(failure, _NO_ANSWER) for failure in failures)
+            is_interrupted = isinstance(error, OutcomeUnknown) and lacks_answer
             if self._next < len(self._commands):
                 self._retries.offer(error, partial(self._retry_all, raise_on_error))
             if raise_on_error or is_interrupted:
@@ -186,7 +203,10 @@ class _PipelineRun:
         return self._queued.outcomes
 
     def _error_of_the_whole(self, failures: Sequence[TfRaftError]) -> TfRaftError:
-        """The first failure would say that nothing was executed, so it will only do if no write may have been."""
+        """The error for the whole pipeline.
+
+        A refusal means that nothing was executed, so the first failure is used only if that is true of all writes, or
+        if it is the only one and already an `OutcomeUnknown`."""
         first = failures[0]
         pairs = zip(self._queued.commands, self._values, strict=True)
         is_harmless = all(not command.writes or has_changed_nothing(command.encoded, value) for command, value in pairs)
@@ -200,7 +220,7 @@ class _PipelineRun:
 
 
 def with_logged_reads(commands: list[EncodedCommand]) -> list[EncodedCommand]:
-    """The commands, with a few reads between two writes sent as writes: otherwise they cost two round trips."""
+    """Mark short runs of reads between two writes as writes. Otherwise each run would cost two more round trips."""
     runs = [list(run) for _, run in groupby(commands, key=lambda command: command.writes)]
     for run in runs[1:-1]:
         if not run[0].writes and len(run) <= MAX_LOGGED_READS:
@@ -214,7 +234,8 @@ def split_requests(commands: list[EncodedCommand]) -> Iterator[list[EncodedComma
         part: list[EncodedCommand] = []
         size = 0
         for command in run:
-            if part and (len(part) == MAX_REQUEST_COMMANDS or size + len(command.encoded) > MAX_REQUEST_BYTES):
+            is_full = len(part) == MAX_REQUEST_COMMANDS or size + len(command.encoded) > MAX_REQUEST_BYTES
+            if part and is_full:
                 yield part
                 part = []
                 size = 0

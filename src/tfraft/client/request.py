@@ -29,17 +29,22 @@ _ALIASES: Final = {
     "dst": "destination",
     "dest": "destination",
 }
+"""The names of parameters in redis-py, and the corresponding names here."""
 
 
 def normalize_names(parameters: Sequence[str], given: int, named: Mapping[str, Any]) -> dict[str, Any]:
     """Rename the keyword arguments `named` to match `parameters`, of which the first `given` are positional."""
-    taken = {*parameters[:given], *(("key",) if "name" in named else ())}
+    taken = set(parameters[:given])
+    if "name" in named:  # It stands for our `key`, so a `key` beside it is the field of a hash.
+        taken.add("key")
     return {_normalize(name, parameters, taken): value for name, value in named.items()}
 
 
 def _normalize(name: str, parameters: Sequence[str], taken: Collection[str]) -> str:
-    ours = _ALIASES.get(name, name)
-    return ours if (name in taken or name not in parameters) and ours in parameters else name
+    if name in parameters and name not in taken:
+        return name
+    our_name = _ALIASES.get(name, name)
+    return our_name if our_name in parameters else name
 
 
 P = ParamSpec("P")
@@ -64,7 +69,7 @@ class Request(Generic[T]):
         self.read = read
         self.once = once
         self.is_received: bool | None = True
-        """Whether the caller has got the result; None while that is a thread which a signal may still interrupt."""
+        """Whether the caller has received the result. None while a signal may still interrupt the calling thread."""
 
 
 class QueuedResult(Generic[T]):
@@ -78,7 +83,7 @@ class QueuedResult(Generic[T]):
 
     @property
     def outcome(self) -> T | TfRaftError | None:
-        """The result or the error; None until it is there."""
+        """The result or the error; None until the command has been sent."""
         return None if self._outcome is _PENDING else cast(T | TfRaftError, self._outcome)
 
     @property
@@ -94,7 +99,9 @@ class QueuedResult(Generic[T]):
         return bool(self.result)
 
     def __eq__(self, other: object) -> bool:
-        return self is other if isinstance(other, QueuedResult) else bool(self.result == other)
+        if isinstance(other, QueuedResult):
+            return self is other
+        return bool(self.result == other)
 
     def __hash__(self) -> int:
         return id(self)

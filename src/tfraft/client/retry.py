@@ -6,10 +6,10 @@ The rules are the same for the Python client and for a node that forwards the re
 * TIMEOUT: the request may have been executed, or may still be. Only what `may_retry` allows is sent again: reads,
   registrations, and writes with a sequence number in a session, which the state machine executes once.
 * FAILED: the state machine raised in the middle of the request. It is not sent again: that could repeat a part of it.
-* A refusal is about the last attempt alone. If an earlier one ended with TIMEOUT, the outcome is unknown.
+* A refusal applies only to the last attempt. If an earlier one ended with TIMEOUT, the outcome is unknown.
 * SESSION_EXPIRED: a write is sent again in a new session, if no earlier attempt may have been executed.
 * A session is full after 1 MiB of responses that are not acknowledged. The write is sent again later.
-* OK: the response may still be an error reply, of which only some rule out that a script has written.
+* OK: the response may still be an error reply. A script may have written before most kinds of error.
 """
 
 from collections.abc import Sequence
@@ -32,6 +32,7 @@ from tfraft.errors import (
     AFTER_WRITES,
     OVERTAKEN,
     REFUSAL_REPLIES,
+    SESSION_FULL,
     TOO_LATE_TO_BEGIN,
     CommandError,
     ExecutionFailed,
@@ -70,10 +71,10 @@ class WriteOutcome(Enum):
 def verdict_of(
     answer: Answer, maybe_executed: bool = False, *, in_order: bool = False, is_atomic: bool = False
 ) -> WriteOutcome:
-    """What the last answer says about all attempts of a write. With `maybe_executed`, an earlier one had no answer.
+    """Whether any attempt of a write was executed, given the last answer.
 
-    `in_order` says that all attempts had that mark. A command `is_atomic` if it changes nothing when it fails. All
-    commands of the store are, except Lua scripts."""
+    `maybe_executed`: an earlier attempt had no answer. `in_order`: all attempts were sent with this flag. `is_atomic`:
+    the command changes nothing when it fails, like all commands of the store except Lua scripts."""
     match answer.status:
         case AnswerStatus.OK:
             reply = answer.response
@@ -85,11 +86,11 @@ def verdict_of(
         case AnswerStatus.TIMEOUT:
             return WriteOutcome.UNKNOWN
         case _:
-            return (
-                WriteOutcome.UNKNOWN
-                if maybe_executed and not (in_order and is_overtaken(answer))
-                else WriteOutcome.NOT_EXECUTED
-            )
+            if not maybe_executed:
+                return WriteOutcome.NOT_EXECUTED
+            if in_order and is_overtaken(answer):
+                return WriteOutcome.NOT_EXECUTED
+            return WriteOutcome.UNKNOWN
 
 
 def verdict_of_error(error: CommandError, *, is_atomic: bool) -> WriteOutcome:
@@ -101,7 +102,8 @@ def has_changed_nothing(command: bytes, value: object) -> bool:
     """Whether `value`, the result or the error of an encoded write, shows that it was not executed."""
     if type(value) is not CommandError:
         return isinstance(value, Refused | Unavailable)
-    is_atomic = msgspec.msgpack.decode(command)[0].upper() not in _RUN_LUA
+    name = msgspec.msgpack.decode(command)[0]
+    is_atomic = name.upper() not in _RUN_LUA
     return verdict_of_error(value, is_atomic=is_atomic) is WriteOutcome.NOT_EXECUTED
 
 
@@ -113,8 +115,7 @@ class RequestOutcome:
     maybe_executed: bool = False
 
     def after(self, answer: Answer, maybe_executed: bool) -> "RequestOutcome":
-        """The outcome after another answer; `maybe_executed` says whether one of the attempts in between may have been
-        executed."""
+        """The outcome after another answer. `maybe_executed` refers to the attempts since the previous answer."""
         earlier = self.maybe_executed or self.answer.status is AnswerStatus.TIMEOUT
         return RequestOutcome(answer, maybe_executed or earlier)
 
@@ -136,10 +137,15 @@ def own_answers(request: NodeRequest, answer: Answer) -> Sequence[Answer]:
 
 def combined_answer(request: NodeRequest, answer: Answer) -> Answer:
     """The answer that decides whether to retry. For a batch without definite answers, that of one of its requests."""
-    own = own_answers(request, answer)
-    if answer.status is not AnswerStatus.OK or not own or any(one.status in DEFINITE for one in own):
+    answers = own_answers(request, answer)
+    if answer.status is not AnswerStatus.OK or not answers:
         return answer
-    return next((one for one in own if one.status is AnswerStatus.TIMEOUT), own[0])
+    if any(own.status in DEFINITE for own in answers):
+        return answer
+    for own in answers:
+        if own.status is AnswerStatus.TIMEOUT:
+            return own
+    return answers[0]
 
 
 def may_retry(request: NodeRequest) -> bool:
@@ -163,11 +169,11 @@ def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
 
 def is_session_full(answer: Answer) -> bool:
     """Whether a write was refused because its session has too many responses that are not acknowledged."""
-    return answer.status is AnswerStatus.REFUSED and " bytes are stored for the session" in answer.reason
+    return answer.status is AnswerStatus.REFUSED and SESSION_FULL in answer.reason
 
 
 def is_overtaken(answer: Answer) -> bool:
-    """Whether a write `in_order` came after a later one. No such attempt has been executed, or ever will be."""
+    """Whether an `in_order` write was refused because a later one came first. None of its attempts is ever executed."""
     return answer.status is AnswerStatus.REFUSED and answer.reason == OVERTAKEN
 
 
@@ -204,7 +210,9 @@ def result_or_raise(result: Result) -> bytes:
 
 def result_of_write(answer: Answer) -> Result:
     """The response or the error: `OutcomeUnknown` after a timeout; any other error means that nothing was executed."""
-    return OutcomeUnknown(answer.reason) if answer.status is AnswerStatus.TIMEOUT else result_of_read(answer)
+    if answer.status is AnswerStatus.TIMEOUT:
+        return OutcomeUnknown(answer.reason)
+    return result_of_read(answer)
 
 
 def result_of_read(answer: Answer) -> Result:

@@ -10,7 +10,7 @@ watched again from that moment on, so a loop can read them and try again.
 
 import asyncio
 from collections.abc import Sequence
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from functools import partial
 from itertools import chain
 from typing import Any
@@ -61,9 +61,10 @@ class Transaction(CommandQueue):
         """Read the versions of the watched keys."""
         while self._watch:
             cluster_id = self._cluster.cluster_id
-            question = prepare_transaction([b"TF.VERSIONS", *self._watch], writes=False)
-            reply = await self._cluster.query(question.encoded, self._call.left_s)
-            self._watched = _Watched(list(zip(self._watch, result_in(reply), strict=True)), cluster_id)
+            command = prepare_transaction([b"TF.VERSIONS", *self._watch], writes=False)
+            reply = await self._cluster.query(command.encoded, self._call.left_s)
+            versions = list(zip(self._watch, result_in(reply), strict=True))
+            self._watched = _Watched(versions, cluster_id)
             if self._call.consistency is Consistency.STALE:
                 until = asyncio.get_running_loop().time() + self._call.max_staleness_s
                 self._cluster.fresh_until = max(self._cluster.fresh_until, until)
@@ -71,7 +72,8 @@ class Transaction(CommandQueue):
                 break
 
     async def _execute(self, raise_on_error: bool) -> list[Any]:
-        if (before := self._watched).versions and not self._queued.commands:  # It confirms what was read.
+        before = self._watched
+        if before.versions and not self._queued.commands:  # An empty transaction only checks the watched keys.
             await self.begin()
             if self._watched != before:
                 raise WatchedKeyChanged("nothing was executed: a watched key has changed")
@@ -85,7 +87,7 @@ class Transaction(CommandQueue):
         return results
 
     async def _watch_again(self) -> None:
-        """If this fails, the earlier versions stay. They can only cause a needless `WatchedKeyChanged`."""
+        """Read the versions again. If that fails, the old ones stay, and at worst cause a needless conflict."""
         if self._watched.versions:
             with suppress(TfRaftError):
                 await self.begin()
@@ -96,13 +98,18 @@ class Transaction(CommandQueue):
         A command that fails does not prevent the others from being executed. All results are then available, and the
         first error is raised."""
         # With `once`, an earlier execution may be the reason why nothing is queued, or why the lease has ended.
-        asks_for_key = self._once is not None and bool(queued.commands or (self._watched.versions and self._is_new))
+        is_first_with_watch = self._is_new and bool(self._watched.versions)
+        checks_once_key = self._once is not None and (bool(queued.commands) or is_first_with_watch)
         self._is_new = False
         fence: Sequence[bytes] = ()
         if self._lease is not None:
-            with suppress(LeaseLost) if asks_for_key and queued.commands else nullcontext():  # See `_guard`.
+            try:
                 fence = self._lease.contender.fence()
-        if not (queued.commands or asks_for_key):
+            except LeaseLost:
+                is_left_to_guard = checks_once_key and bool(queued.commands)  # See `_guard`.
+                if not is_left_to_guard:
+                    raise
+        if not queued.commands and not checks_once_key:
             return []
         if self._watch and not self._watched.versions:
             raise CommandError("nothing was executed: a transaction that watches keys needs a `with` block")
@@ -112,11 +119,9 @@ class Transaction(CommandQueue):
                 raise WatchedKeyChanged("nothing was executed: a watched key has changed")
             for result, value in zip(queued.results, values, strict=True):
                 result.take(value)
-            return (
-                [result.result for result in queued.results]
-                if raise_on_error and self.raises_errors
-                else queued.outcomes
-            )
+            if raise_on_error and self.raises_errors:
+                return [result.result for result in queued.results]
+            return queued.outcomes
 
         try:
             return await convert_reply(self._values(queued.commands, fence), read, self._call.timeout_s)
@@ -133,10 +138,20 @@ class Transaction(CommandQueue):
         versions = self._watched.versions
         guard = partial(self._guard, self._watched)
         if self._once is not None:
-            once = Once(self._cluster, self._once, encoded, versions, fence, self._call.once_ttl_s, guard)
+            once = Once(
+                self._cluster,
+                self._once,
+                encoded,
+                watched=versions,
+                fence=fence,
+                ttl_s=self._call.once_ttl_s,
+                guard=guard,
+            )
             return await once.execute(self._call.left_s)
-        writes = [command.scripts for command in commands if command.writes]
-        scripts = tuple(chain.from_iterable(writes)) if all(writes) else ()
+        writes = [command for command in commands if command.writes]
+        scripts: tuple[bytes, ...] = ()
+        if all(command.scripts for command in writes):  # Then the whole transaction may turn out to be a read.
+            scripts = tuple(chain.from_iterable(command.scripts for command in writes))
         request = prepare_transaction(transaction(versions, encoded, fence), writes=bool(writes), scripts=scripts)
         return await convert_reply(self._send_command(request, guard), values_in)
 
@@ -148,7 +163,9 @@ class Transaction(CommandQueue):
         return reply
 
     def _guard(self, watched: _Watched) -> None:
-        """A restored cluster may still have the lock, and may use the same versions for other values."""
+        """Raise an error if the lease or the watched versions are no longer valid.
+
+        The store cannot check this after a restore: it may still have the lock, and may reuse versions."""
         if self._lease is not None and self._lease.contender.cluster_id in self._cluster.former_ids:
             raise LeaseLost("nothing was executed: the lease has ended with its cluster")
         if self._lease is not None and self._once is not None:

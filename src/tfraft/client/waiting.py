@@ -1,9 +1,9 @@
 """Commands that wait for members of a key, such as BLPOP.
 
 The command joins the waiters of the store, in the same queues as those of Redis clients (`store/commands/serving.py`).
-A query tells the client when it was served (`node/service/waits.py`), and it then *claims* the reply by sending the
-command again. Until then, the store puts the item back if the client fails. If the call ends in any other way than by
-returning the reply, the client gives the item back itself, however long it takes to reach the cluster.
+The client learns from a query that it has been served (`node/service/waits.py`), and then *claims* the reply by sending
+the command again. Until then, the store puts the item back if the client fails. If the call ends in any other way than
+by returning the reply, the client gives the item back itself, however long it takes to reach the cluster.
 
 Before cluster version 4, and for users who may only read, the command is repeated at intervals instead.
 """
@@ -31,15 +31,25 @@ HELD_S: Final = 10.0
 POLL_INTERVAL_S: Final = 0.1
 
 _LATE_S: Final = 0.5
+"""How long after the end of its wait the answer to a held query may arrive."""
 _AFTER_DEADLINE_S: Final = 1.0
 _RECEIPT_S: Final = 0.002
 _NIL: Final = b"_\r\n"
-_LATER: Final = b">"
+_REWRITTEN: Final = b">"
+"""The first byte of a reply that contains a rewritten command, to be sent from now on."""
 _TIMEOUT_AT: Final = {
-    **dict.fromkeys((b"BLPOP", b"BRPOP", b"BLMOVE", b"BRPOPLPUSH", b"BZPOPMIN", b"BZPOPMAX"), -1),
-    **dict.fromkeys((b"BLMPOP", b"BZMPOP"), 1),
+    b"BLPOP": -1,
+    b"BRPOP": -1,
+    b"BLMOVE": -1,
+    b"BRPOPLPUSH": -1,
+    b"BZPOPMIN": -1,
+    b"BZPOPMAX": -1,
+    b"BLMPOP": 1,
+    b"BZMPOP": 1,
 }
+"""The index of the timeout among the words of a command."""
 _FIRST_OPTION_AT: Final = {b"XREAD": 1, b"XREADGROUP": 4}
+"""For commands whose timeout is the option BLOCK: the index at which their options begin."""
 MAY_WAIT: Final = frozenset({*_TIMEOUT_AT, *_FIRST_OPTION_AT})
 
 
@@ -50,11 +60,14 @@ def timeout_of(words: list[bytes]) -> float | None:
         return None
     try:
         if name in _TIMEOUT_AT:
-            return float(words[_TIMEOUT_AT[name]]) or inf
-        options = [word.upper() for word in words[_FIRST_OPTION_AT[name] :]]
-        return int(options[options.index(b"BLOCK", 0, options.index(b"STREAMS")) + 1]) / 1000 or inf
+            timeout_s = float(words[_TIMEOUT_AT[name]])
+        else:
+            options = [word.upper() for word in words[_FIRST_OPTION_AT[name] :]]
+            block_at = options.index(b"BLOCK", 0, options.index(b"STREAMS"))
+            timeout_s = int(options[block_at + 1]) / 1000
     except (ValueError, OverflowError, IndexError):
         return None
+    return inf if timeout_s == 0 else timeout_s
 
 
 async def held_query(cluster: ClusterClient, call: CallSettings, words: list[bytes], wait_s: float) -> bytes:
@@ -62,9 +75,11 @@ async def held_query(cluster: ClusterClient, call: CallSettings, words: list[byt
 
     The timeout of the call begins after that time."""
     wait_s = max(0.0, min(wait_s, HELD_S))
+    wait_ms = ceil(1000 * wait_s)
+    # This timeout ends the query before the router tries another server, which would hold it for the whole time again.
     with suppress(TimeoutError):
-        async with asyncio.timeout(wait_s + _LATE_S):  # Another server would hold it for the whole time again.
-            return await cluster.query(encode([*words, b"%d" % ceil(1000 * wait_s)]), 4 * (wait_s + _LATE_S))
+        async with asyncio.timeout(wait_s + _LATE_S):
+            return await cluster.query(encode([*words, b"%d" % wait_ms]), 4 * (wait_s + _LATE_S))
     return await cluster.query(encode([*words, b"0"]), _answer_timeout_s(call))
 
 
@@ -76,7 +91,7 @@ def _answer_timeout_s(call: CallSettings) -> float:
 async def _receipt(ticket: bytes, is_received: Callable[[], bool | None]) -> bytes:
     """The command that confirms a reply, or gives it back.
 
-    This polls, because a thread that woke the event loop would be likely to be interrupted just then."""
+    This polls: if the calling thread had to wake the event loop, a signal would often interrupt it at that moment."""
     while is_received() is None:  # noqa: ASYNC110
         await asyncio.sleep(_RECEIPT_S)
     return encode([b"TF.DELIVERED" if is_received() else b"TF.RETURN", ticket])
@@ -111,8 +126,9 @@ class WaitingCall:
     async def _has_waiters(self) -> bool:
         if not self._cluster.has_waiters:
             with suppress(Refused):
-                question = encode([b"TF.AWAIT", self._ticket, b"0"])
-                self._cluster.has_waiters = value_of(await self._cluster.query(question, self._call.left_s)) == 0
+                query = encode([b"TF.AWAIT", self._ticket, b"0"])
+                reply = await self._cluster.query(query, self._call.left_s)
+                self._cluster.has_waiters = value_of(reply) == 0
         return self._cluster.has_waiters
 
     async def _wait_among_waiters(self, is_received: Callable[[], bool | None]) -> bytes:
@@ -135,14 +151,19 @@ class WaitingCall:
         timeout_s = self._call.left_s
         while True:
             reply = await self._apply([b"TF.BLOCK", *self._words, self._ticket, b"1", b"<=1"], timeout_s)
-            if reply.startswith(_LATER):  # The command refers to the current moment, as XREAD does with `$`.
-                self._words = msgpack.decode(reply.removeprefix(_LATER))
+            if reply.startswith(_REWRITTEN):  # The command refers to the current moment, as XREAD does with `$`.
+                self._words = msgpack.decode(reply.removeprefix(_REWRITTEN))
             elif reply != _NIL:
                 return reply
-            while result_in(await held_query(self._cluster, self._call, [b"TF.AWAIT", self._ticket], self._left_s)):
+            while await self._is_still_waiting():
                 if self._left_s <= 0:
                     return await self._apply([b"TF.UNBLOCK", self._ticket], _answer_timeout_s(self._call))
             timeout_s = _answer_timeout_s(self._call)
+
+    async def _is_still_waiting(self) -> bool:
+        """Wait for a while to be served. Returns whether this call is still among the waiters."""
+        reply = await held_query(self._cluster, self._call, [b"TF.AWAIT", self._ticket], self._left_s)
+        return bool(result_in(reply))
 
     async def _apply(self, words: list[bytes], timeout_s: float) -> bytes:
         """The reply to a write. Its error has no `retry`, which could return an item that has been given back."""
@@ -167,20 +188,27 @@ class WaitingCall:
     async def _poll(self) -> bytes:
         send = self._cluster.apply if self._writes else self._cluster.query
         command = encode(await self._with_last_ids())
-        while (reply := await send(command, self._call.timeout_s)) == _NIL and self._left_s > 0:  # noqa: ASYNC110
+        while True:
+            reply = await send(command, self._call.timeout_s)
+            has_time = self._left_s > 0
+            if reply != _NIL or not has_time:
+                return reply
             await asyncio.sleep(min(POLL_INTERVAL_S, self._left_s))
-        return reply
 
     async def _with_last_ids(self) -> list[bytes]:
         """The command, with each `$` of XREAD replaced by the id of the last entry of its stream."""
         words = self._words.copy()
-        if words[0].upper() == b"XREAD":
-            count = (len(words) - 1 - [word.upper() for word in words].index(b"STREAMS")) // 2
-            for place in range(len(words) - count, len(words)):
-                if words[place] == b"$":
-                    question = encode([b"XREVRANGE", words[place - count], b"+", b"-", b"COUNT", b"1"])
-                    last = result_in(await self._cluster.query(question, self._call.timeout_s))
-                    words[place] = last[0][0] if last else b"0"
+        if words[0].upper() != b"XREAD":
+            return words
+        # After STREAMS come the keys of the streams, and then one id for each.
+        streams_at = [word.upper() for word in words].index(b"STREAMS")
+        stream_count = (len(words) - 1 - streams_at) // 2
+        for id_at in range(len(words) - stream_count, len(words)):
+            if words[id_at] == b"$":
+                key = words[id_at - stream_count]
+                query = encode([b"XREVRANGE", key, b"+", b"-", b"COUNT", b"1"])
+                entries = result_in(await self._cluster.query(query, self._call.timeout_s))
+                words[id_at] = entries[0][0] if entries else b"0"
         return words
 
     @property

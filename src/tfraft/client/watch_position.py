@@ -19,12 +19,13 @@ _TOO_OLD: Final = "watch needs a newer version on all servers (cluster version 4
 
 def pattern_for(pattern: Text | None, key: Text | None, prefix: Text | None) -> bytes:
     """The pattern for the arguments of `watch`. Raises SettingError unless exactly one of them is given."""
-    given = words_of(each for each in (pattern, key, prefix) if each is not None)
+    given = words_of(argument for argument in (pattern, key, prefix) if argument is not None)
     if len(given) != 1:
         raise SettingError("watch takes exactly one of a pattern, key= and prefix=")
     if pattern is not None:
         return given[0]
-    return _SPECIAL.sub(rb"\\\g<0>", given[0]) + (b"" if prefix is None else b"*")
+    escaped = _SPECIAL.sub(rb"\\\g<0>", given[0])
+    return escaped if prefix is None else escaped + b"*"
 
 
 class WatchPosition:
@@ -74,14 +75,18 @@ class WatchPosition:
         """The changes in the reply to the last poll. Raises `Refused` or `CommandError` if it is an error."""
         value = value_of(reply)
         if isinstance(value, CommandError):
-            raise Refused(_TOO_OLD) if str(value).startswith("ERR unknown command") else value
+            if str(value).startswith("ERR unknown command"):
+                raise Refused(_TOO_OLD)
+            raise value
         cluster_id, revision, groups, page = value
         self._cluster_id = cluster_id.decode()
-        changes = [self._change(row, row is group[-1]) for group in groups or () for row in group]
+        changes = []
+        for group in groups or ():
+            changes += [self._change(row, is_last=row is group[-1]) for row in group]
         self._revision = revision
         was_reset = self._page != _NO_PAGE
         self._page = page
-        if groups is None:
+        if groups is None:  # The server cannot continue from this position, so a reset begins.
             self._page = 0
             self._contents = {}
         elif was_reset:
@@ -95,13 +100,29 @@ class WatchPosition:
             return []
         contents = self._contents
         self._contents = {}
-        return [KeyChange(self._revision, ChangeKind.RESET, self._text(b""), "none", None, self.cursor, True, contents)]
+        reset = KeyChange(
+            revision=self._revision,
+            kind=ChangeKind.RESET,
+            key=self._text(b""),
+            type="none",
+            value=None,
+            cursor=self.cursor,
+            contents=contents,
+        )
+        return [reset]
 
     def _change(self, row: list[Any], is_last: bool) -> KeyChange:
         revision, kind, key, type_name, value = row
-        fields = ChangeKind(kind.decode()), self._text(key), type_name.decode(), self._text(value)
-        return KeyChange(revision, *fields, f"{self._cluster_id}:{revision}", is_last)
+        return KeyChange(
+            revision=revision,
+            kind=ChangeKind(kind.decode()),
+            key=self._text(key),
+            type=type_name.decode(),
+            value=self._text(value),
+            cursor=f"{self._cluster_id}:{revision}",
+            is_last=is_last,
+        )
 
     def _text(self, value: bytes | None) -> bytes | str | None:
-        """An error for one binary value would end the watch for good, since it could never get past this change."""
+        """Decode `value` if that was requested. This never raises: the watch could not get past a binary value."""
         return value.decode(errors="surrogateescape") if self._decodes and value is not None else value

@@ -1,4 +1,4 @@
-"""The iterators that `watch` returns. They poll only while their user waits, so a slow one needs no buffer."""
+"""The iterators that `watch` returns. They poll only while the caller is waiting, so a slow caller needs no buffer."""
 
 import asyncio
 import time
@@ -17,8 +17,8 @@ from tfraft.core.requests import Consistency
 from tfraft.errors import Overloaded, TfRaftError, Unavailable
 
 POLL_WAIT_S: Final = 15.0
-"""How long a server keeps a poll without changes. An idle watch costs one read in this time. The connection notices a
-failed server much earlier."""
+"""How long a server holds a poll if there are no changes. An idle watch costs one read in this time. The connection
+detects a failed server much earlier."""
 _PAUSE_S: Final = 0.2
 """The pause after a poll has failed."""
 
@@ -47,17 +47,23 @@ class AsyncWatcher:
 
     async def start(self) -> None:
         """Fix the moment from which changes are reported. Raises `Unavailable` if the cluster does not answer."""
-        if not self._position.has_begun and (error := await self._ask(self._settings.left_s)) is not None:
+        if self._position.has_begun:
+            return
+        error = await self._ask(self._settings.left_s)
+        if error is not None:
             raise error
 
     async def get(self, timeout_s: float | None = None) -> KeyChange | None:
         """The next change; None if there is none within `timeout_s`, or the watch has ended. May be cancelled."""
-        ends_at = min(time.monotonic() + (inf if timeout_s is None else timeout_s), self._settings.deadline or inf)
+        ends_at = inf if timeout_s is None else time.monotonic() + timeout_s
+        ends_at = min(ends_at, self._settings.deadline or inf)
         while not self._changes:
             if self.is_closed:
                 return None
             # The poll outlives a timeout, so that short ones do not leave many polls waiting at the server.
-            poll = self._poll = self._poll or asyncio.create_task(self._poll_once(), name="poll for changes")
+            if self._poll is None:
+                self._poll = asyncio.create_task(self._poll_once(), name="poll for changes")
+            poll = self._poll
             await asyncio.wait([poll], timeout=None if ends_at == inf else ends_at - time.monotonic())
             if not poll.done():
                 return None
@@ -149,7 +155,10 @@ class Watcher:
     def get(self, timeout_s: float | None = None) -> KeyChange | None:
         """The next change; None if there is none within `timeout_s`, or the watch has ended."""
         try:
-            return self._watcher._take() or self._background.run(lambda: self._watcher.get(timeout_s))
+            change = self._watcher._take()
+            if change is not None:
+                return change
+            return self._background.run(lambda: self._watcher.get(timeout_s))
         except Unavailable:
             if self._watcher.is_closed:
                 return None

@@ -3,6 +3,7 @@
 from enum import IntEnum
 from typing import Final
 
+from tfraft.errors import SESSION_FULL
 from tfraft.record import record
 
 MAX_STORED_RESPONSES: Final = 1024
@@ -83,7 +84,7 @@ class Session:
         if stored is None and (len(self._outcomes) >= MAX_STORED_RESPONSES or self._stored_bytes >= MAX_STORED_BYTES):
             return Outcome(
                 OutcomeKind.REFUSED,
-                reason=f"{len(self._outcomes)} responses of {self._stored_bytes} bytes are stored for the session, "
+                reason=f"{len(self._outcomes)} responses of {self._stored_bytes}{SESSION_FULL}, "
                 f"because the client has not acknowledged any from {self.lowest_unanswered} on",
             )
         return stored

@@ -1,14 +1,16 @@
 """Contender: one place in the queue of a lock, first while it waits, then while it holds the lock.
 
 The store removes a contender when it has not been renewed for its time to live (`store/commands/fenced_locks.py`). A
-task renews it after a third of that time. In between, it lets the leader hold a query until the owner changes in a way
-that matters (`node/service/lock_waits.py`). Behind others of the same client, it leaves that to `lock_queue.py`.
+task renews it after a third of that time. In between, the task sends a query that the leader holds until this contender
+becomes the owner or is removed (`node/service/lock_waits.py`). A contender that waits behind several others of the same
+client has no such task, and is renewed by `lock_queue.py`.
 
-The client must know of a loss first, even if it reaches no server. So it counts the time to live on its own clock, from
-the moment when it *sent* the last renewal that succeeded, and gives up a tenth of it for clocks of different speeds.
+The client must detect the loss of a lock before the store passes it on, even if no server is reachable. So it counts
+the time to live on its own clock, from the moment when it *sent* the last successful renewal. It subtracts a tenth to
+allow for clock drift.
 
-A contender ends when its client follows a restored cluster. If that has inherited the lock, it stays taken until the
-holder releases it or it expires, since the holder may still be working.
+A contender ends when its client follows a restored cluster. If that cluster has inherited the lock, the lock stays
+taken until the holder releases it or it expires, since the holder may still be working.
 """
 
 import asyncio
@@ -37,14 +39,17 @@ def lock_result(reply: bytes) -> Any:
     try:
         return result_in(reply)
     except CommandError as error:
-        raise (Refused(_TOO_OLD) if str(error).startswith("ERR unknown command") else error) from None
+        if str(error).startswith("ERR unknown command"):
+            raise Refused(_TOO_OLD) from None
+        raise error from None
 
 
 async def next_owner(
     cluster: ClusterClient, call: CallSettings, key: bytes, tokens: range, wait_s: float
 ) -> tuple[int, bytes]:
-    """The token and the value of the owner of a lock, when the token is not one of `tokens`, or after some time that
-    is at most `wait_s`. The token is 0 if there is no owner."""
+    """Wait until the token of the lock's owner is not in `tokens`, for at most `wait_s`. It may also return earlier.
+
+    Returns the token and the value of the current owner. The token is 0 if there is no owner."""
     words = [b"TF.OWNER", key, b"%d" % tokens.start, b"%d" % (tokens.stop - 1)]
     token, value = lock_result(await held_query(cluster, call, words, wait_s))
     return token, value
@@ -61,8 +66,11 @@ class Contender:
         self._call = call
         self._ttl_s = ttl_s
         self._queue = LockQueue.used(cluster, key, ttl_s)
-        self._renewed_at = self._renewal_sent_at = self._clock()
-        self._has_lapsed = self._may_be_stored = False
+        self._renewed_at = self._clock()
+        self._renewal_sent_at = self._renewed_at
+        self._has_lapsed = False
+        self._may_be_stored = False
+        """Whether the store may have this contender, so that `end` must remove it."""
         self._keeper: asyncio.Task[None] | None = None
         self._leaving: asyncio.Task[Any] | None = None
         self.key = key
@@ -80,7 +88,7 @@ class Contender:
         """The time until it ends, unless it is renewed; 0 if it has ended."""
         remaining_s = self._renewed_at + TRUSTED_FOR * self._ttl_s - self._clock()
         if remaining_s <= 0:
-            self._has_lapsed = True  # For good, even if a renewal is answered later.
+            self._has_lapsed = True  # This is final, even if a renewal is answered later.
         return 0.0 if self._has_lapsed else remaining_s
 
     @property
@@ -105,13 +113,14 @@ class Contender:
             left_s = min(timeout_s, max(0.0, self._call.timeout_s - self.age_s))
             self._renewed_at = self._clock()
             self._may_be_stored = True
-            self.token, owner = lock_result(await self._cluster.apply(command, left_s, self._note_cluster))
+            reply = await self._cluster.apply(command, left_s, guard=self._note_cluster)
+            self.token, owner = lock_result(reply)
         if self.cluster_id != self._cluster.cluster_id:
             self.end()
         if not self.ended.is_set():
             self._cluster.on_replaced[self._on_replaced] = None
             self._queue.add(self)
-            self._learn(owner)
+            self._note_owner(owner)
 
     def _note_cluster(self) -> None:
         self.cluster_id = self._cluster.cluster_id
@@ -128,7 +137,7 @@ class Contender:
             self._cluster.apply_in_background(encode([b"HDEL", self.key, self.name]), self._call.timeout_s)
 
     def activate(self) -> None:
-        """See `is_active`."""
+        """Start the task that renews this contender and watches the owner."""
         if self._keeper is None and not self._cluster.is_closed:
             self._keeper = asyncio.create_task(self._keep(), name=f"lease of {self.key!r}")
 
@@ -153,7 +162,8 @@ class Contender:
         timeout_s = min(self.remaining_s, self._call.timeout_s, timeout_s)
         self.end()
         self._release_inherited()
-        if tasks := [task for task in (self._keeper, self._leaving) if task is not None]:
+        tasks = [task for task in (self._keeper, self._leaving) if task is not None]
+        if tasks:
             await asyncio.wait(tasks, timeout=timeout_s)
 
     async def leave_after(self, seconds: float) -> bool:
@@ -161,7 +171,8 @@ class Contender:
         self._may_be_stored = False
         self.end()
         with suppress(TfRaftError):
-            return result_in(await self._cluster.apply(self._renewal(seconds), self._call.timeout_s)) is not None
+            reply = await self._cluster.apply(self._renewal(seconds), self._call.timeout_s)
+            return result_in(reply) is not None
         return False
 
     def begin_renewal(self) -> bytes:
@@ -170,7 +181,7 @@ class Contender:
         return self._renewal(self._ttl_s)
 
     def end_renewal(self, owner: Any) -> None:
-        """Note the result of the command of `begin_renewal`, unless it has become active since."""
+        """Note the result of the command from `begin_renewal`, unless this contender has become active since."""
         if not self.is_active:
             self._note_renewal(owner, self._renewal_sent_at)
 
@@ -192,18 +203,21 @@ class Contender:
     async def _watch_owner(self) -> None:
         """Return when a renewal is due, or is needed to find out whether this contender is still there."""
         with suppress(TimeoutError):
-            async with asyncio.timeout(due_s := self._renewed_at + RENEWED_AFTER * self._ttl_s - self._clock()):
+            due_s = self._renewed_at + RENEWED_AFTER * self._ttl_s - self._clock()
+            async with asyncio.timeout(due_s):
                 while due_s > 0:
+                    # An owner waits for any other token. A waiter waits for the end of all that are ahead of it.
                     tokens = range(self.token, self.token + 1) if self.is_owner else range(1, self.token)
                     owner, _ = await next_owner(self._cluster, self._call, self.key, tokens, due_s)
                     if owner != self.token and owner not in tokens:
                         self._has_lapsed = True
                         return
-                    self._learn(owner)
+                    self._note_owner(owner)
 
     async def _renew(self) -> None:
         sent_at = self._clock()
-        self._note_renewal(result_in(await self._cluster.apply(self._renewal(self._ttl_s), self.remaining_s)), sent_at)
+        reply = await self._cluster.apply(self._renewal(self._ttl_s), self.remaining_s)
+        self._note_renewal(result_in(reply), sent_at)
 
     def _renewal(self, seconds: float) -> bytes:
         return encode([b"TF.RENEW", self.key, self.name, b"%d" % ceil(1000 * seconds)])
@@ -213,10 +227,10 @@ class Contender:
             self._has_lapsed = True
         elif self.remaining_s:
             self._renewed_at = sent_at
-            self._learn(owner)
+            self._note_owner(owner)
 
-    def _learn(self, owner: int) -> None:
-        """Note who owns the lock. A lease that is nearly over is renewed before it is handed out."""
+    def _note_owner(self, owner: int) -> None:
+        """Become the owner if `owner` is this contender's token. A lease that is nearly over must be renewed first."""
         if owner == self.token and self.remaining_s > RENEWED_AFTER * self._ttl_s:
             self.is_owner = True
             self.activate()

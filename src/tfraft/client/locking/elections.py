@@ -22,8 +22,12 @@ class _Ended(Exception):
 
 
 async def _next_leader(cluster: ClusterClient, call: CallSettings, key: bytes, known: range) -> LockOwner | None:
-    """Wait for a leader whose token is not in `known`, where 0 stands for none. Raises `_Ended`."""
-    while not cluster.is_closed and (left_s := (call.deadline or inf) - monotonic()) > 0:
+    """Wait for a leader whose token is not in `known`, where 0 stands for no leader. Raises `_Ended`."""
+    while not cluster.is_closed:
+        left_s = (call.deadline or inf) - monotonic()
+        has_time = left_s > 0
+        if not has_time:
+            break
         try:
             leader = await owner_after(cluster, call, key, known, left_s)
         except (Unavailable, Overloaded):
@@ -31,12 +35,13 @@ async def _next_leader(cluster: ClusterClient, call: CallSettings, key: bytes, k
                 raise
             await asyncio.sleep(PAUSE_S)
         else:
-            if _token_of(leader).start not in known:
+            if _token_range(leader).start not in known:
                 return leader
     raise _Ended
 
 
-def _token_of(leader: LockOwner | None) -> range:
+def _token_range(leader: LockOwner | None) -> range:
+    """The range that contains only the token of `leader`."""
     token = 0 if leader is None else leader.token
     return range(token, token + 1)
 
@@ -59,7 +64,8 @@ class AsyncElection:
 
         Raises the errors of `AsyncLock.acquire`."""
         earlier = self._campaign
-        campaign = self._campaign = Acquisition(self._cluster, self._call, _candidacy(self._request, value, wait_s))
+        campaign = Acquisition(self._cluster, self._call, _candidacy(self._request, value, wait_s))
+        self._campaign = campaign
         if earlier is not None:
             await earlier.withdraw()
         return AsyncLease(await campaign.run())
@@ -74,14 +80,14 @@ class AsyncElection:
         return await owner_after(self._cluster, self._call, self._request.key)
 
     async def observe(self) -> AsyncIterator[LockOwner | None]:
-        """The current leader, then each new one, with None for none. It may skip those that lead only for a moment.
+        """The current leader, then each new one; None while there is no leader. It may skip short-lived leaders.
 
         Waits for a cluster that is unavailable, and ends when the client is closed, or at its deadline."""
         known = range(0)
         with suppress(_Ended):
             while True:
                 leader = await _next_leader(self._cluster, self._call, self._request.key, known)
-                known = _token_of(leader)
+                known = _token_range(leader)
                 yield leader
 
 
@@ -104,9 +110,13 @@ class BlockingElection:
 
     def resign(self) -> None:
         """Pass leadership on. If `campaign` is still waiting in another thread, it raises `LockNotAcquired`."""
-        if self._campaign is not None and self._campaign[0].is_of_this_process:
+        if self._campaign is None:
+            return
+        cluster, campaign = self._campaign
+        if cluster.is_of_this_process:
             with suppress(Unavailable):
-                self._connection.current()[1].run(self._campaign[1].withdraw)
+                _, background = self._connection.current()
+                background.run(campaign.withdraw)
 
     def leader(self) -> LockOwner | None:
         """The current leader; None if there is no candidate."""
@@ -114,11 +124,11 @@ class BlockingElection:
         return background.run(lambda: owner_after(cluster, self._call, self._request.key))
 
     def observe(self) -> Iterator[LockOwner | None]:
-        """The current leader, then each new one, with None for none. Ends when the client is closed."""
+        """The current leader, then each new one; None while there is no leader. Ends when the client is closed."""
         cluster, background = self._connection.current()
         known = range(0)
         with suppress(_Ended):
             while not cluster.is_closed:
                 leader = background.run(partial(_next_leader, cluster, self._call, self._request.key, known))
-                known = _token_of(leader)
+                known = _token_range(leader)
                 yield leader

@@ -1,4 +1,4 @@
-"""The holders of all locks whose names have a prefix, as for finding the living instances of a service."""
+"""Lists the holders of all locks whose names have a prefix, for example to find the live instances of a service."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -21,15 +21,16 @@ ASKED_AT_ONCE: Final = 100
 
 
 class Holders:
-    """Follows the locks with a prefix: a watch says which have changed, and a query who holds each of those."""
+    """Follows the locks with a prefix. A watch reports which locks have changed, and a query gets each one's holder."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, prefix: Text) -> None:
         self._cluster = cluster
         self._call = replace(call, consistency=Consistency.LINEARIZABLE, max_staleness_s=0.0)
-        pattern = pattern_for(None, None, PREFIX + words_of([prefix])[0])
+        pattern = pattern_for(pattern=None, key=None, prefix=PREFIX + words_of([prefix])[0])
         self._watcher = AsyncWatcher(cluster, self._call, WatchPosition(pattern, None, initial=True))
         self._owners: dict[bytes, LockOwner] = {}
-        self._doubtful: set[bytes] = set()
+        self._changed_keys: set[bytes] = set()
+        """The locks whose holders must be queried again."""
         self._last: dict[Any, LockOwner] | None = None
 
     async def current(self) -> dict[Any, LockOwner]:
@@ -44,7 +45,11 @@ class Holders:
 
     async def next(self) -> dict[Any, LockOwner] | None:
         """The holders, once they differ from the last result; None when the client is closed, or at its deadline."""
-        while not self._watcher.is_closed and self._call.left_s and (self._doubtful or await self._read_changes(None)):
+        while not self._watcher.is_closed and self._call.left_s > 0:
+            if not self._changed_keys:
+                has_changes = await self._read_changes(timeout_s=None)
+                if not has_changes:
+                    break
             try:
                 holders = await self._updated()
             except (Unavailable, Overloaded):
@@ -63,26 +68,30 @@ class Holders:
 
     async def _read_changes(self, timeout_s: float | None) -> bool:
         """Wait for a change, and take all that have arrived. Returns whether there was one."""
-        first = change = await self._watcher.get(timeout_s)
+        change = await self._watcher.get(timeout_s)
+        if change is None:
+            return False
         while change is not None:
-            self._doubtful.update(
-                [*self._owners, *change.contents] if change.kind is ChangeKind.RESET else [change.key]
-            )
+            if change.kind is ChangeKind.RESET:
+                self._changed_keys.update(self._owners, change.contents)
+            else:
+                self._changed_keys.add(change.key)
             change = self._watcher._take()
-        return first is not None
+        return True
 
     async def _updated(self) -> dict[Any, LockOwner]:
-        keys = sorted(self._doubtful)
+        keys = sorted(self._changed_keys)
         for start in range(0, len(keys), ASKED_AT_ONCE):
             await self._ask(keys[start : start + ASKED_AT_ONCE])
         return {self._name_of(key): owner for key, owner in sorted(self._owners.items())}
 
     async def _ask(self, keys: list[bytes]) -> None:
-        questions = (owner_after(self._cluster, self._call, key) for key in keys)
-        for key, owner in zip(keys, await asyncio.gather(*questions, return_exceptions=True), strict=True):
+        queries = [owner_after(self._cluster, self._call, key) for key in keys]
+        owners = await asyncio.gather(*queries, return_exceptions=True)
+        for key, owner in zip(keys, owners, strict=True):
             if isinstance(owner, BaseException):
                 raise owner
-            self._doubtful.discard(key)
+            self._changed_keys.discard(key)
             if owner is None:
                 self._owners.pop(key, None)
             else:
@@ -105,7 +114,7 @@ async def observed(holders: Holders) -> AsyncIterator[dict[Any, LockOwner]]:
 def observed_blocking(
     connection: ForkSafeConnection, call: CallSettings, prefix: Text
 ) -> Iterator[dict[Any, LockOwner]]:
-    """The same without asyncio. No poll is open between the results, so there is nothing to close."""
+    """Like `observed`, without asyncio. No poll is open between the results, so there is nothing to close."""
     cluster, background = connection.current()
     holders = Holders(cluster, call, prefix)
     try:

@@ -1,8 +1,8 @@
-"""The contenders of one client for one lock. However many they are, they must leave room for its other calls.
+"""The contenders of one client for one lock. Even thousands of them must not crowd out the client's other calls.
 
-Only the first ones can become the owner soon, so only they are *active*: they renew themselves, and each has a query at
-the leader (see `contender.py`). All others are renewed together, one write after another. Contenders also join only a
-few at a time, and those that end at the same moment leave with one write.
+Only the first few can become the owner soon, so only they are *active*: they renew themselves, and each has a query at
+the leader (see `contender.py`). All others are renewed in batches, one write at a time. Contenders also join only a few
+at a time, and those that end at the same moment leave with one write.
 """
 
 import asyncio
@@ -22,9 +22,9 @@ JOINING_AT_ONCE: Final = 32
 RENEWED_AT_ONCE: Final = 200
 DUE_AFTER: Final = 1 / 4
 CHECKED_EVERY: Final = 1 / 12
-"""Shares of the time to live. Together, they are the third after which an active contender is renewed."""
+"""Shares of the time to live. Their sum is a third, the time after which an active contender is renewed."""
 LEAVING_S: Final = 60.0
-"""A contender that has ended tries to tell the cluster for at most this time."""
+"""The timeout for removing a contender that has ended from the store."""
 
 _token_of: Final = attrgetter("token")
 
@@ -62,7 +62,7 @@ class LockQueue:
         self._ttl_s = ttl_s
         self._users = 0
         self._members: list[QueueMember] = []
-        """Those that have a token, in its order."""
+        """The contenders that have a token, sorted by it."""
         self._renewing: asyncio.Task[None] | None = None
         self._leavers: list[bytes] = []
         self._leaving: asyncio.Task[Any] | None = None
@@ -78,16 +78,16 @@ class LockQueue:
         return queue
 
     def add(self, member: QueueMember) -> None:
-        """Keep a contender in the store, which has given it a token."""
+        """Add a contender that has received its token, and keep it renewed."""
         insort(self._members, member, key=_token_of)
         self._activate_first()
         if not member.is_active and self._renewing is None:
             self._renewing = asyncio.create_task(self._renew_others(), name=f"waiters for {self._key!r}")
 
     def leave(self, member: QueueMember, *, is_removed: bool) -> asyncio.Task[Any] | None:
-        """Forget a contender. If it `is_removed` from the store, too, returns the task that does that."""
+        """Forget a contender. With `is_removed`, also remove it from the store, and return the task that does that."""
         place = bisect_left(self._members, member.token, key=_token_of)
-        if member in self._members[place : place + 1]:
+        if place < len(self._members) and self._members[place] is member:
             del self._members[place]
             self._activate_first()
         self._users -= 1
@@ -114,7 +114,8 @@ class LockQueue:
     async def _renew_others(self) -> None:
         while True:
             await asyncio.sleep(CHECKED_EVERY * self._ttl_s)
-            due = [one for one in self._members if not one.is_active and one.age_s >= DUE_AFTER * self._ttl_s]
+            due_after_s = DUE_AFTER * self._ttl_s
+            due = [member for member in self._members if not member.is_active and member.age_s >= due_after_s]
             with suppress(TfRaftError):
                 for start in range(0, len(due), RENEWED_AT_ONCE):
                     await self._renew(due[start : start + RENEWED_AT_ONCE])
@@ -123,8 +124,11 @@ class LockQueue:
                     member.end()
 
     async def _renew(self, members: Sequence[QueueMember]) -> None:
-        if members := [member for member in members if member.remaining_s and not member.is_active]:
-            command = encode(transaction([], [member.begin_renewal() for member in members]))
-            owners = result_in(await self._cluster.apply(command, max(member.remaining_s for member in members)))
-            for member, owner in zip(members, owners, strict=True):
-                member.end_renewal(owner)
+        members = [member for member in members if member.remaining_s and not member.is_active]
+        if not members:
+            return
+        renewals = [member.begin_renewal() for member in members]
+        timeout_s = max(member.remaining_s for member in members)
+        reply = await self._cluster.apply(encode(transaction([], renewals)), timeout_s)
+        for member, owner in zip(members, result_in(reply), strict=True):
+            member.end_renewal(owner)

@@ -57,7 +57,7 @@ class LockRequest:
         if wait_s is not None and not wait_s >= 0:
             raise SettingError(f"wait_s must be None or a number of seconds of at least 0, not {wait_s}")
         name, value = words_of([name, value])
-        prepare([b"SET", PREFIX + name, value])
+        prepare([b"SET", PREFIX + name, value])  # Only to check the lengths.
         return cls(PREFIX + name, ttl_s, inf if wait_s is None else wait_s, value)
 
     @property
@@ -82,7 +82,8 @@ class Acquisition:
         while not self._is_withdrawn:
             if self._cluster.is_closed:
                 raise Unavailable("the client is closed")
-            contender = self._contender = Contender(self._cluster, self._call, self._request.key, self._request.ttl_s)
+            contender = Contender(self._cluster, self._call, self._request.key, self._request.ttl_s)
+            self._contender = contender
             try:
                 if await self._wait_for_turn(contender):
                     return contender
@@ -95,7 +96,7 @@ class Acquisition:
             except BaseException:
                 contender.end()
                 raise
-            await contender.leave(self._patience_s)
+            await contender.leave(self._answer_timeout_s)
             if self._left_s <= 0:
                 raise LockNotAcquired(f"the lock {self._request.name} was not free in time")
         raise LockNotAcquired(f"the wait for the lock {self._request.name} was given up")
@@ -107,7 +108,7 @@ class Acquisition:
             await self._contender.leave()
 
     async def _wait_for_turn(self, contender: Contender) -> bool:
-        await contender.join(self._request.value, self._patience_s)
+        await contender.join(self._request.value, self._answer_timeout_s)
         with suppress(TimeoutError):
             async with asyncio.timeout(None if self._ends_at == inf else self._left_s):
                 await contender.settled.wait()
@@ -118,9 +119,10 @@ class Acquisition:
         return self._ends_at - self._cluster.clock()
 
     @property
-    def _patience_s(self) -> float:
+    def _answer_timeout_s(self) -> float:
         """How long the next answer of the cluster may take."""
-        return min(self._call.left_s, max(0.0, self._left_s) + max(MIN_LATE_S, LATE_SHARE * self._call.timeout_s))
+        grace_s = max(MIN_LATE_S, LATE_SHARE * self._call.timeout_s)
+        return min(self._call.left_s, max(0.0, self._left_s) + grace_s)
 
 
 async def owner_after(
@@ -128,7 +130,9 @@ async def owner_after(
 ) -> LockOwner | None:
     """The owner of a lock; see `next_owner`."""
     token, value = await next_owner(cluster, call, key, tokens, wait_s)
-    return LockOwner(token, value.decode() if call.decode_responses else value) if token else None
+    if not token:
+        return None
+    return LockOwner(token, value.decode() if call.decode_responses else value)
 
 
 def acquire_blocking(connection: ForkSafeConnection, acquisition: Acquisition) -> Lease:
@@ -143,10 +147,13 @@ def acquire_blocking(connection: ForkSafeConnection, acquisition: Acquisition) -
 
 
 def _take(leases: list[tuple[object, L]], user: object) -> L:
-    """Remove the lease of a task or thread that leaves its block; the oldest one if another has entered the block."""
-    entry = next((entry for entry in leases if entry[0] == user), leases[0])
-    leases.remove(entry)
-    return entry[1]
+    """Remove and return the lease of `user`, the task or thread that leaves its `with` block.
+
+    If the block was entered by another task or thread, this is the oldest lease."""
+    users = [entered_by for entered_by, _ in leases]
+    position = users.index(user) if user in users else 0
+    _, lease = leases.pop(position)
+    return lease
 
 
 class AsyncLock:

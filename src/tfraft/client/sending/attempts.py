@@ -1,10 +1,10 @@
-"""The attempts of one request that wait for their answers at the same time.
+"""Tracks the attempts of one request that are waiting for their answers at the same time.
 
-A leader that has not answered after half of a request's time may be frozen, so the client asks the other servers. But
-it may also be busy with earlier requests. So the attempt stays open meanwhile, and whichever answers first counts.
+A leader that has not answered after half of a request's timeout may be frozen, so the client asks the other servers.
+But the leader may also be busy with earlier requests. So the attempt stays open meanwhile, and the first answer counts.
 
-Each attempt tells the server how long the caller still waits. An overloaded server refuses all attempts that it cannot
-begin by then (see `node/service/backlog.py`), and once they are all answered, it is certain that nothing was executed.
+Each attempt includes the caller's remaining timeout. An overloaded server refuses every attempt that it cannot start in
+that time (see `node/service/backlog.py`). Once all attempts have been refused, it is certain that none was executed.
 """
 
 import asyncio
@@ -29,22 +29,25 @@ from tfraft.core.requests import (
 )
 
 MAX_OPEN_WRITES: Final = 3
-"""How many open attempts of a write one server gets. They may have been lost, but each adds to the load."""
+"""Maximum number of open attempts of a write at one server. An attempt may have been lost, but each adds load."""
 STILL_OPEN: Final = Answer(AnswerStatus.TIMEOUT)
-"""Stands for the answer of an attempt that may still get one. Compare it with `is`."""
+"""Placeholder for the answer of an attempt that is still waiting. Compare it with `is`."""
 
 T = TypeVar("T")
 Reply: TypeAlias = tuple[ServerId, Answer]
 
 _SCRIPT: Final = re.compile(rb"EVAL|FCALL", re.IGNORECASE)
-_SCRIPT_WITHIN: Final = 32
+_SCRIPT_WITHIN_BYTES: Final = 32
+"""The name of a command is within this many bytes of the start of its encoding."""
 _RANKS: Final = {AnswerStatus.OK: 3, AnswerStatus.FAILED: 3, AnswerStatus.TIMEOUT: 2, AnswerStatus.NOT_LEADER: 0}
-"""Of the answers to two attempts, the higher one holds for the request. Refusals have the rank 1."""
+"""If two attempts get different answers, the one with the higher rank is the answer to the request."""
+_RANK_OF_REFUSAL: Final = 1
+"""The rank of all other statuses."""
 
 
 def runs_script(query: bytes) -> bool:
     """Whether an encoded query seems to call a script or a method."""
-    return _SCRIPT.search(query, 0, _SCRIPT_WITHIN) is not None
+    return _SCRIPT.search(query, 0, _SCRIPT_WITHIN_BYTES) is not None
 
 
 def may_queue(request: NodeRequest) -> bool:
@@ -61,7 +64,7 @@ def may_queue(request: NodeRequest) -> bool:
 
 
 def with_timeout(request: NodeRequest, timeout_s: float) -> NodeRequest:
-    """`request`, stating that its caller waits for this long."""
+    """A copy of `request` that includes the caller's remaining timeout."""
     match request:
         case ClientRequest() | ClientQuery():
             return _call_with_timeout(request, timeout_s)
@@ -102,11 +105,13 @@ class OpenAttempts:
         server: ServerId,
         attempt: Awaitable[Answer],
         wait_s: float,
-        go_on: Callable[[Reply], Coroutine[Any, Any, T]],
+        continue_with: Callable[[Reply], Coroutine[Any, Any, T]],
     ) -> T:
-        """Make the first attempt, and return the result of `go_on` for its answer, or for `STILL_OPEN` after `wait_s`.
+        """Await the first attempt, pass its answer to `continue_with`, and return the result of that call.
 
-        Unlike `ask`, it needs a task only in the second case. One for each write made a lone caller 5 % slower."""
+        If there is no answer after `wait_s`, `continue_with` is started in a task with `STILL_OPEN`, and the attempt
+        stays open until that task ends. Unlike `ask`, this needs no task for a prompt answer: a task for each write
+        made a single caller 5 % slower."""
         interruption = asyncio.timeout(None)
         search: asyncio.Task[T] | None = None
         is_waiting = True
@@ -114,12 +119,12 @@ class OpenAttempts:
         def start_search() -> None:
             nonlocal search
             self._servers.append(server)
-            search = self._loop.create_task(go_on((server, STILL_OPEN)), name="request of a tf-raft client")
+            search = self._loop.create_task(continue_with((server, STILL_OPEN)), name="request of a tf-raft client")
             search.add_done_callback(interrupt)
 
         def interrupt(_: object) -> None:
             if is_waiting:
-                interruption.reschedule(0)
+                interruption.reschedule(0)  # The timeout expires now, which ends the first attempt.
 
         timer = self._loop.call_later(wait_s, start_search)
         try:
@@ -132,7 +137,7 @@ class OpenAttempts:
                 is_waiting = False
                 timer.cancel()
             if search is None:
-                return await go_on((server, answer))
+                return await continue_with((server, answer))
             self._add(server, answer)
             return await search
         finally:
@@ -142,14 +147,19 @@ class OpenAttempts:
     async def ask(
         self, server: ServerId, request: NodeRequest, send: Callable[[], Awaitable[Answer]], wait_s: float
     ) -> Reply:
-        """Make an attempt at `server`, if that is of any use. Returns the next answer of any attempt, with its server;
-        `STILL_OPEN` if there is none within `wait_s`."""
-        count = self._servers.count(server)
-        has_enough = count > 0 and count >= (MAX_UNANSWERED_READS if is_read(request) else MAX_OPEN_WRITES)
+        """Start an attempt at `server`, unless an answer is ready or the server has enough open attempts.
+
+        Returns the next answer of any attempt, with its server; `STILL_OPEN` if there is none within `wait_s`."""
+        open_count = self._servers.count(server)
+        limit = MAX_UNANSWERED_READS if is_read(request) else MAX_OPEN_WRITES
+        has_enough = open_count >= limit
         if not self._answers and not has_enough:
             self._servers.append(server)
             self._tasks.append(self._loop.create_task(self._attempt(server, send), name="request of a tf-raft client"))
-        return await self.next_answer(wait_s) or (server, STILL_OPEN)
+        reply = await self.next_answer(wait_s)
+        if reply is None:
+            return server, STILL_OPEN
+        return reply
 
     async def next_answer(self, wait_s: float | None = None) -> Reply | None:
         """The next answer, with its server; None if there is none within `wait_s`."""
@@ -170,11 +180,12 @@ class OpenAttempts:
         return server, answer
 
     async def with_other_answers(self, request: NodeRequest, answer: Answer) -> Answer:
-        """After a refusal for overload, wait for the other attempts. Returns what holds after all their answers."""
+        """After a refusal for overload, wait for the other attempts. Returns the merged answer."""
         while self._servers and _is_overloaded(request, answer):
-            other = await self.next_answer()
-            assert other is not None, "each attempt ends with an answer"
-            answer = merged(request, answer, other[1])
+            reply = await self.next_answer()
+            assert reply is not None, "each attempt ends with an answer"
+            _, other_answer = reply
+            answer = merged(request, answer, other_answer)
         return answer
 
     def cancel(self) -> None:
@@ -202,10 +213,16 @@ class OpenAttempts:
 
 
 def merged(request: NodeRequest, first: Answer, second: Answer) -> Answer:
-    """What the answers to two attempts say together, for each request of a batch."""
+    """Merge the answers to two attempts: each request of a batch gets the answer with the higher rank."""
     pairs = zip(own_answers(request, first), own_answers(request, second), strict=True)
-    answers = tuple(max(pair, key=lambda answer: _RANKS.get(answer.status, 1)) for pair in pairs)
-    return Answer(AnswerStatus.OK, answers=answers) if isinstance(request, ClientBatch) else answers[0]
+    answers = tuple(max(pair, key=_rank) for pair in pairs)
+    if isinstance(request, ClientBatch):
+        return Answer(AnswerStatus.OK, answers=answers)
+    return answers[0]
+
+
+def _rank(answer: Answer) -> int:
+    return _RANKS.get(answer.status, _RANK_OF_REFUSAL)
 
 
 def _is_overloaded(request: NodeRequest, answer: Answer) -> bool:
@@ -213,5 +230,5 @@ def _is_overloaded(request: NodeRequest, answer: Answer) -> bool:
 
 
 def may_try_again(answer: Answer, deadline: Deadline) -> bool:
-    """Whether a request was refused as late, but has got more time since, as the rest of a pipeline does."""
+    """Whether a request was refused as too late, but its deadline has been extended since, as in a pipeline."""
     return is_late(answer) and deadline.left_s > deadline.timeout_s / 2

@@ -1,9 +1,11 @@
 """Sends a batch of writes (see `combining.py`) as one TF.EACH, with one sequence number.
 
-The session executes it once, and stores all replies. A call that has ended is never executed by a later attempt: its
-place is then taken by `NO_EFFECT`. So `OutcomeUnknown.retry` sends only that, under the number of the batch. If the
-batch was executed, the call finds its reply in the stored response. Otherwise the batch never will be, and the call is
-sent again as a new write.
+The session executes the batch once, and stores all replies. A later attempt must not execute a call that has already
+ended, so it sends `NO_EFFECT` in the place of that call.
+
+`OutcomeUnknown.retry` sends only `NO_EFFECT`, under the sequence number of the batch. If the batch was executed, the
+call finds its reply in the stored response. Otherwise the batch can no longer be executed, and the call is sent again
+as a new write.
 """
 
 from functools import partial
@@ -22,50 +24,65 @@ from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import OutcomeUnknown, Refused
 
 NO_EFFECT: Final = encode([b"DBSIZE"])
-_NO_BATCH: Final = (b":", b"-")
-"""How the reply to `NO_EFFECT` begins, and the error of a custom state machine that lacks TF.EACH."""
-_replies_in: Final = msgspec.msgpack.Decoder(list[bytes]).decode
+_NOT_A_BATCH_PREFIXES: Final = (b":", b"-")
+"""The first byte of the reply to `NO_EFFECT`, and of the error from a custom state machine that lacks TF.EACH."""
+_decode_replies: Final = msgspec.msgpack.Decoder(list[bytes]).decode
 
 
 async def send_batch(sender: SessionWrites, batch: Batch) -> Outcomes:
     """Execute the writes of `batch` once."""
-    whole = Write(NO_EFFECT, revise=partial(_together, batch))
-    await sender.send([whole], Deadline(batch.timeout_s))
-    if isinstance(result := whole.result, bytes):
+    batch_write = Write(NO_EFFECT, revise=partial(_encode_batch, batch))
+    await sender.send([batch_write], Deadline(batch.timeout_s))
+    result = batch_write.result
+    if isinstance(result, bytes):
         return _outcomes(result, len(batch.commands))
     if isinstance(result, Refused):
         return [None] * len(batch.commands)
-    whole.revise, retries = None, sender.new_retries(batch.timeout_s)
-    return [Retry(sender, retries, whole, *call).result_of(whole) for call in enumerate(batch.commands)]
+    batch_write.revise = None  # From now on, only `NO_EFFECT` is sent.
+    retries = sender.new_retries(batch.timeout_s)
+    results = []
+    for position, command in enumerate(batch.commands):
+        retry = Retry(sender, retries, batch_write, position, command)
+        results.append(retry.result_of(batch_write))
+    return results
 
 
-def _together(batch: Batch) -> bytes:
+def _encode_batch(batch: Batch) -> bytes:
     calls = zip(batch.commands, batch.futures, strict=True)
-    return encode([b"TF.EACH", *(NO_EFFECT if future.cancelled() else command for command, future in calls)])
+    commands = [NO_EFFECT if future.cancelled() else command for command, future in calls]
+    return encode([b"TF.EACH", *commands])
 
 
 def _outcomes(response: bytes, count: int) -> list[bytes | None]:
-    """The reply to each of at least `count` writes; None for those that had no room or no time left in their batch."""
-    if response.startswith(_NO_BATCH):
+    """The replies in the response to a batch of at least `count` writes.
+
+    None stands for a write that was not executed, because the batch had no room or no time left."""
+    if response.startswith(_NOT_A_BATCH_PREFIXES):
         return [None] * count
-    return [
-        None if reply[:1] == b"-" and verdict_of(Answer(AnswerStatus.OK, reply)) is WriteOutcome.NOT_EXECUTED else reply
-        for reply in _replies_in(response)
-    ]
+    outcomes: list[bytes | None] = []
+    for reply in _decode_replies(response):
+        is_error = reply[:1] == b"-"
+        if is_error and verdict_of(Answer(AnswerStatus.OK, reply)) is WriteOutcome.NOT_EXECUTED:
+            outcomes.append(None)
+        else:
+            outcomes.append(reply)
+    return outcomes
 
 
 class Retry:
-    """Implements `retry` for the `command` at `position` in the batch `whole`."""
+    """Implements `OutcomeUnknown.retry` for the `command` at `position` in `batch_write`."""
 
-    def __init__(self, sender: SessionWrites, retries: Retries, whole: Write, position: int, command: bytes) -> None:
+    def __init__(
+        self, sender: SessionWrites, retries: Retries, batch_write: Write, position: int, command: bytes
+    ) -> None:
         self._send = sender.send
         self._retries = retries
-        self._whole = whole
+        self._batch_write = batch_write
         self._position = position
-        self._alone = Write(command)
+        self._single_write = Write(command)
 
     def result_of(self, write: Write) -> Result:
-        """The result of the batch or of the new write, with this retry if it is not final."""
+        """The result of the batch or of the single write. If it is not final, it is an error that offers this retry."""
         result = write.result
         if isinstance(result, OutcomeUnknown) and not write.is_settled:
             self._retries.offer(result, self._resume)
@@ -73,14 +90,16 @@ class Retry:
 
     async def _resume(self, timeout_s: float) -> bytes:
         deadline = Deadline(timeout_s)
-        await self._send([self._whole], deadline, is_retry=True)
-        result = self.result_of(self._whole)
+        await self._send([self._batch_write], deadline, is_retry=True)
+        result = self.result_of(self._batch_write)
         if isinstance(result, OutcomeUnknown):
             raise result
-        if isinstance(result, bytes) and (reply := self.own_reply(result, self._position)) is not None:
-            return reply
-        await self._send([self._alone], deadline, is_retry=True)
-        return result_or_raise(self.result_of(self._alone))
+        if isinstance(result, bytes):
+            reply = self.own_reply(result, self._position)
+            if reply is not None:
+                return reply
+        await self._send([self._single_write], deadline, is_retry=True)
+        return result_or_raise(self.result_of(self._single_write))
 
     def own_reply(self, response: bytes, position: int) -> bytes | None:
         """The reply to this write in the stored response of its batch; None if it was not executed."""

@@ -1,10 +1,10 @@
 """Combines concurrent writes into one request, which costs the client and the servers far less than one for each.
 
-A call that is alone is sent at once. While others are unanswered, the calls of one iteration of the event loop form a
-*batch*. Only calls with the same timeout share one, so that they end at the same time. Batches are sent in order.
+A call is sent at once if no other call is in progress. Otherwise the calls of one iteration of the event loop form a
+*batch*. Only calls with the same timeout share a batch, so that they end at the same time. Batches are sent in order.
 
-A call that is refused in a batch is sent again alone, and so gets the result that it would have had without neighbours.
-Reads are not combined: they take no entry, and a short reply would wait for a long one.
+A call that is refused in a batch is sent again alone, and so gets the result that it would have had without the batch.
+Reads are not combined: they need no log entry, and a short reply would wait for a long one.
 """
 
 import asyncio
@@ -17,9 +17,9 @@ from tfraft.errors import TOO_LATE_TO_BEGIN, Overloaded, TfRaftError
 
 MAX_BATCH_CALLS: Final = 64
 SAME_TIMEOUT_S: Final = 0.002
-"""Timeouts that differ by less count as equal, as do those of calls with a common deadline."""
+"""Timeouts that differ by less than this count as equal, so that calls with a common deadline can share a batch."""
 MIN_SHARE_LEFT: Final = 0.25
-"""With less of its timeout left, a call is not sent again. A busy leader could not even refuse it in time."""
+"""A call is sent again only if this share of its timeout is left. With less, a busy leader could not even refuse it."""
 
 Outcomes: TypeAlias = Sequence[Result | None]
 """The result of each call of a batch; None for one that was not executed, and must be sent alone."""
@@ -57,19 +57,21 @@ class Combiner:
         try:
             if self._calls == 1:
                 return await self._send_alone(command, timeout_s)
-            batch, loop = self._batch_for(timeout_s), asyncio.get_running_loop()
-            began, future = loop.time(), loop.create_future()
+            batch = self._batch_for(timeout_s)
+            loop = asyncio.get_running_loop()
+            began_at = loop.time()
+            future = loop.create_future()
             batch.commands.append(command)
             batch.futures.append(future)
             try:
                 result: Result | None = await future
             except asyncio.CancelledError:
-                if batch not in self.unsent and all(one.cancelled() for one in batch.futures):
+                if batch not in self.unsent and all(other.cancelled() for other in batch.futures):
                     batch.task.cancel()
                 raise
             if result is not None:
                 return result_or_raise(result)
-            left_s = began + timeout_s - loop.time()
+            left_s = began_at + timeout_s - loop.time()
             if left_s < MIN_SHARE_LEFT * timeout_s:
                 raise Overloaded(f"{TOO_LATE_TO_BEGIN}: it has waited {timeout_s - left_s:.1f} s behind other requests")
             return await self._send_alone(command, left_s)
@@ -82,11 +84,16 @@ class Combiner:
 
     def _batch_for(self, timeout_s: float) -> Batch:
         batch = self._open
-        if batch is None or len(batch.commands) == MAX_BATCH_CALLS or abs(batch.timeout_s - timeout_s) > SAME_TIMEOUT_S:
-            batch = self._open = Batch(timeout_s)
-            self.unsent.add(batch)
-            batch.task = asyncio.create_task(self._send(batch), name="calls of a tf-raft client")
-            batch.task.add_done_callback(partial(self._end, batch))
+        if batch is not None:
+            has_room = len(batch.commands) < MAX_BATCH_CALLS
+            has_other_timeout = abs(batch.timeout_s - timeout_s) > SAME_TIMEOUT_S
+            if has_room and not has_other_timeout:
+                return batch
+        batch = Batch(timeout_s)
+        self._open = batch
+        self.unsent.add(batch)
+        batch.task = asyncio.create_task(self._send(batch), name="calls of a tf-raft client")
+        batch.task.add_done_callback(partial(self._end, batch))
         return batch
 
     async def _send(self, batch: Batch) -> None:
@@ -113,7 +120,7 @@ class Combiner:
             self._open = None
 
     def _end(self, batch: Batch, task: "asyncio.Task[None]") -> None:
-        """End the calls of a batch whose task has failed, or was cancelled with all others of its event loop."""
+        """End the calls of a batch whose task has failed or was cancelled, as when the event loop shuts down."""
         self._close(batch)
         if task.cancelled():
             for future in batch.futures:

@@ -17,9 +17,9 @@ LARGE_BYTES: Final = 64 * 1024
 MAX_OPEN_BYTES: Final = 16 * 1024 * 1024
 PAUSE_S: Final = 0.005
 REPEATED_BYTES_PER_S: Final = 20e6
-"""Writes that a full session has refused are sent again at this rate. Each attempt takes its room in the log."""
+"""Writes that a full session has refused are sent again at this rate, because each attempt takes space in the log."""
 MIN_REPEATED_BYTES: Final = 16 * 1024
-"""What an attempt counts at least. Otherwise a thousand short pops would keep the leader busy with refusals."""
+"""The minimum size that an attempt counts as. Otherwise a thousand short pops would keep the leader busy refusing."""
 
 
 class LargeWrites:
@@ -28,6 +28,7 @@ class LargeWrites:
     def __init__(self) -> None:
         self._room = asyncio.Semaphore(MAX_OPEN_BYTES // LARGE_BYTES)
         self._turn = asyncio.Lock()
+        """One write at a time acquires its room. Otherwise two could each hold a part, and block each other."""
         self._refused_bytes = 0
 
     def room(self, size_bytes: int, deadline: Deadline) -> AbstractAsyncContextManager[None]:
@@ -48,8 +49,10 @@ class LargeWrites:
             yield
 
     async def pause(self, size_bytes: int, deadline: Deadline) -> None:
-        """Wait behind the other refused writes, with commands of this size."""
-        pause_s = PAUSE_S + min(self._refused_bytes / REPEATED_BYTES_PER_S, max(0.0, deadline.left_s) / 2)
+        """Pause before refused writes of `size_bytes` are repeated. The pause grows with the bytes that wait."""
+        backlog_s = self._refused_bytes / REPEATED_BYTES_PER_S
+        longest_s = max(0.0, deadline.left_s) / 2
+        pause_s = PAUSE_S + min(backlog_s, longest_s)
         size_bytes = max(size_bytes, MIN_REPEATED_BYTES)
         self._refused_bytes += size_bytes
         try:

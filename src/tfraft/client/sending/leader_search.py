@@ -47,7 +47,7 @@ class Deadline:
 
 
 class SlidingDeadline(Deadline):
-    """A deadline whose timeout starts again after each progress, but that ends `within_s` from now at the latest."""
+    """A deadline whose timeout restarts whenever there is progress. It ends `within_s` from now at the latest."""
 
     __slots__ = ("_latest",)
 
@@ -79,24 +79,30 @@ class ReadRotation:
 
 
 class LeaderSearch:
-    """Selects the next server for one request: first each server once, then one after each pause, and any known
-    leader."""
+    """Selects the next server to ask for one request.
+
+    A known leader comes first. Otherwise each server is asked once, and after that one server after each pause."""
 
     __slots__ = ("_foreign", "_pause_s", "_since_pause", "_tried", "_unanswered")
 
     def __init__(self) -> None:
         self._tried: dict[ServerId, None] = {}
+        """An ordered set: the server that was asked longest ago comes first."""
         self._since_pause: set[ServerId] = set()
+        """The servers that were asked since the last pause."""
         self._pause_s = FIRST_PAUSE_S
         self._foreign: tuple[ServerId, ...] = ()
+        """The servers whose addresses now belong to another cluster."""
         self._unanswered: tuple[ServerId, ...] = ()
+        """One item for each read that has timed out."""
 
     def next(self, leader: ServerId | None, members: Collection[ServerId]) -> ServerId | None:
         """The next server to ask; None if it is time for a pause."""
         server = leader
         if self._unanswered:
             members = [member for member in members if self._unanswered.count(member) < MAX_UNANSWERED_READS]
-            server = leader if self._unanswered.count(leader) < MAX_UNANSWERED_READS else None
+            if self._unanswered.count(leader) >= MAX_UNANSWERED_READS:
+                server = None
         if server is None or server in self._since_pause:
             server = next((member for member in members if member not in self._tried), None)
         if server is None and not self._since_pause:
@@ -113,13 +119,16 @@ class LeaderSearch:
         self._unanswered += (server,)
 
     def without_foreign_refusal(self, server: ServerId, answer: Answer, members: Collection[ServerId]) -> Answer:
-        """The answer of `server`. If another cluster has taken over its address, the search continues with the other
-        members, unless that has happened to all of them."""
+        """Return `answer`, but replace a refusal from another cluster with NOT_LEADER, so that the search continues.
+
+        The refusal is kept if another cluster has taken over the addresses of all members."""
         if not is_foreign(answer):
             return answer
         if server not in self._foreign:
             self._foreign += (server,)
-        return answer if all(member in self._foreign for member in members) else Answer(AnswerStatus.NOT_LEADER)
+        if all(member in self._foreign for member in members):
+            return answer
+        return Answer(AnswerStatus.NOT_LEADER)
 
     def pause_s(self) -> float:
         """The length of the pause that begins now; after it, servers may be asked again."""

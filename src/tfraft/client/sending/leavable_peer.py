@@ -1,4 +1,4 @@
-"""Lets a client take its requests away from a server that may never answer, as when another has become the leader."""
+"""Lets a client abandon its requests at a server that may never answer, for example after a change of leader."""
 
 import asyncio
 from typing import Protocol, runtime_checkable
@@ -14,7 +14,7 @@ class LeavablePeer(PeerConnection, Protocol):
     """A connection whose requests can be ended early."""
 
     def leave(self) -> None:
-        """End the open requests that can be sent to another server, with TIMEOUT."""
+        """End all open requests that can be sent to another server. They get the answer TIMEOUT."""
 
 
 def leavable(peer: PeerConnection) -> LeavablePeer:
@@ -43,8 +43,9 @@ class _CancellingPeer:
 
     def leave(self) -> None:
         for attempt, request in self._open.items():
-            if attempt.when() is None and may_retry(request):
-                attempt.reschedule(0)
+            is_ending = attempt.when() is not None
+            if not is_ending and may_retry(request):
+                attempt.reschedule(0)  # The timeout expires now.
 
     async def close(self) -> None:
         await self._peer.close()

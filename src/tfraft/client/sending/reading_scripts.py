@@ -1,4 +1,4 @@
-"""Tries calls of scripts as queries, so that those that cannot write take no entry (see `store/reading_scripts.py`)."""
+"""Tries script calls as queries, so that read-only scripts need no log entry (see `store/reading_scripts.py`)."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from itertools import takewhile
@@ -13,7 +13,7 @@ MAX_REMEMBERED: Final = 4096
 
 
 def is_refused_write(reply: Result) -> bool:
-    """Whether this is the reply to a query that has to be a write."""
+    """Whether the server refused a query because it would write."""
     return isinstance(reply, bytes) and reply.startswith(b"-") and reply.endswith(b" a query may only read\r\n")
 
 
@@ -25,17 +25,20 @@ class ReadingScripts:
         self._writing: set[tuple[bytes, ...]] = set()
 
     async def try_as_queries(self, commands: Sequence[EncodedCommand], deadline: Deadline) -> list[Result]:
-        """The results of the writes at the start of `commands` that turn out to be reads. The others have no effect."""
-        tried = list(takewhile(lambda command: command.scripts and command.scripts not in self._writing, commands))
+        """Send the leading script calls of `commands` as queries. Returns the results up to the first one that writes.
+
+        The remaining commands have had no effect, and must be sent as writes."""
+        tried = list(takewhile(self._may_be_read, commands))
         if not tried:
             return []
         results = await self._query_all([command.encoded for command in tried], deadline)
         if len(self._writing) >= MAX_REMEMBERED:
             self._writing.clear()
-        # An EVAL that cannot write is refused only until its script is stored.
-        self._writing.update(
-            command.scripts
-            for command, result in zip(tried, results, strict=True)
-            if is_refused_write(result) and any(command.scripts)
-        )
+        for command, result in zip(tried, results, strict=True):
+            # An EVAL has an empty name, and is not remembered: it is refused only until its script is stored.
+            if is_refused_write(result) and any(command.scripts):
+                self._writing.add(command.scripts)
         return list(takewhile(lambda result: not is_refused_write(result), results))
+
+    def _may_be_read(self, command: EncodedCommand) -> bool:
+        return bool(command.scripts) and command.scripts not in self._writing

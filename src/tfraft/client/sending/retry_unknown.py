@@ -1,7 +1,8 @@
-"""Implements the `retry` of errors, which returns the same as the call that raised the error.
+"""Implements `error.retry()`, which continues the call that raised the error and returns that call's result.
 
-The layer that owns the writes of a call continues with them (`Retries`). Each layer above wraps that in the same way as
-the first attempt: in the conversion of the answer, and without asyncio in the wait for the result.
+The layer that owns the writes of a call attaches a function that sends them again (`Retries`). Each layer above wraps
+this function as it wrapped the first attempt: `convert_reply` converts the reply, and `run_blocking` waits for it in a
+program without asyncio.
 """
 
 import asyncio
@@ -24,7 +25,7 @@ Resume: TypeAlias = Callable[[float], Awaitable[Any]]
 
 
 class Retries:
-    """The retries of one call, whose timeout was `timeout_s`. They take turns, since they share its writes."""
+    """The retries of one call, whose timeout was `timeout_s`. They run one at a time, since they share its writes."""
 
     def __init__(self, timeout_s: float, is_closed: Callable[[], bool]) -> None:
         self._timeout_s = timeout_s
@@ -49,9 +50,11 @@ class Retries:
         except TimeoutError:
             raise self.offer(OutcomeUnknown("another retry of this call has no answer yet"), resume) from None
         try:
-            return await resume(max(0.0, deadline.left_s) if has_to_wait else deadline.timeout_s)
-        except TfRaftError as later:
-            if self._is_closed() or (isinstance(later, OutcomeUnknown) and not later.can_retry):
+            left_s = max(0.0, deadline.left_s) if has_to_wait else deadline.timeout_s
+            return await resume(left_s)
+        except TfRaftError as new_error:
+            is_final = isinstance(new_error, OutcomeUnknown) and not new_error.can_retry
+            if self._is_closed() or is_final:
                 error.again = None
             raise
         finally:
@@ -70,7 +73,7 @@ async def convert_reply(reply: Awaitable[A], read: Callable[[A], T], timeout_s: 
 
 @contextmanager
 def without_retry() -> Iterator[None]:
-    """For a step of a larger call: a `retry` of its error would finish only that step, and look like a success."""
+    """Remove `retry` from errors in one step of a larger call. It would finish only that step, but look successful."""
     try:
         yield
     except TfRaftError as error:
@@ -88,7 +91,7 @@ def run_blocking(background: BackgroundLoop, work: Callable[[], Coroutine[Any, A
 
 
 def block_retry(error: TfRaftError, background: BackgroundLoop) -> None:
-    """Run retries on the background loop, and wait for them."""
+    """Make `error.retry` a blocking call, which runs on the background loop."""
     if error.again is not None:
         error.again = partial(_retry_blocking, background, error.again)
 

@@ -1,12 +1,12 @@
 """Router: sends each request to the leader, and follows changes of the leader (§6.2).
 
-**Routing.** A request is sent to the server that is believed to be the leader. A server that is not the leader names
-the one it knows. If no leader is known, the servers are asked in turn, with growing pauses (`leader_search.py`). Reads
-that any server may answer are distributed over all servers.
+**Routing.** A request is sent to the presumed leader. A server that is not the leader answers with a `leader_hint`.
+If no leader is known, the servers are asked in turn, with growing pauses (`leader_search.py`). Reads that any server
+may answer are distributed over all servers.
 
 **Slow servers.** An attempt that may wait behind scripts stays open while other servers are asked (`attempts.py`).
-Each copy of a read is executed, however long that takes. So a read stays with a leader that was announced (`believe`)
-until another one is, and no server gets a third copy of a read that it has not answered.
+A server executes every copy of a read, however long that takes, so needless copies are avoided: a read stays with the
+announced leader (`believe`) until another one is announced, and no server gets a third copy of an unanswered read.
 """
 
 import asyncio
@@ -52,14 +52,14 @@ from tfraft.core.requests import (
 )
 from tfraft.ports import PeerConnection, PeerFactory
 
-_PLAIN: Final = (ClientQuery, ClientRequest)
+_SINGLE_CALLS: Final = (ClientQuery, ClientRequest)
 _OK: Final = AnswerStatus.OK
 """Looking up a member of an enum is slow."""
 
 
 @dataclass(slots=True)
-class _Asking:
-    """A request on its way through the servers of the cluster `cluster_id`."""
+class _PendingRequest:
+    """The state of a request while it is being sent to the servers of the cluster `cluster_id`."""
 
     request: NodeRequest
     deadline: Deadline
@@ -68,9 +68,11 @@ class _Asking:
     """Whether it must not be sent to a cluster that replaces this one."""
     revise: Revise | None
     may_repeat: bool
+    """Whether it may be sent again after an attempt without an answer."""
     attempts: OpenAttempts | None
-    """None if each attempt is given up before the next one."""
-    states_timeout: bool
+    """None if each attempt is given up before the next one. Otherwise it is truthy while an attempt is open."""
+    includes_timeout: bool
+    """Whether each attempt includes the remaining timeout."""
     preferred: ServerId | None
     """The server to ask first, for a read that any server may answer."""
     search: LeaderSearch
@@ -81,11 +83,15 @@ class _Asking:
         request = self.request
         if self.revise is not None and isinstance(request, ClientRequest):
             request = replace(request, command=self.revise())
-        return with_timeout(request, left_s) if self.attempts is not None and self.states_timeout else request
+        if self.attempts is not None and self.includes_timeout:
+            return with_timeout(request, left_s)
+        return request
 
     @property
     def maybe_executed(self) -> bool:
-        return self.has_timed_out or (bool(self.attempts) and not is_read(self.request))
+        if self.has_timed_out:
+            return True
+        return bool(self.attempts) and not is_read(self.request)
 
 
 def _is_progress(answer: Answer) -> bool:
@@ -93,7 +99,7 @@ def _is_progress(answer: Answer) -> bool:
 
 
 class Router:
-    """The part of `ClusterClient` that knows the servers and their leader."""
+    """The base class of `ClusterClient`. It tracks the servers, their connections and their leader."""
 
     def __init__(
         self, connect: PeerFactory, members: Mapping[ServerId, str], reachability: Callable[[], str] | None
@@ -104,10 +110,14 @@ class Router:
         self._leader: ServerId | None = None
         self._leader_address = ""
         self._announced: ServerId | None = None
+        """The leader that was last passed to `believe`. In contrast, `_leader` also follows the hints in answers."""
         self._leader_found = asyncio.Event()
         self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
+        """The address of each server, and the connection to it."""
         self._retired: list[PeerConnection] = []
+        """Connections that get no new requests, and are closed with the client."""
         self._pausing = 0
+        """The number of requests that are pausing until a leader is found."""
         self._rotation = ReadRotation()
         self._closed = False
         self.cluster_id = ""
@@ -148,14 +158,14 @@ class Router:
         outcome."""
         if self._leader == server:
             self._leader = None
-        _, peer = self._peers.pop(server, ("", None))
-        if peer is not None:
+        if server in self._peers:
+            _, peer = self._peers.pop(server)
             self._retired.append(peer)
 
     async def _ask_all(
         self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str | None, revise: Revise | None = None
     ) -> list[RequestOutcome]:
-        """Send `requests` together, and again in order while they have no definite answer. Returns their outcomes."""
+        """Send `requests` as one batch, then repeat those without a definite answer. Returns their outcomes."""
         outcomes = [RequestOutcome()] * len(requests)
         remaining = list(range(len(requests)))
         while remaining:
@@ -169,12 +179,12 @@ class Router:
             has_progress = any(map(_is_progress, own_answers(combined, answer)))
             if has_progress:
                 deadline.note_progress()
-            remaining = [
-                position
-                for position in remaining
-                if outcomes[position].answer.status not in DEFINITE
-                or (has_progress and may_try_again(outcomes[position].answer, deadline))
-            ]
+            unfinished = []
+            for position in remaining:
+                own = outcomes[position].answer
+                if own.status not in DEFINITE or (has_progress and may_try_again(own, deadline)):
+                    unfinished.append(position)
+            remaining = unfinished
         return outcomes
 
     async def _ask(
@@ -185,125 +195,145 @@ class Router:
         revise: Revise | None = None,
         is_idempotent: bool = False,
     ) -> tuple[Answer, bool]:
-        """The answer, and whether an earlier attempt of the same request may have been executed.
+        """Send `request`. Returns the answer, and whether an earlier attempt may have been executed.
 
-        With `cluster_id`, the request is sent to no other cluster. One that `is_idempotent` states no timeout."""
-        asking = _Asking(
+        With `cluster_id`, the request is sent to no other cluster. With `is_idempotent`, it may always be repeated,
+        and includes no timeout."""
+        is_bound = cluster_id is not None
+        if cluster_id is None:
+            cluster_id = self.cluster_id
+        attempts = OpenAttempts() if may_queue(request) else None
+        preferred = self._rotation.next(self._members) if answered_anywhere(request) else None
+        pending = _PendingRequest(
             request,
             deadline,
-            cluster_id=self.cluster_id if cluster_id is None else cluster_id,
-            is_bound=cluster_id is not None,
+            cluster_id=cluster_id,
+            is_bound=is_bound,
             revise=revise,
             may_repeat=is_idempotent or may_retry(request),
-            attempts=OpenAttempts() if may_queue(request) else None,
-            states_timeout=not is_idempotent,
-            preferred=self._rotation.next(self._members) if answered_anywhere(request) else None,
+            attempts=attempts,
+            includes_timeout=not is_idempotent,
+            preferred=preferred,
             search=LeaderSearch(),
         )
         leader = self._leader
         left_s = deadline.left_s
-        is_usual = leader is not None and asking.preferred is None and asking.cluster_id == self.cluster_id
-        if asking.attempts is None or not is_usual or self._closed or not self._may_move_on(asking, leader, left_s):
-            return await self._search(asking, None)
-        server = asking.search.next(leader, self._members)
+        goes_to_known_leader = leader is not None and preferred is None and cluster_id == self.cluster_id
+        if attempts is None or not goes_to_known_leader:
+            return await self._search(pending, None)
+        if self._closed or not self._may_try_others(pending, leader, left_s):
+            return await self._search(pending, None)
+        # The usual case of a write: the first attempt is made here, without a task.
+        server = pending.search.next(leader, self._members)
         assert server is not None, "a known leader is asked first"
-        attempt = self._peer(server).request(asking.next_request(left_s), left_s)
-        return await asking.attempts.begin(server, attempt, left_s / 2, partial(self._search, asking))
+        attempt = self._peer(server).request(pending.next_request(left_s), left_s)
+        return await attempts.begin(server, attempt, left_s / 2, partial(self._search, pending))
 
-    async def _search(self, asking: _Asking, reply: Reply | None) -> tuple[Answer, bool]:
-        """The result of `_ask`, given the reply to the first attempt, if there has been one."""
+    async def _search(self, pending: _PendingRequest, reply: Reply | None) -> tuple[Answer, bool]:
+        """Ask servers until there is a result for `_ask`. `reply` is that of the first attempt, if one was made."""
         answer = NO_ANSWER
         try:
             while True:
                 if reply is not None:
                     server, answer = reply
-                    if answer.status is _OK and server == self._leader and type(asking.request) in _PLAIN:
-                        return answer, asking.has_timed_out  # There is nothing to learn from it.
-                    answer = await self._learn_from(asking, server, answer)
+                    if answer.status is _OK and server == self._leader and type(pending.request) in _SINGLE_CALLS:
+                        return answer, pending.has_timed_out  # Shortcut: `_process_answer` would change nothing.
+                    answer = await self._process_answer(pending, server, answer)
                     if answer.status in DEFINITE:
-                        return answer, asking.maybe_executed
-                has_time = asking.deadline.left_s > 0 or bool(asking.attempts)
-                if self._closed or not has_time or (asking.has_timed_out and not asking.may_repeat):
-                    return self._without_result(answer, asking), asking.maybe_executed
-                if asking.cluster_id != self.cluster_id:
-                    if asking.is_bound:
-                        return REPLACED, asking.maybe_executed
-                    self._start_again(asking)
-                reply = await self._next_reply(asking)
+                        return answer, pending.maybe_executed
+                if self._must_give_up(pending):
+                    return self._without_result(answer, pending), pending.maybe_executed
+                if pending.cluster_id != self.cluster_id:
+                    if pending.is_bound:
+                        return REPLACED, pending.maybe_executed
+                    self._start_again(pending)
+                reply = await self._next_reply(pending)
         finally:
-            if asking.attempts:
-                asking.attempts.cancel()
+            if pending.attempts:
+                pending.attempts.cancel()
 
-    def _may_move_on(self, asking: _Asking, server: ServerId | None, left_s: float) -> bool:
+    def _must_give_up(self, pending: _PendingRequest) -> bool:
+        if self._closed:
+            return True
+        if pending.has_timed_out and not pending.may_repeat:
+            return True
+        has_time = pending.deadline.left_s > 0
+        return not has_time and not pending.attempts
+
+    def _may_try_others(self, pending: _PendingRequest, server: ServerId | None, left_s: float) -> bool:
         """Whether other servers are asked when `server` has not answered after half of the time that is left."""
-        return asking.may_repeat and left_s > 2 * MIN_ATTEMPT_S and not self._stays_at(server, asking.request)
+        return pending.may_repeat and left_s > 2 * MIN_ATTEMPT_S and not self._stays_at(server, pending.request)
 
-    def _start_again(self, asking: _Asking) -> None:
+    def _start_again(self, pending: _PendingRequest) -> None:
         """Continue in the cluster that has replaced the earlier one."""
-        asking.cluster_id = self.cluster_id
-        asking.search = LeaderSearch()
-        asking.preferred = None
-        if asking.attempts:
-            asking.attempts.cancel()
-            asking.attempts = OpenAttempts()
+        pending.cluster_id = self.cluster_id
+        pending.search = LeaderSearch()
+        pending.preferred = None
+        if pending.attempts:
+            pending.attempts.cancel()
+            pending.attempts = OpenAttempts()
 
-    async def _next_reply(self, asking: _Asking) -> Reply | None:
+    async def _next_reply(self, pending: _PendingRequest) -> Reply | None:
         """Ask the next server, or pause. Returns the next answer, if there is one, with its server."""
-        attempts = asking.attempts
-        left_s = asking.deadline.left_s
+        attempts = pending.attempts
+        left_s = pending.deadline.left_s
         if left_s <= 0:  # The open attempts end now.
             return await attempts.next_answer() if attempts else None
-        server = asking.search.next(asking.preferred or self._leader, self._members)
+        server = pending.search.next(pending.preferred or self._leader, self._members)
         if server is None:
             # The request that finds the leader wakes the others, so only a few need to ask often.
-            pause_s = min(asking.search.pause_s() * (1 + self._pausing), MAX_PAUSE_S, left_s)
+            pause_s = min(pending.search.pause_s() * (1 + self._pausing), MAX_PAUSE_S, left_s)
             if attempts:
                 return await attempts.next_answer(pause_s)
             await self._pause(pause_s)
             return None
-        request = asking.next_request(left_s)
-        may_move_on = self._may_move_on(asking, server, left_s)
-        wait_s = left_s / 2 if may_move_on else left_s
+        request = pending.next_request(left_s)
+        may_try_others = self._may_try_others(pending, server, left_s)
+        wait_s = left_s / 2 if may_try_others else left_s
         if attempts is None:
             return server, await self._peer(server).request(request, wait_s)
-        if not may_move_on and not attempts:
+        if not may_try_others and not attempts:
             return server, await self._peer(server).request(request, left_s)
-        known = self.cluster_id, self._announced
-        send = partial(self._request_unless_outdated, known, server, request, left_s)
+        expected = (self.cluster_id, self._announced)
+        send = partial(self._request_unless_outdated, expected, server, request, left_s)
         return await attempts.ask(server, request, send, wait_s)
 
-    async def _learn_from(self, asking: _Asking, server: ServerId, answer: Answer) -> Answer:
-        """Note what the answer of `server` says about the leader and the request. Returns the answer that decides."""
-        request = asking.request
-        answer = asking.search.without_foreign_refusal(server, answer, self._members)
-        if asking.attempts:
-            answer = await asking.attempts.with_other_answers(request, answer)
+    async def _process_answer(self, pending: _PendingRequest, server: ServerId, answer: Answer) -> Answer:
+        """Update the presumed leader and the state of the request from an answer. Returns the effective answer."""
+        request = pending.request
+        answer = pending.search.without_foreign_refusal(server, answer, self._members)
+        if pending.attempts:
+            answer = await pending.attempts.with_other_answers(request, answer)
         answer = combined_answer(request, answer)
-        if server == asking.preferred and answer.status not in DEFINITE:
+        if server == pending.preferred and answer.status not in DEFINITE:
             self._rotation.avoid(server)
-        asking.preferred = None
+        pending.preferred = None
         self._update_leader(server, answer, request)
         if answer.status is AnswerStatus.TIMEOUT and answer is not STILL_OPEN:
             if is_read(request):
-                asking.search.count_unanswered(server)
+                pending.search.count_unanswered(server)
             else:
-                asking.has_timed_out = True
+                pending.has_timed_out = True
         return answer
 
-    def _without_result(self, last: Answer, asking: _Asking) -> Answer:
-        """The answer to a request that is given up."""
-        deadline = asking.deadline
-        if asking.maybe_executed and not self._closed and (last.reason or deadline.left_s > 0):
+    def _without_result(self, last: Answer, pending: _PendingRequest) -> Answer:
+        """The answer to a request that is given up. `last` is the answer to its last attempt."""
+        deadline = pending.deadline
+        if not pending.maybe_executed:
+            return Answer(last.status, reason=self._timeout_reason(deadline))
+        has_other_cause = bool(last.reason) or deadline.left_s > 0
+        if has_other_cause and not self._closed:
             reason = last.reason or "the connection to the leader was lost before it answered"
             return replace(last, status=AnswerStatus.TIMEOUT, reason=reason)
-        status = AnswerStatus.TIMEOUT if asking.maybe_executed else last.status
-        return Answer(status, reason=self._timeout_reason(deadline))
+        return Answer(AnswerStatus.TIMEOUT, reason=self._timeout_reason(deadline))
 
     async def _request_unless_outdated(
-        self, known: tuple[str, ServerId | None], server: ServerId, request: NodeRequest, timeout_s: float
+        self, expected: tuple[str, ServerId | None], server: ServerId, request: NodeRequest, timeout_s: float
     ) -> Answer:
-        """This runs in a new task. The client may have learned of another cluster or leader before it has started."""
-        if known != (self.cluster_id, self._announced) or self._closed:
+        """Send `request`, unless the cluster id and the announced leader are no longer the `expected` ones.
+
+        This runs in a new task, so they may have changed before it starts."""
+        if expected != (self.cluster_id, self._announced) or self._closed:
             return NO_ANSWER
         return await self._peer(server).request(request, timeout_s)
 
@@ -330,10 +360,10 @@ class Router:
         return f"no answer in {deadline.timeout_s:g} s: {self._reachability()}"
 
     def _update_leader(self, server: ServerId, answer: Answer, request: NodeRequest) -> None:
-        """Update the leader from an answer: the server itself, if it did what only a leader can do, or the one it
-        names."""
+        """Update the presumed leader: the hint in the answer, or `server` if it did what only a leader can do."""
         hint = answer.leader_hint
-        if hint != server and (hint in self._members or (hint and answer.leader_address)):
+        has_address = hint in self._members or bool(hint and answer.leader_address)
+        if hint != server and has_address:
             # This is only a hint: followers name a leader that has failed until one of them becomes a candidate.
             self._leader = hint
             self._leader_address = answer.leader_address

@@ -1,11 +1,11 @@
 """ClusterClient: the writes and reads of a client. `router.py` takes each request to the leader.
 
 **Retries.** Every write is sent in a session (`session_writes.py`), so that it is executed only once even if it is sent
-repeatedly (§6.3). `retry.py` says what happens after each kind of answer.
+repeatedly (§6.3). `client/retry.py` decides what happens after each kind of answer.
 
-**Another cluster.** After `follow`, no request of an earlier session is sent: a restored cluster may have given its
-number to another client, and may have forgotten what it executed. Such requests end as with SESSION_EXPIRED. A write
-that depends on what the old cluster said has a `Guard`, which refuses to send it in a new session.
+**Another cluster.** After `follow`, no request of an earlier session is sent: a restored cluster may have given the
+session's id to another client, and may have lost its record of executed requests. Such requests end as with
+SESSION_EXPIRED. A write that depends on a reply of the old cluster has a `Guard`, which keeps it out of a new session.
 """
 
 import asyncio
@@ -24,9 +24,7 @@ from tfraft.client.retry import (
     result_of_read,
     result_or_raise,
 )
-from tfraft.client.sending.attempts import (
-    runs_script,
-)
+from tfraft.client.sending.attempts import runs_script
 from tfraft.client.sending.combined_writes import send_batch
 from tfraft.client.sending.combining import Batch, Combiner, Outcomes
 from tfraft.client.sending.leader_search import Deadline, is_foreign
@@ -58,12 +56,16 @@ LAST_WRITES_S: Final = 1.0
 CLEAN_UP_S: Final = 4.0
 CLEAN_UP_PAUSE_S: Final = 0.2
 """The timeout of each attempt of `clean_up`, and the pause after it."""
-_OK, _LINEARIZABLE, _STALE = AnswerStatus.OK, Consistency.LINEARIZABLE, Consistency.STALE
+_OK: Final = AnswerStatus.OK
+_LINEARIZABLE: Final = Consistency.LINEARIZABLE
+_STALE: Final = Consistency.STALE
 """Looking up a member of an enum is slow."""
+_CLEANED_UP: Final = frozenset(DEFINITE) - {AnswerStatus.OVERLOADED}
+"""The statuses after which `clean_up` does not send its command again."""
 
 
 def _as_bytes(what: str, value: object) -> bytes:
-    """Anything else would fail in the network or on the leader, and look like a timeout."""
+    """Convert `value`, or raise TypeError. Another type would fail in transit, and look like a timeout."""
     if not isinstance(value, bytes | bytearray | memoryview):
         raise TypeError(f"{what} must be bytes, not {type(value).__name__}")
     return bytes(value)
@@ -83,7 +85,13 @@ class ClusterClient(Router):
         self.random: Random = SystemRandom()
         """The simulator replaces these two. The clock also runs while the machine sleeps."""
         self._lanes = SessionLanes(self._register, lambda: self.clock())
-        self._sessions = SessionWrites(self._ask, self._ask_all, self._lanes, self._timeout_reason, self.new_retries)
+        self._sessions = SessionWrites(
+            ask=self._ask,
+            ask_all=self._ask_all,
+            lanes=self._lanes,
+            timeout_reason=self._timeout_reason,
+            new_retries=self.new_retries,
+        )
         self._is_closing = False
         self._process_id = os.getpid()
         self._background: set[asyncio.Task[object]] = set()
@@ -92,15 +100,15 @@ class ClusterClient(Router):
         self.on_replaced: dict[Callable[[], None], None] = {}
         """Called at the end of `follow`, in this order."""
         self.former_ids: frozenset[str] = frozenset()
-        """The ids of the clusters that it has left."""
+        """The ids of the clusters that this client used before `follow`."""
         self.lock_queues: dict[tuple[bytes, float], Any] = {}
-        """See `lock_queue.py`."""
+        """See `client/locking/lock_queue.py`."""
         self.conflict_turns: WeakValueDictionary[tuple[object, ...], Any] = WeakValueDictionary()
-        """See `conflicts.py`."""
+        """See `client/conflicts.py`."""
         self.fresh_until = 0.0
-        """Until this time of the event loop, stale reads are linearizable: they could be older than a watch."""
+        """Until this time of the event loop, stale reads are made linearizable: they could be older than a watch."""
         self.has_waiters = False
-        """Whether the cluster is known to let this client wait without polling (see `waiting.py`)."""
+        """Whether the cluster is known to support waiting without polling (see `client/waiting.py`)."""
         self.reading_scripts = ReadingScripts(self.send_reads)
         self._writes = Combiner(self.apply, self._send_batch)
         self._methods = Combiner(self.apply, self._send_batch)
@@ -108,8 +116,7 @@ class ClusterClient(Router):
 
     @property
     def is_of_this_process(self) -> bool:
-        """False in a process that was forked later: the connections and the session of its copy belong to the
-        parent."""
+        """False in a forked child, where the connections and the session still belong to the parent."""
         return self._process_id == os.getpid()
 
     @property
@@ -122,7 +129,8 @@ class ClusterClient(Router):
         self.former_ids = (self.former_ids | {self.cluster_id}) - {cluster_id}
         self.cluster_id = cluster_id
         self._lanes.clear()
-        self._leader = self._announced = None
+        self._leader = None
+        self._announced = None
         self.has_waiters = False
         for server, (_, peer) in list(self._peers.items()):
             peer.leave()
@@ -149,10 +157,12 @@ class ClusterClient(Router):
     def write(
         self, command: EncodedCommand, timeout_s: float, guard: Guard | None = None
     ) -> Coroutine[Any, Any, bytes]:
-        """Like `apply`, for a command of the store, which may be combined with concurrent ones. Scripts that cannot
-        write take no entry."""
+        """Like `apply`, for a command of the store. It may be combined with concurrent writes.
+
+        A script that cannot write is sent as a query, and needs no log entry."""
         if command.can_combine and guard is None:
-            return (self._methods if command.is_method else self._writes).call(command.encoded, timeout_s)
+            combiner = self._methods if command.is_method else self._writes
+            return combiner.call(command.encoded, timeout_s)
         return self._write_alone(command, timeout_s, guard)
 
     def _send_batch(self, batch: Batch) -> Coroutine[Any, Any, Outcomes]:
@@ -172,7 +182,7 @@ class ClusterClient(Router):
         return result_or_raise(results[0])
 
     async def _let_batches_pass(self) -> None:
-        """Return when the calls so far have been sent, and before later ones are."""
+        """Let the collected batches be sent first, so that writes stay in the order of their calls."""
         if self._writes.unsent or self._methods.unsent:
             self._writes.close_batch()
             self._methods.close_batch()
@@ -184,8 +194,8 @@ class ClusterClient(Router):
         """Replicate `command`, execute it exactly once, and return the response of the state machine.
 
         Raises `Refused` or `Unavailable` if it was not executed and never will be, `OutcomeUnknown` if it may be.
-        `guard` is called before it is first sent in a session, and may raise an error instead. With `revise`, each
-        attempt sends its result instead of `command`."""
+        `guard` is called before the command is first sent in a session, and can prevent that by raising an error.
+        With `revise`, each attempt sends the result of `revise()` instead of `command`."""
         self._check_process()
         if type(command) is not bytes:
             command = _as_bytes("a command", command)
@@ -201,7 +211,7 @@ class ClusterClient(Router):
         return await self._sessions.results(writes, Deadline(timeout_s))
 
     async def send_writes(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool = False) -> None:
-        """Send `writes` in order, until all are settled or one has an unknown outcome; with `is_retry`, continue."""
+        """Send `writes` in order, until all are settled or one has an unknown outcome. `is_retry` continues a call."""
         self._check_process()
         await self._let_batches_pass()
         await self._sessions.send(writes, deadline, is_retry=is_retry)
@@ -215,18 +225,20 @@ class ClusterClient(Router):
     ) -> asyncio.Task[object] | None:
         """Like `apply`, in a task that raises no errors; None if nothing can be sent. `close` waits for it briefly.
 
-        A function is called for the command when the task starts."""
+        If `command` is a function, it is called when the task starts, and returns the command."""
 
         async def write() -> object:
-            return await self.apply_all([command() if callable(command) else command], timeout_s)
+            encoded = command() if callable(command) else command
+            return await self.apply_all([encoded], timeout_s)
 
         return self._in_background(write)
 
     def clean_up(self, command: bytes | Callable[[], Awaitable[bytes]], after: Write | None = None) -> None:
-        """Send a command that may be executed repeatedly, until it has been or the client is closed. Does not wait.
+        """Send an idempotent command in the background, until it has been executed or the client is closed.
 
         It needs no session, so it reaches even a frozen server at once. The write `after` is executed before it, or
-        never: the command is also sent under the number of that write. A function is awaited for the command."""
+        never: the command is also sent under the sequence number of that write. If `command` is a function, it is
+        awaited, and returns the command."""
 
         async def send() -> None:
             encoded = await command() if callable(command) else command
@@ -236,8 +248,8 @@ class ClusterClient(Router):
                     requests.insert(0, replace(after.request, command=encoded))
                 batch = ClientBatch(tuple(requests))
                 answer, _ = await self._ask(batch, Deadline(CLEAN_UP_S), self.cluster_id, is_idempotent=True)
-                statuses = {one.status for one in own_answers(batch, answer)}
-                is_done = answer.status is _OK and statuses <= set(DEFINITE) - {AnswerStatus.OVERLOADED}
+                statuses = {own.status for own in own_answers(batch, answer)}
+                is_done = answer.status is _OK and statuses <= _CLEANED_UP
                 if is_done or answer.reason.startswith(REQUIRES_ROLE):
                     return
                 await asyncio.sleep(CLEAN_UP_PAUSE_S)
@@ -259,7 +271,8 @@ class ClusterClient(Router):
         `make` also serves as its guard.
 
         The store keeps the response until `keep` has returned, or as long as the session exists if `keep` fails."""
-        await self.send_writes([write := Write(b"", make=make)], deadline)
+        write = Write(b"", make=make)
+        await self.send_writes([write], deadline)
         return await write.hand_over(keep)
 
     async def response_to(self, client_id: int, sequence_num: int, command: bytes, deadline: Deadline) -> bytes | None:
@@ -267,9 +280,8 @@ class ClusterClient(Router):
 
         If the request was never executed, `command` is executed instead. Raises `OutcomeUnknown` if there is no
         answer."""
-        (outcome,) = await self._ask_all(
-            [ClientRequest(command, client_id, sequence_num, 0)], deadline, self.cluster_id
-        )
+        request = ClientRequest(command, client_id, sequence_num, lowest_unanswered=0)
+        (outcome,) = await self._ask_all([request], deadline, self.cluster_id)
         match outcome.answer.status:
             case AnswerStatus.OK:
                 return outcome.answer.response
@@ -296,9 +308,10 @@ class ClusterClient(Router):
         request = ClientQuery(query, consistency, max_staleness_s)
         deadline = Deadline(timeout_s)
         leader = self._leader
-        # The usual case of `_ask`, whose other cases would add a tenth to the cost of a call.
-        is_usual = leader == self._announced and consistency is _LINEARIZABLE and timeout_s > 0 and not self._closed
-        if is_usual and leader is not None and not runs_script(query):
+        # Shortcut for the usual read. The general code of `_ask` would add a tenth to the cost of a call.
+        can_send = timeout_s > 0 and not self._closed
+        is_for_announced_leader = consistency is _LINEARIZABLE and leader == self._announced
+        if can_send and is_for_announced_leader and leader is not None and not runs_script(query):
             answer = await self._peer(leader).request(request, timeout_s)
             if answer.status is _OK:
                 return answer.response
@@ -331,14 +344,16 @@ class ClusterClient(Router):
         if consistency is _STALE and asyncio.get_running_loop().time() < self.fresh_until:
             consistency = _LINEARIZABLE
         requests = [ClientQuery(query, consistency, max_staleness_s) for query in queries]
-        return [outcome.result_of_read() for outcome in await self._ask_all(requests, deadline, None)]
+        outcomes = await self._ask_all(requests, deadline, cluster_id=None)
+        return [outcome.result_of_read() for outcome in outcomes]
 
     async def ask(self, request: NodeRequest, timeout_s: float) -> Answer:
         """The leader's answer. After a timeout, NOT_LEADER if nothing was executed, otherwise TIMEOUT.
 
         Every answer except OK has a reason. If the task is cancelled, the request may still take effect."""
         self._check_process()
-        return (await self._ask(request, Deadline(timeout_s)))[0]
+        answer, _ = await self._ask(request, Deadline(timeout_s))
+        return answer
 
     async def _register(self, deadline: Deadline) -> ClientSession | None:
         """Open a session; None if the cluster was replaced meanwhile.
@@ -348,7 +363,8 @@ class ClusterClient(Router):
         answer, _ = await self._ask(RegisterClient(), deadline, cluster_id)
         if cluster_id != self.cluster_id:
             return None
-        return ClientSession(int(result_or_raise(result_of_read(answer))), cluster_id)
+        client_id = int(result_or_raise(result_of_read(answer)))
+        return ClientSession(client_id, cluster_id)
 
     def _check_process(self) -> None:
         """Raise `Unavailable` in a forked child: the server would mistake it for its parent."""
@@ -377,7 +393,7 @@ class ClusterClient(Router):
         self._closed = True
         for task in self._background:
             task.cancel()
-        peers = [*self._retired, *(peer for _, peer in self._peers.values())]
+        peers = self._retired + [peer for _, peer in self._peers.values()]
         self._retired = []
         self._peers = {}
         for peer in peers:

@@ -11,12 +11,12 @@ from tfraft.core.requests import ClientRequest
 MAX_UNANSWERED: Final = 1000
 """Maximum distance to the lowest unanswered request. The store keeps the responses to a few more requests than this."""
 IDLE_S: Final = 1800.0
-"""A session that was unused for this long, half of its default lifetime, is replaced before the next write. If that
-write met a change of leaders and then found its session expired, its outcome would be unknown."""
+"""A session that was unused for this long, half of its default lifetime, is replaced before the next write. Otherwise
+a write that is repeated after a change of leader could find its session expired, and its outcome would be unknown."""
 PAUSED_S: Final = 0.5
 POLLS_AFTER_PAUSE: Final = 8
-"""The same would happen if the write were sent on a connection that has ended while the event loop did not run. So
-after a pause, the loop first gets this many iterations to read what has arrived."""
+"""After `PAUSED_S` without writes, the event loop first runs this many iterations to read what has arrived. A write on
+a connection that ended while the loop was not running would have to be repeated, with the same risk as for `IDLE_S`."""
 
 
 class ClientSession:
@@ -30,7 +30,7 @@ class ClientSession:
         """The highest `lowest_unanswered` of any request so far."""
         self.used_at = 0.0
         self.is_retired = False
-        """Whether it takes no new requests. It then acknowledges nothing more, so the store keeps what it has."""
+        """Whether it takes no new requests. It then acknowledges no more responses, so the store keeps them."""
         # Numbers only grow, so the first key is the lowest. A plain dict takes more and more time to find its first
         # key, because it has to skip the places of deleted ones.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
@@ -39,15 +39,20 @@ class ClientSession:
         """Whether `count` further requests can be sent without waiting for the lowest unanswered one."""
         if self.is_retired:
             return False
-        return not self._unanswered or self.next_number - 1 + count - next(iter(self._unanswered)) <= MAX_UNANSWERED
+        if not self._unanswered:
+            return True
+        last_number = self.next_number - 1 + count
+        lowest_unanswered = next(iter(self._unanswered))
+        return last_number - lowest_unanswered <= MAX_UNANSWERED
 
     def begin(self, command: bytes, in_order: bool = False) -> ClientRequest:
         """The request for `command`. It may be sent repeatedly until `end`."""
         number = self.next_number
         self.next_number += 1
         self._unanswered[number] = None
-        lowest = self.acknowledged_below = next(iter(self._unanswered))
-        return ClientRequest(command, self.client_id, number, lowest, in_order)
+        lowest_unanswered = next(iter(self._unanswered))
+        self.acknowledged_below = lowest_unanswered
+        return ClientRequest(command, self.client_id, number, lowest_unanswered, in_order)
 
     def end(self, request: ClientRequest) -> None:
         """Let the store forget the response to `request`."""
@@ -55,7 +60,8 @@ class ClientSession:
 
     def reserve(self, request: ClientRequest) -> None:
         """Keep the response to `request` as long as the session exists, unless the request has ended."""
-        self.is_retired |= request.sequence_num in self._unanswered
+        if request.sequence_num in self._unanswered:
+            self.is_retired = True
 
 
 class SessionLanes:
@@ -96,6 +102,9 @@ class SessionLanes:
                     for _ in range(POLLS_AFTER_PAUSE):
                         await asyncio.sleep(0)
                     session.used_at = self._clock()
-                elif (session := await self._register(deadline)) is not None:
-                    self._sessions[lane], session.used_at = session, self._clock()
+                else:
+                    session = await self._register(deadline)
+                    if session is not None:
+                        session.used_at = self._clock()
+                        self._sessions[lane] = session
             return session

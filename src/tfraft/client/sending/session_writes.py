@@ -1,18 +1,17 @@
-"""The write loop of the Python client: sends a list of writes in order, and has each executed once (§6.3).
+"""The write loop of the Python client: sends a list of writes in order, so that each is executed once (§6.3).
 
-Every write takes this way, and a lone one is a list of one. Each round sends the open writes again, or if there are
-none, gives numbers to waiting ones (see `write.py`). A retry calls the loop again with the same writes.
+Every write goes through this loop; a single write is a list of one. Each round sends the open writes again. If there
+are none, it gives sequence numbers to waiting writes (see `write.py`). A retry runs the loop again on the same writes.
 
 **Full sessions.** A session refuses writes while it stores 1 MiB of responses that are not acknowledged. A refused
 write gets a new number, so that it does not hold up the acknowledgement of later ones. It also moves to the session of
-the next *lane*, so that a stream of large replies cannot starve it. Writes that hold their responses have lanes of
-their own, since they wait for an ordinary write before they acknowledge anything.
+the next *lane*, so that a stream of large replies cannot starve it. Writes that hold their responses have separate
+lanes, since they wait for an ordinary write before they acknowledge anything.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from itertools import takewhile
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 from tfraft.client.retry import RequestOutcome, Result, is_session_full, result_of_write, result_or_raise
 from tfraft.client.sending.large_writes import LARGE_BYTES, LargeWrites
@@ -23,9 +22,17 @@ from tfraft.client.sending.write import Guard, Revise, Write
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientRequest, NodeRequest
 from tfraft.errors import OutcomeUnknown, TfRaftError, Unavailable
 
+
+class _Lane(NamedTuple):
+    """Selects a session: writes with equal lanes share one."""
+
+    holds_response: bool
+    refusals: int
+    """How often in a row a full session has refused the writes; at most `LANES - 1`."""
+
+
 LANES: Final = 3
-_FIRST_LANE: Final = (False, 0)
-"""Whether the writes of a lane hold their responses, and how often in a row they have been refused."""
+_FIRST_LANE: Final = _Lane(holds_response=False, refusals=0)
 _OK: Final = AnswerStatus.OK
 """Looking up a member of an enum is slow."""
 _CANCELLED: Final = RequestOutcome(Answer(AnswerStatus.TIMEOUT, reason="the call was cancelled"))
@@ -54,9 +61,10 @@ class SessionWrites:
         self._large_writes = LargeWrites()
 
     async def apply(self, command: bytes, deadline: Deadline, guard: Guard | None, revise: Revise | None) -> bytes:
-        """See `ClusterClient.apply`. It makes the first attempt itself: the lists of `send` cost a fifth of a call."""
+        """See `ClusterClient.apply`. The first attempt bypasses `send`, whose lists would cost a fifth of a call."""
         write = Write(command, guard, revise)
-        if len(command) < LARGE_BYTES and (session := self._lanes.ready(_FIRST_LANE, 1)) is not None:
+        session = self._lanes.ready(_FIRST_LANE, 1) if len(command) < LARGE_BYTES else None
+        if session is not None:
             request = write.first_request(session, in_order=False)
             try:
                 answer, maybe_executed = await self._ask(request, deadline, session.cluster_id, revise)
@@ -71,7 +79,7 @@ class SessionWrites:
         return result_or_raise(result)
 
     async def results(self, writes: Sequence[Write], deadline: Deadline) -> list[Result]:
-        """Send `writes`, and return their results. The `retry` of an unknown one settles all unknown ones."""
+        """Send `writes`, and return their results. The `retry` of any `OutcomeUnknown` continues all the writes."""
         await self.send(writes, deadline)
         retries = self.new_retries(deadline.timeout_s)
 
@@ -95,36 +103,50 @@ class SessionWrites:
         If any remain unsettled, call this again with `is_retry`. That is also possible after a cancelled retry."""
         error: TfRaftError = Unavailable("it was not sent: an earlier write has no answer")
         try:
-            async with self._large_writes.room(sum(len(write.command) for write in writes), deadline):
+            async with self._large_writes.room(_size_bytes(writes), deadline):
                 await self._send_rounds(writes, deadline, is_retry=is_retry)
         except TimeoutError:
             error = Unavailable(self._timeout_reason(deadline))
         except TfRaftError as failure:
             error = failure
         finally:
-            # A waiting write before an open one is left for the retry, which finds out whether it was overtaken.
-            for write in takewhile(lambda write: not write.is_open, reversed(writes)):
+            # Writes after the last open one have failed. A waiting write before it is left for the retry, which finds
+            # out whether it was overtaken.
+            for write in reversed(writes):
+                if write.is_open:
+                    break
                 if not write.is_settled:
                     write.settle(error)
 
     async def _send_rounds(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool) -> None:
         window = len(writes)
         refusals = 0
-        must_try = is_retry and any(write.is_open for write in writes)
-        while (left := _unsettled(writes)) and (must_try or not any(map(_stops_later_ones, writes))):
-            must_try = False
-            if batch := [write for write in left if write.is_open]:
-                await self._attempt(batch, [write.next_request() for write in batch], deadline, is_retry=is_retry)
+        # A retry starts with writes that have no answer. That must not end it before its first round.
+        starts_retry = is_retry and any(write.is_open for write in writes)
+        while True:
+            unsettled = _unsettled(writes)
+            if not unsettled:
+                return
+            if not starts_retry and any(_stops_later_ones(write) for write in writes):
+                return
+            starts_retry = False
+
+            open_writes = [write for write in unsettled if write.is_open]
+            if open_writes:
+                requests = [write.next_request() for write in open_writes]
+                await self._attempt(open_writes, requests, deadline, is_retry=is_retry)
                 continue
-            batch = left[:window]
+
+            batch = unsettled[:window]
             if is_session_full(batch[0].answer):
-                await self._large_writes.pause(sum(len(write.command) for write in batch), deadline)
-            lane = batch[0].holds_response, min(refusals, LANES - 1)
+                await self._large_writes.pause(_size_bytes(batch), deadline)
+            lane = _Lane(batch[0].holds_response, min(refusals, LANES - 1))
             session = await self._lanes.get(lane, len(batch), deadline)
             requests = [write.first_request(session, in_order=len(batch) > 1) for write in batch]
             await self._attempt(batch, requests, deadline, is_retry=is_retry)
-            # A refused write has been in the log all the same, so only as many are sent next as had room.
-            accepted = sum(not is_session_full(write.answer) for write in batch)
+
+            # Even a refused write takes space in the log, so the next round sends only as many as were accepted.
+            accepted = len([write for write in batch if not is_session_full(write.answer)])
             window = 2 * len(batch) if accepted == len(batch) else max(accepted, 1)
             refusals = 0 if accepted else refusals + 1
 
@@ -144,13 +166,20 @@ class SessionWrites:
             write.take(outcome)
 
 
+def _size_bytes(writes: Sequence[Write]) -> int:
+    return sum(len(write.command) for write in writes)
+
+
 def _unsettled(writes: Sequence[Write]) -> list[Write]:
-    """The writes that are left. A waiting one is refused for good if a later one may have been executed."""
+    """The writes that must still be sent, in order.
+
+    A waiting write is *overtaken* if a later one may have been executed. It is settled here, with its refusal."""
     left: list[Write] = []
     is_overtaken = False
     for write in reversed(writes):
         if write.is_settled:
-            is_overtaken = is_overtaken or isinstance(write.result, bytes | OutcomeUnknown)
+            if isinstance(write.result, bytes | OutcomeUnknown):
+                is_overtaken = True
         elif is_overtaken and not write.is_open:
             write.settle(result_of_write(write.answer))
         else:
@@ -159,7 +188,7 @@ def _unsettled(writes: Sequence[Write]) -> list[Write]:
 
 
 def _stops_later_ones(write: Write) -> bool:
-    """Whether `write` has got no answer, and this call cannot change that."""
+    """Whether later writes must not be sent: `write` has no answer, and this call cannot get one."""
     if write.is_open:
         return not is_session_full(write.answer)
     return write.is_settled and isinstance(write.result, OutcomeUnknown | Unavailable)

@@ -1,14 +1,14 @@
-"""Write: one command on its way through the sessions, with all that is known about its attempts.
+"""Write: one command, and the state of its attempts in the client's sessions.
 
 A write is in one of three states:
 
-* *waiting*: it has no number, and no attempt so far has been executed, or ever will be. It may get a new number.
+* *waiting*: it has no sequence number, and no attempt so far has been executed, or ever will be. It may get a number.
 * *open*: an attempt with its number may have been executed, or may still be. It is only sent with that number.
 * *settled*: it has its final result, and is never sent again.
 
-An open write retires its session, which from then on acknowledges nothing. So its response stays there for a retry. And
-if that session is full after its last acknowledgement, it stays full: no attempt that arrives late can be executed, and
-the write may get a new number.
+An open write retires its session, which from then on acknowledges no responses. So the store keeps the response of the
+write for a retry. If that session is full after its last acknowledgement, it stays full. Then no delayed attempt can be
+executed, and the write may get a new number.
 """
 
 from collections.abc import Awaitable, Callable
@@ -44,8 +44,9 @@ Make: TypeAlias = Callable[[int, int], bytes]
 class Write:
     """A write of `command`.
 
-    With `make`, the command names its own number, so that other clients can ask the session for its response. The
-    session then holds the response until `hand_over` has stored it elsewhere. `command` only gives the size."""
+    With `make`, the command contains its own sequence number, so that other clients can ask the session for its
+    response. The session then holds the response until `hand_over` has stored it elsewhere. In this case `command` is
+    not sent, and only its size is used."""
 
     __slots__ = ("_guard", "_make", "_result", "answer", "command", "is_open", "request", "revise", "session")
 
@@ -66,7 +67,7 @@ class Write:
 
     @property
     def holds_response(self) -> bool:
-        """See `make`."""
+        """Whether the session holds the response until `hand_over`."""
         return self._make is not None
 
     @property
@@ -86,7 +87,8 @@ class Write:
         if self._guard is not None:
             self._guard()
         command = self.command if self._make is None else self._make(session.client_id, session.next_number)
-        self.session, self.request = session, session.begin(command, in_order)
+        self.session = session
+        self.request = session.begin(command, in_order)
         return self.request
 
     def next_request(self) -> ClientRequest:
@@ -96,17 +98,21 @@ class Write:
         return self.request
 
     def take(self, outcome: RequestOutcome) -> None:
-        """Move on to the state that follows from the outcome of `request`."""
+        """Update the state of the write from the outcome of its latest attempt."""
         assert self.request is not None, "an outcome follows a request"
-        answer = self.answer = outcome.answer
+        answer = outcome.answer
+        self.answer = answer
         if answer.status is AnswerStatus.OK:
             self.settle(answer.response)
             return
         is_expired = answer.status is AnswerStatus.SESSION_EXPIRED
         maybe_executed = self.is_open or outcome.maybe_executed
-        self.is_open = verdict_of(answer, maybe_executed, in_order=self.request.in_order) is WriteOutcome.UNKNOWN
-        self.session.is_retired |= is_expired or self.is_open
-        if is_session_full(answer) and self.request.lowest_unanswered == self.session.acknowledged_below:
+        verdict = verdict_of(answer, maybe_executed, in_order=self.request.in_order)
+        self.is_open = verdict is WriteOutcome.UNKNOWN
+        if is_expired or self.is_open:
+            self.session.is_retired = True
+        has_latest_acknowledgement = self.request.lowest_unanswered == self.session.acknowledged_below
+        if is_session_full(answer) and has_latest_acknowledgement:
             self.is_open = False
         if not self.is_open and needs_new_number(answer):
             self.release()
@@ -117,11 +123,14 @@ class Write:
         """Give the write its final result."""
         self._result = result
         self.is_open = False
-        if not (self.holds_response and isinstance(result, bytes)):
+        is_held = self.holds_response and isinstance(result, bytes)
+        if not is_held:
             self.release()
 
     async def hand_over(self, keep: Callable[[bytes], Awaitable[None]]) -> bytes:
-        """The response, after `keep` has stored it; if that fails, the session keeps it. Raises the write's error."""
+        """Store the response with `keep`, and return it. If `keep` fails, the session keeps the response.
+
+        Raises the error of the write, if it has failed."""
         response = result_or_raise(self.result)
         assert self.request is not None, "a response follows a request"
         try:

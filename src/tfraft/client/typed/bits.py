@@ -49,8 +49,10 @@ class BitCommands:
         self, key: Text, encoding: str, offset: int | str, items: Iterable[tuple[str, int | str]] | None = None
     ) -> Request[list[int]]:
         """Read integers from a string: the one with this encoding at this offset, then those in `items`."""
-        wanted = [(encoding, offset), *(items or ())]
-        return Request(["BITFIELD_RO", key, *(word for one in wanted for word in ("GET", *one))], as_it_is)
+        words: list[Word] = ["BITFIELD_RO", key, "GET", encoding, offset]
+        for item in items or ():
+            words += ["GET", *item]
+        return Request(words, as_it_is)
 
     def bitfield(self, key: Text, default_overflow: str | None = None) -> "BitField":
         """Collects operations on integers in a string, which are then executed atomically."""
@@ -76,24 +78,24 @@ class BitField:
         """Set the overflow behaviour for the following increments: WRAP, SAT or FAIL."""
         if overflow.upper() != self._overflow:
             self._overflow = overflow.upper()
-            self._operations += "OVERFLOW", self._overflow
+            self._operations += ["OVERFLOW", self._overflow]
         return self
 
     def get(self, fmt: str, offset: int | str) -> Self:
         """Read the integer with this format, such as u8, at this offset, such as 8 or #1."""
-        self._operations += "GET", fmt, offset
+        self._operations += ["GET", fmt, offset]
         return self
 
     def set(self, fmt: str, offset: int | str, value: int) -> Self:
         """Set an integer; the result is its previous value."""
-        self._operations += "SET", fmt, offset, value
+        self._operations += ["SET", fmt, offset, value]
         return self
 
     def incrby(self, fmt: str, offset: int | str, increment: int, overflow: str | None = None) -> Self:
         """Add to an integer; the result is the sum."""
         if overflow is not None:
             self.overflow(overflow)
-        self._operations += "INCRBY", fmt, offset, increment
+        self._operations += ["INCRBY", fmt, offset, increment]
         return self
 
     def execute(self) -> Any:

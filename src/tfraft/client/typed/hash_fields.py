@@ -159,9 +159,11 @@ class HashFieldCommands:
         """Set fields, given as for `hset`, with an expiry time; returns whether they were set.
 
         With `data_persist_option="FNX"`, they are set only if none of them exists, and with "FXX" only if all do."""
-        if (field is None) is not (value is None):
+        if (field is None) != (value is None):
             raise CommandError("hsetex needs a value for the field")
-        one: list[Word] = [] if field is None or value is None else [field, value]
-        pairs = [*(items or ()), *one, *pairs_of(mapping or {})]
+        pairs = list(items or ())
+        if field is not None and value is not None:
+            pairs += [field, value]
+        pairs += pairs_of(mapping or {})
         choices = [*options.choice(data_persist_option), *expiry(ex, px, exat, pxat), *flags(keepttl=keepttl)]
         return Request(["HSETEX", key, *choices, *_fields(pairs, len(pairs) // 2)], as_flag, once)

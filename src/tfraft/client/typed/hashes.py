@@ -42,11 +42,15 @@ class HashCommands:
         if isinstance(field, Mapping):
             if value is not None or mapping is not None:
                 raise CommandError("hset needs a mapping, or a field with its value")
-            field, mapping = None, field
-        if (field is None) is not (value is None):
+            mapping = field
+            field = None
+        if (field is None) != (value is None):
             raise CommandError("hset needs a value for the field")
-        one: list[Word] = [] if field is None or value is None else [field, value]
-        return Request(["HSET", key, *(items or ()), *one, *pairs_of(mapping or {})], as_int, once)
+        pairs = list(items or ())
+        if field is not None and value is not None:
+            pairs += [field, value]
+        pairs += pairs_of(mapping or {})
+        return Request(["HSET", key, *pairs], as_int, once)
 
     @command
     def hmset(self, key: Text, mapping: Pairs, *, once: Text | None = None) -> Request[bool]:

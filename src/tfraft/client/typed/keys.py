@@ -87,12 +87,14 @@ class KeyCommands:
     @command
     def flushdb(self, asynchronous: bool = False, *, once: Text | None = None) -> Request[bool]:
         """Delete all keys."""
-        return Request(["FLUSHDB", *(["ASYNC"] if asynchronous else [])], as_done, once)
+        words = ["FLUSHDB", "ASYNC"] if asynchronous else ["FLUSHDB"]
+        return Request(words, as_done, once)
 
     @command
     def flushall(self, asynchronous: bool = False, *, once: Text | None = None) -> Request[bool]:
         """Delete all keys."""
-        return Request(["FLUSHALL", *(["ASYNC"] if asynchronous else [])], as_done, once)
+        words = ["FLUSHALL", "ASYNC"] if asynchronous else ["FLUSHALL"]
+        return Request(words, as_done, once)
 
     @command
     def memory_usage(self, key: Text, samples: int | None = None) -> Request[int | None]:
@@ -281,8 +283,9 @@ def _sorting(
     words: list[Word] = [] if by is None else ["BY", by]
     if start is not None and num is not None:
         words += ["LIMIT", start, num]
-    for pattern in () if get is None else each_of(get):
-        words += ["GET", pattern]
+    if get is not None:
+        for pattern in each_of(get):
+            words += ["GET", pattern]
     return [*words, *flags(desc=desc, alpha=alpha)]
 
 

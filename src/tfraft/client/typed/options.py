@@ -17,29 +17,42 @@ def flags(**given: bool) -> list[Word]:
 
 def choice(option: Enum | str | None) -> list[Word]:
     """The name of an option, which redis-py defines as an Enum."""
-    return [] if option is None else [option.value if isinstance(option, Enum) else option]
+    if option is None:
+        return []
+    if isinstance(option, Enum):
+        return [option.value]
+    return [option]
 
 
 def numbers(**given: float | None) -> list[Word]:
     """The name and number of each option that is given."""
-    return [word for name, number in given.items() if number is not None for word in (name.upper(), number)]
+    words: list[Word] = []
+    for name, number in given.items():
+        if number is not None:
+            words += [name.upper(), number]
+    return words
 
 
 def expiry(
     ex: Seconds | None = None, px: Seconds | None = None, exat: Moment | None = None, pxat: Moment | None = None
 ) -> list[Word]:
     """The expiry option of a command: a time to live or a point in time, in seconds or milliseconds."""
-    return numbers(
-        ex=None if ex is None else seconds(ex),
-        px=None if px is None else milliseconds(px),
-        exat=None if exat is None else unix_seconds(exat),
-        pxat=None if pxat is None else unix_milliseconds(pxat),
-    )
+    words: list[Word] = []
+    if ex is not None:
+        words += ["EX", seconds(ex)]
+    if px is not None:
+        words += ["PX", milliseconds(px)]
+    if exat is not None:
+        words += ["EXAT", unix_seconds(exat)]
+    if pxat is not None:
+        words += ["PXAT", unix_milliseconds(pxat)]
+    return words
 
 
 def search(match: Text | None, count: int | None) -> list[Word]:
     """The options of a scan: a pattern, and the approximate number of results."""
-    return [*(("MATCH", match) if match is not None else ()), *numbers(count=count)]
+    words: list[Word] = [] if match is None else ["MATCH", match]
+    return words + numbers(count=count)
 
 
 def seconds(time: Seconds) -> int:

@@ -33,7 +33,7 @@ def as_int_or_none(value: Any) -> int | None:
 
 def as_ints(value: Any) -> list[int]:
     """A list of integers."""
-    return [as_int(one) for one in value]
+    return [as_int(item) for item in value]
 
 
 def as_float(value: Any) -> float:
@@ -64,17 +64,17 @@ def as_text(value: Any) -> str:
 
 def as_values(value: Any) -> list[bytes]:
     """A list of values."""
-    return [as_bytes(one) for one in value]
+    return [as_bytes(item) for item in value]
 
 
 def as_values_or_none(value: Any) -> list[bytes | None]:
     """A list of values, each of which may be None."""
-    return [as_value(one) for one in value]
+    return [as_value(item) for item in value]
 
 
 def as_flags(value: Any) -> list[bool]:
     """A list of booleans."""
-    return [as_flag(one) for one in value]
+    return [as_flag(item) for item in value]
 
 
 def as_set(value: Any) -> set[bytes]:
@@ -111,7 +111,7 @@ def as_names_page(value: Any) -> tuple[int, list[bytes]]:
 def as_row(value: Any) -> list[Any]:
     """A map or a list of pairs, as an alternating list."""
     pairs = value.items() if isinstance(value, dict) else value
-    return [one for pair in pairs for one in pair]
+    return [item for pair in pairs for item in pair]
 
 
 def as_it_is(value: Any) -> Any:

@@ -65,9 +65,9 @@ class SetCommands:
     @command
     def spop(self, key: Text, count: int | None = None, *, once: Text | None = None) -> Request[Any]:
         """Remove and return a random member. With `count`, a list of that many."""
-        return (
-            Request(["SPOP", key], as_value, once) if count is None else Request(["SPOP", key, count], as_values, once)
-        )
+        if count is None:
+            return Request(["SPOP", key], as_value, once)
+        return Request(["SPOP", key, count], as_values, once)
 
     @command
     def srandmember(self, key: Text, number: int | None = None) -> Request[Any]:

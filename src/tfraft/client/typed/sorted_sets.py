@@ -38,7 +38,8 @@ class SortedSetCommands:
         if not mapping:
             raise CommandError("zadd needs at least one member with its score")
         words = ["ZADD", key, *flags(nx=nx, xx=xx, gt=gt, lt=lt, ch=ch, incr=incr)]
-        words += [word for member, score in mapping.items() for word in (score, member)]
+        for member, score in mapping.items():
+            words += [score, member]
         return Request(words, as_float_or_none if incr else as_int, once)
 
     @command
@@ -59,7 +60,7 @@ class SortedSetCommands:
     @command
     def zmscore(self, key: Text, members: Collection[Word]) -> Request[list[float | None]]:
         """The score of each member, or None."""
-        return Request(["ZMSCORE", key, *members], lambda value: [as_float_or_none(one) for one in value])
+        return Request(["ZMSCORE", key, *members], lambda scores: [as_float_or_none(score) for score in scores])
 
     @command
     def zincrby(self, key: Text, amount: float, member: Word, *, once: Text | None = None) -> Request[float | None]:
@@ -194,12 +195,12 @@ class SortedSetCommands:
     @command
     def zpopmin(self, key: Text, count: int | None = None, *, once: Text | None = None) -> Request[list[Any]]:
         """Remove the member with the lowest score, or `count` of them; returns members with scores."""
-        return Request(["ZPOPMIN", key, *(() if count is None else (count,))], _scored(float), once)
+        return _pop("ZPOPMIN", key, count, once)
 
     @command
     def zpopmax(self, key: Text, count: int | None = None, *, once: Text | None = None) -> Request[list[Any]]:
         """Remove the member with the highest score, or `count` of them; returns members with scores."""
-        return Request(["ZPOPMAX", key, *(() if count is None else (count,))], _scored(float), once)
+        return _pop("ZPOPMAX", key, count, once)
 
     @command
     def zmpop(
@@ -293,19 +294,31 @@ class SortedSetCommands:
         """Some of the members with their scores, and the cursor for the next call, which is 0 at the end."""
 
         def page(value: Any) -> tuple[int, list[Any]]:
-            following, members = value
+            next_cursor, members = value
             pairs = zip(members[::2], members[1::2], strict=True)
-            return int(following), [(member, score_cast_func(float(score))) for member, score in pairs]
+            return int(next_cursor), [(member, score_cast_func(float(score))) for member, score in pairs]
 
         return Request(["ZSCAN", key, cursor, *search(match, count)], page)
+
+
+def _pop(name: str, key: Text, count: int | None, once: Text | None) -> Request[list[Any]]:
+    words: list[Word] = [name, key]
+    if count is not None:
+        words.append(count)
+    return Request(words, _scored(float), once)
 
 
 def _rank(name: str, key: Text, member: Word, withscore: bool, convert: Convert) -> Request[Any]:
     if not withscore:
         return Request([name, key, member], as_int_or_none)
-    return Request(
-        [name, key, member, "WITHSCORE"], lambda value: None if value is None else [value[0], convert(value[1])]
-    )
+
+    def read(value: Any) -> list[Any] | None:
+        if value is None:
+            return None
+        rank, score = value
+        return [rank, convert(score)]
+
+    return Request([name, key, member, "WITHSCORE"], read)
 
 
 def _members(words: list[Word], withscores: bool, convert: Convert, limit: Collection[Word] = ()) -> Request[list[Any]]:
@@ -326,12 +339,16 @@ def _scored(convert: Convert) -> Callable[[Any], list[Any]]:
 
 
 def _limit(offset: int | None, num: int | None) -> list[Word]:
-    if (offset is None) is not (num is None):
+    if (offset is None) != (num is None):
         raise CommandError("the first member and the number of members must be given together")
     return [] if offset is None or num is None else ["LIMIT", offset, num]
 
 
 def _sources(keys: Several | Mapping[Any, float], aggregate: str | None) -> list[Word]:
     names = list(keys) if isinstance(keys, Mapping) else each_of(keys)
-    weights = ["WEIGHTS", *keys.values()] if isinstance(keys, Mapping) else []
-    return [len(names), *names, *weights, *(() if aggregate is None else ("AGGREGATE", aggregate))]
+    words: list[Word] = [len(names), *names]
+    if isinstance(keys, Mapping):
+        words += ["WEIGHTS", *keys.values()]
+    if aggregate is not None:
+        words += ["AGGREGATE", aggregate]
+    return words

@@ -20,8 +20,12 @@ from tfraft.client.typed.return_types import (
 
 
 def _equal(ifeq: Word | None, ifne: Word | None) -> list[Word]:
-    pairs = (("IFEQ", ifeq), ("IFNE", ifne))
-    return [word for name, value in pairs if value is not None for word in (name, value)]
+    words: list[Word] = []
+    if ifeq is not None:
+        words += ["IFEQ", ifeq]
+    if ifne is not None:
+        words += ["IFNE", ifne]
+    return words
 
 
 class StringCommands:
@@ -49,7 +53,10 @@ class StringCommands:
 
         With `nx` or `xx`, it is stored only if the key does not exist, or does; with `ifeq` or `ifne`, only if the
         previous string is equal to this value, or is not. With `get`, returns the previous string, or None."""
-        if not (nx or xx or keepttl or get) and ex is px is exat is pxat is ifeq is ifne is None:
+        has_flag = nx or xx or keepttl or get
+        has_expiry = ex is not None or px is not None or exat is not None or pxat is not None
+        has_comparison = ifeq is not None or ifne is not None
+        if not (has_flag or has_expiry or has_comparison):
             return Request(["SET", key, value], as_done, once)  # Saves 15 % of the client's work for a combined SET.
         options = [*flags(nx=nx, xx=xx, keepttl=keepttl, get=get), *expiry(ex, px, exat, pxat), *_equal(ifeq, ifne)]
         return Request(["SET", key, value, *options], as_value if get else as_done, once)
@@ -175,8 +182,8 @@ class StringCommands:
     ) -> Request[Any]:
         """The longest common subsequence of two strings; with `len` its length, with `idx` the positions of its
         parts."""
-        least: list[Word] = ["MINMATCHLEN", minmatchlen] if minmatchlen else []
-        options = [*flags(len=len, idx=idx), *least, *flags(withmatchlen=withmatchlen)]
+        min_length: list[Word] = ["MINMATCHLEN", minmatchlen] if minmatchlen else []
+        options = [*flags(len=len, idx=idx), *min_length, *flags(withmatchlen=withmatchlen)]
         return Request(["LCS", key1, key2, *options], as_row if idx else as_it_is)
 
     @command
