@@ -1,5 +1,4 @@
-"""A cluster as the target of an import. Each batch is one entry of the log, and is executed exactly once, also if the
-leader fails."""
+"""A tf-raft cluster as the target of an import. Each batch is one log entry, and is executed exactly once."""
 
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
@@ -30,23 +29,22 @@ class ClusterEndpoint(Endpoint):
         self.loop = loop
         self.timeout_s = timeout_s
 
-    def has_server(self, about: Mapping[str, str]) -> bool:
+    def has_server(self, info: Mapping[str, str]) -> bool:
         """Whether the server with these fields of INFO belongs to this cluster, whatever name it was reached by."""
-        if (status := self.cluster.latest_status) is None:
+        status = self.cluster.latest_status
+        if status is None:
             raise Unavailable("no server of the cluster answers")
-        if cluster_id := about.get("raft_cluster_id"):
+        if cluster_id := info.get("raft_cluster_id"):
             return cluster_id == status.cluster_id
-        return about.get("raft_leader_addr") in members_of(status).values()  # Older releases report no id.
+        return info.get("raft_leader_addr") in members_of(status).values()  # Older releases report no id.
 
     def send(self, database: int, commands: list[Words], *, writes: bool) -> Replies:
-        encoded = list(
-            map(codec.encode, [in_database(database, words) for words in commands] if database else commands)
-        )
-        if writes:
-            encoded = [
-                one if len(one) <= SHORT_BYTES else _checked(words, one)
-                for words, one in zip(commands, encoded, strict=True)
-            ]
+        encoded = []
+        for words in commands:
+            command = codec.encode(in_database(database, words) if database else words)
+            if writes and len(command) > SHORT_BYTES:
+                command = _checked(words, command)
+            encoded.append(command)
 
         async def start() -> asyncio.Task[list[Any] | TfRaftError]:
             return asyncio.create_task(self._execute(encoded, writes))
@@ -73,21 +71,28 @@ class ClusterEndpoint(Endpoint):
             if writes:
                 replies = replies_in(await client.apply(together(encoded), self.timeout_s))
                 return [value_of(reply) if reply.startswith(b"-") else None for reply in replies]
-            return list(result_in(await client.query(codec.encode(transaction([], encoded)), self.timeout_s)))
+            reply = await client.query(codec.encode(transaction([], encoded)), self.timeout_s)
+            return list(result_in(reply))
         except TfRaftError as error:
             return error
 
     def require_writable(self, *, flushes: bool) -> None:
-        self.send(0, [[b"EXPIRE", b"", b"only a trial"]], writes=True)()  # It is admitted like any write, and fails.
+        # The cluster admits this like any other write. It then fails, because its time is not a number.
+        wait_for_reply = self.send(0, [[b"EXPIRE", b"", b"only a trial"]], writes=True)
+        wait_for_reply()
 
     def key_counts(self) -> dict[int, KeyCount]:
+        # The reply has four numbers for database 0, and then four for each other database, starting with its number.
         keys, expiring, _, _, *others = self.require(0, [b"TF.KEYSPACE"])
-        rows = [(0, keys, expiring), *zip(others[::4], others[1::4], others[2::4], strict=True)]
-        return {number: KeyCount(keys, expiring) for number, keys, expiring in rows if keys}
+        counts = {0: KeyCount(keys, expiring)}
+        for start in range(0, len(others), 4):
+            database, keys, expiring = others[start : start + 3]
+            counts[database] = KeyCount(keys, expiring)
+        return {database: count for database, count in counts.items() if count.keys}
 
 
 def _checked(words: Words, encoded: bytes) -> bytes:
-    """The encoded command or, if it is too long, one that gets this as its error."""
+    """Returns `encoded`. If the command is too long, returns one that the cluster answers with that error instead."""
     try:
         check_limits(words)
     except CommandError as error:

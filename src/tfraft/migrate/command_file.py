@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from itertools import takewhile
 from os import SEEK_CUR
-from typing import Final, NoReturn
+from typing import Final, NamedTuple, NoReturn
 
 from tfraft.errors import CommandError, DataError
 from tfraft.migrate.endpoint import Endpoint
@@ -32,9 +32,15 @@ _ONLY_CHANGING: Final = frozenset(
 )
 """Commands that add data, but never create a key."""
 _IF_IT_EXISTS: Final = frozenset([b"XX", b"FXX", b"IFEQ", b"IFDEQ", b"NOMKSTREAM"])
+"""Options with which a command changes only a key that exists."""
 
-_Located = tuple[int, int, Words]
-"""The number of a line, a database, and a command."""
+
+class _FileWrite(NamedTuple):
+    """A write in the file, with the number of its line and the database that is selected there."""
+
+    line: int
+    database: int
+    words: Words
 
 
 class CommandFile:
@@ -48,23 +54,24 @@ class CommandFile:
         self._version = source.version()
         self._line = 0
         self.has_end_mark = False
-        """After `check`, whether the file ends with the end of an export. Any other may be cut between two commands."""
+        """After `check`, whether the file ends with the end mark of an export. If not, it may be cut off unnoticed."""
         self.writes_keys = False
         """After `check`, whether it has other writes than those of function libraries and scripts."""
 
     def check(self, observer: MoveObserver, *, replaces: bool) -> int:
         """Read the whole file, and return the number of its writes."""
         count = 0
-        for line, _, words, command in self._writes(self._whole(self._commands())):
+        for write, command in self._writes(self._check_complete(self._commands())):
             if replaces and command.name in _NOT_FOR_REPLACE:
-                self._refuse(line, f"{command.name} can change other keys, so it cannot be used with --replace")
+                self._refuse(write.line, f"{command.name} can change other keys, so it cannot be used with --replace")
             try:
-                registry.check_limits(words)
+                registry.check_limits(write.words)
             except CommandError as error:
-                self._refuse(line, str(error))
+                self._refuse(write.line, str(error))
             count += 1
-            self.writes_keys = self.writes_keys or not command.name.startswith(("FUNCTION ", "SCRIPT "))
-            if not count % BATCH_COMMANDS:
+            if not command.name.startswith(("FUNCTION ", "SCRIPT ")):
+                self.writes_keys = True
+            if count % BATCH_COMMANDS == 0:
                 observer.progress("commands checked", count, None)
         if not count and not self.has_end_mark:
             raise DataError(f"{self._source.name} has no commands that write")
@@ -72,7 +79,7 @@ class CommandFile:
 
     @property
     def ends_its_line(self) -> bool:
-        """After `check`, whether the last line is known to be whole."""
+        """After `check`, whether the last line is known to be complete."""
         return self.has_end_mark or self._source.end(1) in b"\r\n"
 
     def commands(self) -> Iterator[Words]:
@@ -82,9 +89,9 @@ class CommandFile:
     def delete_keys(self, target: Endpoint) -> None:
         """Delete the keys that the file creates, so that commands such as RPUSH have the same result each time."""
         deletions = (
-            (line, database, [b"DEL", key])
-            for line, database, words, command in self._writes(self._commands())
-            for key in _created_by(command, words)
+            _FileWrite(write.line, write.database, [b"DEL", key])
+            for write, command in self._writes(self._commands())
+            for key in _created_by(command, write.words)
         )
         for _ in exchange(target, _batches(deletions), writes=True):
             pass
@@ -92,7 +99,7 @@ class CommandFile:
     def execute(self, target: Endpoint, total: int, observer: MoveObserver) -> int:
         """Execute the writes in order, and report those that get an error. Returns the number of the others."""
         done = 0
-        writes = (each[:3] for each in self._writes(self._commands()))
+        writes = (write for write, _ in self._writes(self._commands()))
         for lines, replies in exchange(target, _batches(writes), writes=True):
             for line, reply in zip(lines, replies, strict=True):
                 if isinstance(reply, CommandError):
@@ -102,21 +109,24 @@ class CommandFile:
             observer.progress("commands executed", done, total)
         return done
 
-    def _whole(self, commands: Iterable[tuple[int, Words]]) -> Iterator[tuple[int, Words]]:
-        """Passes the commands on, and looks for all signs that some are missing."""
+    def _check_complete(self, commands: Iterable[tuple[int, Words]]) -> Iterator[tuple[int, Words]]:
+        """Yield `commands` unchanged, and raise DataError at any sign that some are missing."""
         marks = MarkChecker()
-        multi_line = 0
+        multi_line = 0  # The line of the MULTI that is open; 0 outside a transaction.
         for line, words in commands:
             try:
                 marks.add(words)
             except DataError as error:
                 self._refuse(line, str(error))
-            if len(words) == 1 and (name := words[0].upper()) in (b"MULTI", b"EXEC"):
-                if name == b"EXEC" and not multi_line:
+            name = words[0].upper() if len(words) == 1 else None
+            if name == b"MULTI":
+                if multi_line:
+                    break  # The earlier MULTI has no EXEC, which is reported below.
+                multi_line = line
+            elif name == b"EXEC":
+                if not multi_line:
                     self._refuse(line, "EXEC has no MULTI, so the start of the transaction is missing")
-                if name == b"MULTI" and multi_line:
-                    break
-                multi_line = line if name == b"MULTI" else 0
+                multi_line = 0
             yield line, words
         if multi_line:
             self._refuse(multi_line, "MULTI has no EXEC, so the transaction is cut off")
@@ -129,13 +139,14 @@ class CommandFile:
         if self._source.is_from_pipe and not self.ends_its_line:
             self._refuse(self._line, "the pipe ends within this line   (if it is whole, add a line ending)")
 
-    def _writes(self, commands: Iterable[tuple[int, Words]]) -> Iterator[tuple[int, int, Words, Command]]:
+    def _writes(self, commands: Iterable[tuple[int, Words]]) -> Iterator[tuple[_FileWrite, Command]]:
+        """The writes among `commands`, each with its declaration. Follows SELECT, and refuses unknown commands."""
         database = 0
         for line, words in commands:
             command = registry.resolve(words)
             if isinstance(command, Command) and not command.internal:
                 if command.is_write(words):
-                    yield line, database, words, command
+                    yield _FileWrite(line, database, words), command
             elif (name := words[0].upper()) == b"SELECT":
                 if len(words) != 2 or words[1] not in [b"%d" % number for number in range(DATABASES)]:
                     self._refuse(line, f"SELECT needs a database from 0 to {DATABASES - 1}")
@@ -147,6 +158,7 @@ class CommandFile:
                 self._refuse(line, f"wrong number of arguments: {found.usage}")
 
     def _commands(self) -> Iterator[tuple[int, Words]]:
+        """All commands, each with the number of its first line."""
         self._file.seek(0)
         self._line = 0
         while self._file.read(1):
@@ -158,7 +170,7 @@ class CommandFile:
             raise DataError(f"{self._source.name} was written to while it was read")
 
     def _regular_commands(self, start: int) -> Iterator[tuple[int, Words]]:
-        """The commands of the next piece, if all are in RESP as programs write it. Three times faster."""
+        """The fast path: the commands of the next piece, if all are in standard RESP. Three times faster."""
         piece = self._file.read(_PIECE_BYTES)
         commands = RequestReader(RespLimits()).feed(piece) if piece.startswith(b"*") else []
         texts = list(map(in_resp, commands))
@@ -171,12 +183,16 @@ class CommandFile:
             self._line += text.count(b"\n")
 
     def _any_commands(self, end: int) -> Iterator[tuple[int, Words]]:
-        """The commands that start before the position `end`."""
-        while self._file.tell() < end and (text := self._file.readline(_MAX_LINE_BYTES)):
+        """The slow path: the commands in any form that start before the position `end`."""
+        while self._file.tell() < end:
+            text = self._file.readline(_MAX_LINE_BYTES)
+            if not text:
+                return
             if text.startswith(b"*"):
                 self._line += 1
                 line = self._line
-                if words := self._array(text):
+                words = self._array(text)
+                if words:
                     yield line, words
                 continue
             if len(text) == _MAX_LINE_BYTES:
@@ -204,7 +220,8 @@ class CommandFile:
             if not text.startswith(b"$") or not text[1:].rstrip().isdigit():
                 self._refuse(self._line + 1, "expected $ and a length" if text else "the file ends within a command")
             size = int(text[1:])
-            if (left_bytes := left_bytes - size) < 0:
+            left_bytes -= size
+            if left_bytes < 0:
                 self._refuse(self._line + 1, f"a command may have at most {registry.MAX_COMMAND_BYTES:,} bytes")
             word = file.read(size)
             end = file.read(len(ending))
@@ -229,31 +246,35 @@ def _created_by(command: Command, words: Words) -> list[bytes]:
 
 
 def _needs_its_key(name: str, words: Words) -> bool:
+    """Whether the options of a command keep it from creating its key."""
     match name:
         case "SET":
-            return not _IF_IT_EXISTS.isdisjoint(map(bytes.upper, words[3:]))
+            return any(word.upper() in _IF_IT_EXISTS for word in words[3:])
         case "ZADD" | "GEOADD" | "HSETEX" | "XADD":
-            return not _IF_IT_EXISTS.isdisjoint(map(bytes.upper, takewhile(bytes.isalpha, words[2:])))
+            options = takewhile(bytes.isalpha, words[2:])
+            return any(option.upper() in _IF_IT_EXISTS for option in options)
         case "XGROUP CREATE":
-            return b"MKSTREAM" not in map(bytes.upper, words[5:])
+            return not any(word.upper() == b"MKSTREAM" for word in words[5:])
         case _:
             return False
 
 
-def _batches(commands: Iterable[_Located]) -> Iterator[Batch[list[int]]]:
-    """Combine commands, each batch with the numbers of their lines."""
-    selected = size_bytes = 0
-    some: list[Words] = []
+def _batches(writes: Iterable[_FileWrite]) -> Iterator[Batch[list[int]]]:
+    """Group the writes into batches, each with the numbers of their lines."""
+    database = 0
+    size_bytes = 0
+    commands: list[Words] = []
     lines: list[int] = []
-    for line, database, words in commands:
-        if some and (size_bytes >= BATCH_BYTES or len(some) >= BATCH_COMMANDS or database != selected):
-            yield selected, some, lines
-            some = []
+    for write in writes:
+        is_full = size_bytes >= BATCH_BYTES or len(commands) >= BATCH_COMMANDS
+        if commands and (is_full or write.database != database):
+            yield database, commands, lines
+            commands = []
             lines = []
             size_bytes = 0
-        selected = database
-        some.append(words)
-        lines.append(line)
-        size_bytes += sum(map(len, words))
-    if some:
-        yield selected, some, lines
+        database = write.database
+        commands.append(write.words)
+        lines.append(write.line)
+        size_bytes += sum(map(len, write.words))
+    if commands:
+        yield database, commands, lines

@@ -26,7 +26,7 @@ from tfraft.migrate.same_data import has_same_data
 from tfraft.migrate.snapshot_source import parts_in_backup
 from tfraft.migrate.staging import StagedParts
 from tfraft.migrate.temporary_redis import serving
-from tfraft.migrate.transfer import DataTransfer, ExistingData, MoveObserver, batches_of, data_in, flush
+from tfraft.migrate.transfer import Batch, DataTransfer, ExistingData, MoveObserver, batches_of, data_in, flush
 from tfraft.record import record
 
 _GZIP_BITS: Final = 16 + zlib.MAX_WBITS
@@ -38,8 +38,10 @@ _MAY_LAG: Final = (
 
 @record
 class MoveSettings:
-    """The cluster, and how to treat the other side. `redis_options` are arguments for a connection of redis-py, which
-    those in the URL override. `redis_server` is the program that reads the files of a Redis."""
+    """The settings of an import or export: how to reach the cluster, and how to treat the other side.
+
+    `redis_options` are arguments for a connection of redis-py; those in the URL take precedence. `redis_server` is the
+    program that reads the files of a Redis."""
 
     addresses: Sequence[str]
     credentials: Credentials
@@ -51,7 +53,7 @@ class MoveSettings:
 
 @record
 class Moved:
-    """What was carried from or to `place`. A file of commands has no number of keys."""
+    """What was imported from `place`, or exported to it. An imported file of commands has no count of keys."""
 
     place: str
     keys: int = 0
@@ -68,16 +70,7 @@ def import_data(source: str, settings: MoveSettings, observer: MoveObserver) -> 
     """Copy a Redis, a Redis Cluster, the files of a Redis or a file of commands to the cluster."""
     if is_url(source):
         with _redis_and_cluster(source, settings) as (server, cluster):
-            _check_target(cluster, settings)
-            replicas = [each for each in server.servers if each.is_replica()]
-            for replica in replicas:
-                replica.wait_for_master(settings.timeout_s, observer)
-            before = _change_counts(server)
-            moved = _import_redis(server, cluster, settings, observer)
-            # Each save resets the count.
-            has_changed = any(new not in (old, "0") for old, new in zip(before, _change_counts(server), strict=True))
-            warnings = [_MAY_LAG] * bool(replicas) + _eviction_warnings(server)
-            return replace(moved, source_has_changed=has_changed, warnings=warnings)
+            return _import_running_redis(server, cluster, settings, observer)
     if files := redis_files.in_directory(source):
         return _import_files(files, settings, observer)
     with local_files.opened(source) as file:
@@ -86,11 +79,28 @@ def import_data(source: str, settings: MoveSettings, observer: MoveObserver) -> 
         return _import_commands(file, settings, observer)
 
 
+def _import_running_redis(
+    server: RedisSide, cluster: Endpoint, settings: MoveSettings, observer: MoveObserver
+) -> Moved:
+    _check_target(cluster, settings)
+    replicas = [node for node in server.servers if node.is_replica()]
+    for replica in replicas:
+        replica.wait_for_master(settings.timeout_s, observer)
+    counts_before = _change_counts(server)
+    moved = _import_redis(server, cluster, settings, observer)
+    counts = zip(counts_before, _change_counts(server), strict=True)
+    has_changed = any(after not in (before, "0") for before, after in counts)  # Each save resets the count to 0.
+    warnings = [_MAY_LAG] if replicas else []
+    warnings += _eviction_warnings(server)
+    return replace(moved, source_has_changed=has_changed, warnings=warnings)
+
+
 def _import_commands(file: local_files.InputFile, settings: MoveSettings, observer: MoveObserver) -> Moved:
     with _cluster(settings) as cluster:
         _check_target(cluster, settings)
         commands = CommandFile(file)
         total = commands.check(observer, replaces=settings.existing is ExistingData.REPLACE)
+        # A source with only function libraries may replace a target that has no keys either.
         if not commands.writes_keys and (not total or cluster.key_count().keys):
             _refuse_to_empty(cluster, file.name, settings)
         _prepare_target(cluster, settings, observer)
@@ -111,7 +121,8 @@ def _import_files(files: redis_files.RedisFiles, settings: MoveSettings, observe
                     f"if Redis last ran with `appendonly no`, its data are in {files.rdb_beside} instead, which "
                     "differs from the append-only file"
                 )
-            return replace(_import_redis(server, cluster, settings, observer), warnings=warnings)
+            moved = _import_redis(server, cluster, settings, observer)
+            return replace(moved, warnings=warnings)
 
 
 def _matches_rdb_file(
@@ -135,6 +146,7 @@ def _import_redis(server: RedisSide, cluster: Endpoint, settings: MoveSettings, 
         staged = StagedParts(file)
         staged.add(source.parts(), server.key_count().keys, observer)
         server.require_whole()
+        # A source with only function libraries may replace a target that has no keys either.
         if not staged.keys and (not staged.libraries or cluster.key_count().keys):
             _refuse_to_empty(cluster, server.name, settings)
         _prepare_target(cluster, settings, observer)
@@ -147,7 +159,7 @@ def _import_redis(server: RedisSide, cluster: Endpoint, settings: MoveSettings, 
 
 def _eviction_warnings(server: RedisSide) -> list[str]:
     """A cache relies on eviction, and would fill the cluster."""
-    policies = {each.info(b"default").get("maxmemory_policy", "noeviction") for each in server.servers}
+    policies = {node.info(b"default").get("maxmemory_policy", "noeviction") for node in server.servers}
     return [
         f"the source has maxmemory-policy {policy}, but tf-raft never evicts keys, and refuses more data when it is "
         "full: give the keys of a cache an expiry time, or leave the cache in Redis"
@@ -156,7 +168,7 @@ def _eviction_warnings(server: RedisSide) -> list[str]:
 
 
 def _change_counts(server: RedisSide) -> list[str]:
-    return [each.info(b"persistence").get("rdb_changes_since_last_save", "0") for each in server.servers]
+    return [node.info(b"persistence").get("rdb_changes_since_last_save", "0") for node in server.servers]
 
 
 def export_data(target: str, settings: MoveSettings, observer: MoveObserver) -> Moved:
@@ -170,7 +182,7 @@ def export_data(target: str, settings: MoveSettings, observer: MoveObserver) -> 
         raise SettingError("an export is a file of commands: for an RDB file, export to a Redis, and let it SAVE")
     if path.is_dir():
         raise SettingError(f"{path} is a directory; an export is a file, such as {path / 'data.resp'}")
-    is_used = not place.is_standard_output and path.is_file() and path.stat().st_size
+    is_used = not place.is_standard_output and path.is_file() and path.stat().st_size > 0
     if is_used and settings.existing is ExistingData.REFUSE:
         raise DataError(f"{path} already exists; nothing was changed   (--replace)")
     with (
@@ -197,29 +209,36 @@ def _export_to_redis(
         _check_databases(cluster, server)
     with _snapshot(cluster, settings, observer) as (backup, total):
         server.connect()  # A Redis with a `timeout` has closed the idle connection.
+        # A source with only function libraries may replace a target that has no keys either.
         if not total and (not data_in(cluster) or server.key_count().keys):
             _refuse_to_empty(server, cluster.name, settings)
         _prepare_target(server, settings, observer)
         transfer = DataTransfer(total, server, observer)
-        evicted = _evicted_keys(server)
+        evicted_before = _evicted_keys(server)
         transfer.copy(parts_in_backup(backup))
         transfer.verify(parts_in_backup(backup), may_have_others=settings.existing is ExistingData.REPLACE)
-    evicted = _evicted_keys(server) - evicted
-    warning = f"the target has evicted {evicted:,} of its keys meanwhile: raise its maxmemory"
-    return Moved(server.name, transfer.keys, transfer.libraries, is_verified=True, warnings=[warning] * (evicted > 0))
+    evicted = _evicted_keys(server) - evicted_before
+    warnings = []
+    if evicted > 0:
+        warnings.append(f"the target has evicted {evicted:,} of its keys meanwhile: raise its maxmemory")
+    return Moved(server.name, transfer.keys, transfer.libraries, is_verified=True, warnings=warnings)
 
 
 def _evicted_keys(server: RedisSide) -> int:
-    return sum(int(each.info(b"default").get("evicted_keys", "0")) for each in server.servers)
+    return sum(int(node.info(b"default").get("evicted_keys", "0")) for node in server.servers)
+
+
+def _has_database(server: RedisEndpoint, database: int) -> bool:
+    [reply] = server.read(database, [[b"DBSIZE"]])
+    return not isinstance(reply, CommandError)
 
 
 def _check_databases(cluster: Endpoint, server: RedisClusterEndpoint) -> None:
     """A Redis Cluster has only database 0. Valkey 9 can be given more."""
-    lacking = [
-        f"{count.keys:,} in database {database}"
-        for database, count in cluster.key_counts().items()
-        if database and any(isinstance(each.read(database, [[b"DBSIZE"]])[0], CommandError) for each in server.servers)
-    ]
+    lacking = []
+    for database, count in cluster.key_counts().items():
+        if database != 0 and not all(_has_database(master, database) for master in server.servers):
+            lacking.append(f"{count.keys:,} in database {database}")
     if lacking:
         raise DataError(
             f"{server.name} has no database for some keys ({', '.join(lacking)}): MOVE them to database 0 or delete "
@@ -251,17 +270,25 @@ def _write_commands(
     parts: Iterable[KeyPart], write: Callable[[bytes], object], total: int, observer: MoveObserver
 ) -> tuple[int, int]:
     """Write the parts in RESP, between the marks. Returns the numbers of keys and of function libraries."""
-    selected = keys = libraries = checksum = 0
+    selected = 0
+    keys = 0
+    libraries = 0
+    checksum = 0
     write(in_resp(START_MARK))
-    # Ends in database 0, so that other commands can follow.
-    for database, commands, some in chain(batches_of(parts, lambda part: part.writes), [(0, [], [])]):
-        selecting = [] if database == selected else [[b"SELECT", b"%d" % database]]
-        text = b"".join(map(in_resp, [*selecting, *commands]))
+    # An empty last batch selects database 0, so that other commands can be appended to the file.
+    last_batch: Batch[list[KeyPart]] = (0, [], [])
+    for database, commands, batch_parts in chain(batches_of(parts, lambda part: part.writes), [last_batch]):
+        if database != selected:
+            commands = [[b"SELECT", b"%d" % database], *commands]
+            selected = database
+        text = b"".join(map(in_resp, commands))
         write(text)
         checksum = zlib.crc32(text, checksum)
-        selected = database
-        keys += sum(len(part.keys) for part in some if part.is_last and part.database is not None)
-        libraries += sum(part.database is None for part in some)
+        for part in batch_parts:
+            if part.database is None:
+                libraries += 1
+            elif part.is_last:
+                keys += len(part.keys)
         observer.progress("keys copied", keys, total)
     write(in_resp(end_mark(checksum)))
     return keys, libraries
@@ -271,7 +298,8 @@ def _write_commands(
 def _snapshot(
     cluster: ClusterEndpoint, settings: MoveSettings, observer: MoveObserver
 ) -> Iterator[tuple[BackupPlace, int]]:
-    """A backup in a temporary file, and about how many keys it has. A slow target then does not hold up a server."""
+    """A backup in a temporary file, and its approximate number of keys. The file keeps a slow target from holding up a
+    server."""
     observer.progress("waiting for a snapshot of the cluster", 0, None)
     with TemporaryDirectory(prefix="tf-raft-") as directory:
         backup = LocalFile(Path(directory, "backup"))
@@ -280,14 +308,20 @@ def _snapshot(
 
 
 def _check_target(target: Endpoint, settings: MoveSettings) -> None:
-    if settings.existing is ExistingData.REFUSE and (data := data_in(target)):
+    if settings.existing is not ExistingData.REFUSE:
+        return
+    data = data_in(target)
+    if data:
         hint = "--replace overwrites keys of the same name, --flush deletes everything first"
         raise DataError(f"{target.name} already has {data}; nothing was changed   ({hint})")
 
 
 def _refuse_to_empty(target: Endpoint, source_name: str, settings: MoveSettings) -> None:
-    """An empty source is usually the wrong one, or has lost its data in a restart."""
-    if settings.existing is ExistingData.FLUSH and (data := data_in(target)):
+    """Refuse --flush for an empty source: it is usually the wrong one, or has lost its data in a restart."""
+    if settings.existing is not ExistingData.FLUSH:
+        return
+    data = data_in(target)
+    if data:
         problem = f"{source_name} has no keys to carry, and --flush would delete {data} of {target.name}"
         raise DataError(f"{problem}; nothing was changed   (to empty it, use FLUSHALL)")
 
@@ -309,10 +343,10 @@ def _redis_and_cluster(url: str, settings: MoveSettings) -> Iterator[tuple[Redis
     with closing(RedisEndpoint(name, {**settings.redis_options, **options}, settings.timeout_s)) as server:
         server.connect()
         with _cluster(settings) as cluster:
-            about = server.info(b"default")
-            if about.get("raft_leader_addr") == "":  # Only tf-raft has this field.
+            info = server.info(b"default")
+            if info.get("raft_leader_addr") == "":  # Only tf-raft has this field.
                 raise Unavailable(f"{name} is a server of tf-raft that has no leader")
-            if cluster.has_server(about):
+            if cluster.has_server(info):
                 raise SettingError(f"{name} is a server of the cluster itself; nothing was changed")
             if not server.is_in_cluster:
                 yield server, cluster

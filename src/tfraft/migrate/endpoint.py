@@ -1,4 +1,4 @@
-"""What a Redis and a cluster have in common when data is moved: they execute batches of commands."""
+"""The interface of both sides of a move, a Redis and a tf-raft cluster: they execute batches of commands."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
@@ -50,7 +50,7 @@ class Endpoint(ABC):
 
     @abstractmethod
     def require_writable(self, *, flushes: bool) -> None:
-        """Raise an error if it is already known to refuse writes, or FLUSHALL. Changes nothing."""
+        """Raise an error if writes would be refused; with `flushes`, also if FLUSHALL would. Changes nothing."""
 
     def key_count(self) -> KeyCount:
         """The number of keys in all databases."""
@@ -59,11 +59,18 @@ class Endpoint(ABC):
 
     def read(self, database: int, commands: list[Words]) -> list[Any]:
         """The replies to commands that only read."""
-        return self.send(database, commands, writes=False)()
+        wait_for_replies = self.send(database, commands, writes=False)
+        return wait_for_replies()
+
+    def execute(self, database: int, command: Words, *, writes: bool) -> Any:
+        """The reply to one command, which may be an error."""
+        wait_for_replies = self.send(database, [command], writes=writes)
+        [reply] = wait_for_replies()
+        return reply
 
     def require(self, database: int, command: Words, *, writes: bool = False) -> Any:
         """The reply to a command. Raises MoveFailed if it is an error."""
-        [reply] = self.send(database, [command], writes=writes)()
+        reply = self.execute(database, command, writes=writes)
         if isinstance(reply, CommandError):
             raise MoveFailed(f"{self.name} refuses {command[0].decode()}: {reply}")
         return reply

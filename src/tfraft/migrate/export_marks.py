@@ -1,4 +1,4 @@
-"""The marks at the start and the end of an export, by which an import knows that it has all of it.
+"""The marks at the start and the end of an export, by which an import checks that the export is complete.
 
     ECHO "tf-raft export: start, format 1"
     … commands …
@@ -24,7 +24,7 @@ START_MARK: Final = [b"ECHO", _START + _FORMAT]
 
 
 def end_mark(checksum: int) -> Words:
-    """The last command of an export whose other commands, after the first, have this CRC-32."""
+    """The last command of an export. `checksum` is the CRC-32 of the commands between the marks."""
     return [b"ECHO", _END + b"%08x" % checksum]
 
 
@@ -34,7 +34,7 @@ def is_mark(words: Words) -> bool:
 
 
 class MarkChecker:
-    """Is given all commands of a file, which may consist of several exports and other commands. Raises DataError."""
+    """Checks the marks in a file, which may consist of several exports and other commands. Raises DataError."""
 
     def __init__(self) -> None:
         self._checksum: int | None = None

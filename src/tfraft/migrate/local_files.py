@@ -1,4 +1,4 @@
-"""Opens the file of an import, and keeps in temporary files what cannot be read twice."""
+"""Opens the file of an import. Input that cannot be read twice, such as a pipe, is copied to a temporary file."""
 
 import gzip
 import os
@@ -36,7 +36,7 @@ class InputFile:
     name: str
     path: Path | None
     is_from_pipe: bool
-    """A pipe just ends if the program that writes to it fails."""
+    """A pipe reports no error if the program that writes to it fails, so its data may be incomplete."""
 
     def start(self, size_bytes: int) -> bytes:
         """The first bytes."""
@@ -48,23 +48,25 @@ class InputFile:
         return self.file.read(size_bytes)
 
     def version(self) -> tuple[int, int]:
-        """Changes when the file is written to."""
-        about = os.fstat(self.file.fileno())
-        return about.st_size, about.st_mtime_ns
+        """The size and the modification time, which change when the file is written to."""
+        stat = os.fstat(self.file.fileno())
+        return stat.st_size, stat.st_mtime_ns
 
 
 @contextmanager
 def opened(path: str) -> Iterator[InputFile]:
     """The file, or standard input for `-`. It is unpacked if it is compressed with gzip, and text is converted to UTF-8
     without a byte order mark. Raises DataError if it is empty, or visibly cut off."""
-    name = "standard input" if path == "-" else path
+    is_standard_input = path == "-"
+    name = "standard input" if is_standard_input else path
     with ExitStack() as stack:
         try:
-            file: IO[bytes] = stack.enter_context(open(0 if path == "-" else path, "rb", closefd=path != "-"))
+            path_or_descriptor = 0 if is_standard_input else path
+            file: IO[bytes] = stack.enter_context(open(path_or_descriptor, "rb", closefd=not is_standard_input))
         except OSError as error:
             raise SettingError(f"{name} cannot be read: {error.strerror}") from None
         is_from_pipe = not file.seekable()
-        if path == "-" or is_from_pipe:
+        if is_standard_input or is_from_pipe:
             file = _copy(_pieces(file, name), stack)
         if _start(file, len(_GZIP)) == _GZIP:
             file = _copy(_unpacked(file, name), stack)
@@ -80,13 +82,14 @@ def opened(path: str) -> Iterator[InputFile]:
         if start.startswith(_BACKUP):
             raise DataError(f"{name} is a backup, not an export: use tf-raft restore")
         if not _start(file, 1):
-            raise DataError(f"{name} is empty" + "; has the program before the pipe failed?" * is_from_pipe)
-        yield InputFile(file, name, None if path == "-" else Path(path), is_from_pipe)
+            hint = "; has the program before the pipe failed?" if is_from_pipe else ""
+            raise DataError(f"{name} is empty{hint}")
+        yield InputFile(file, name, None if is_standard_input else Path(path), is_from_pipe)
 
 
 @contextmanager
 def needing_room() -> Iterator[None]:
-    """Explains the errors of writes to temporary files."""
+    """Convert an error from writing a temporary file to MoveFailed, with a hint."""
     try:
         yield
     except OSError as error:
@@ -137,7 +140,7 @@ def _in_utf8(pieces: Iterable[bytes]) -> Iterator[bytes]:
 
 
 def _start(file: IO[bytes], size_bytes: int) -> bytes:
-    """Leaves the position at the start."""
+    """The first bytes of `file`. Leaves the position at the start."""
     file.seek(0)
     start = file.read(size_bytes)
     file.seek(0)

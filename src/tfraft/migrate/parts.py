@@ -2,8 +2,9 @@
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from itertools import chain, groupby
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from tfraft.errors import CommandError
 from tfraft.record import record
@@ -11,8 +12,17 @@ from tfraft.store.types.chunked_value import divide
 
 Words = list[bytes]
 """A command with its arguments."""
-PendingEntry = tuple[bytes, bytes, int, int]
-"""The ID, the consumer, the time of the last delivery in milliseconds since 1970, and the number of deliveries."""
+
+
+class PendingEntry(NamedTuple):
+    """An entry of a stream that was delivered to a consumer, and has not been acknowledged."""
+
+    entry_id: bytes
+    consumer: bytes
+    delivered_ms: int
+    """The time of the last delivery, in milliseconds since 1970."""
+    deliveries: int
+
 
 NO_DEADLINE: Final = -1
 MISSING: Final = -2
@@ -20,7 +30,7 @@ MISSING: Final = -2
 _DEADLINE_ERROR_MS: Final = 1000
 """Redis 6.2 only reports the time that is left, so its deadlines are not exact."""
 _CLOCK_ERROR_MS: Final = 5000
-"""What expires within this time may be missing in the target, whose clock can differ from ours."""
+"""A key that expires within this time may be missing in the target, whose clock can differ from ours."""
 _WORD_BYTES: Final = 16
 """Added to the size of each member, so that parts with short members do not take too long."""
 _LENGTH_COMMANDS: Final = {b"list": b"LLEN", b"set": b"SCARD", b"zset": b"ZCARD", b"hash": b"HLEN", b"stream": b"XLEN"}
@@ -45,7 +55,7 @@ class KeyPart:
 
 @record
 class LeftOut:
-    """A key or a function library that cannot be carried."""
+    """A key or a function library that cannot be moved."""
 
     database: int | None
     key: bytes
@@ -73,31 +83,52 @@ def string_part(database: int, values: dict[bytes, bytes], deadlines_ms: dict[by
 
     Asking for the deadlines of the others would take most of the time. The transfer counts expiring keys instead."""
     writes = [[b"SET", key, values[key], b"PXAT", b"%d" % deadline_ms] for key, deadline_ms in deadlines_ms.items()]
-    if lasting := [pair for pair in values.items() if pair[0] not in deadlines_ms]:
-        writes.append([b"MSET", *chain.from_iterable(lasting)])
+    without_deadline = [(key, value) for key, value in values.items() if key not in deadlines_ms]
+    if without_deadline:
+        writes.append([b"MSET", *chain.from_iterable(without_deadline)])
 
     def differing(found: list[Any]) -> Sequence[bytes]:
-        found_values, *found_ms = found
+        found_values, *found_deadlines_ms = found
         if isinstance(found_values, CommandError):
             return list(values)
-        keys = [key for key, one in zip(values, found_values, strict=True) if one != values[key]]
-        keys += (key for key, ms in zip(deadlines_ms, found_ms, strict=True) if not _is_near(ms, deadlines_ms[key]))
+        keys = [key for key, found_value in zip(values, found_values, strict=True) if found_value != values[key]]
+        for key, found_ms in zip(deadlines_ms, found_deadlines_ms, strict=True):
+            if not _is_near(found_ms, deadlines_ms[key]):
+                keys.append(key)
         return [key for key in keys if not is_due(deadlines_ms.get(key, NO_DEADLINE))]
 
-    reads = [[b"MGET", *values], *([b"PEXPIRETIME", key] for key in deadlines_ms)]
-    size_bytes = sum(map(len, values)) + sum(map(len, values.values()))
-    return KeyPart(database, list(values), size_bytes, writes, reads, differing, True, len(deadlines_ms))
+    reads = [[b"MGET", *values]]
+    reads += [[b"PEXPIRETIME", key] for key in deadlines_ms]
+    return KeyPart(
+        database,
+        keys=list(values),
+        size_bytes=sum(map(len, values)) + sum(map(len, values.values())),
+        writes=writes,
+        reads=reads,
+        differing=differing,
+        is_last=True,
+        expiring=len(deadlines_ms),
+    )
 
 
 def library_part(name: bytes, code: bytes) -> KeyPart:
     """A function library."""
 
     def differing(found: list[Any]) -> Sequence[bytes]:
-        is_there = isinstance(found[0], list) and any(as_dict(each)[b"library_code"] == code for each in found[0])
-        return () if is_there else (name,)
+        [libraries] = found
+        if isinstance(libraries, list) and any(as_dict(library)[b"library_code"] == code for library in libraries):
+            return ()
+        return (name,)
 
-    reads = [[b"FUNCTION", b"LIST", b"LIBRARYNAME", name, b"WITHCODE"]]
-    return KeyPart(None, [name], len(code), [[b"FUNCTION", b"LOAD", b"REPLACE", code]], reads, differing, is_last=True)
+    return KeyPart(
+        database=None,
+        keys=[name],
+        size_bytes=len(code),
+        writes=[[b"FUNCTION", b"LOAD", b"REPLACE", code]],
+        reads=[[b"FUNCTION", b"LIST", b"LIBRARYNAME", name, b"WITHCODE"]],
+        differing=differing,
+        is_last=True,
+    )
 
 
 def _size_of(words: Iterable[bytes]) -> int:
@@ -108,10 +139,19 @@ def _pair_size(pair: tuple[bytes, bytes]) -> int:
     return len(pair[0]) + len(pair[1]) + _WORD_BYTES
 
 
+@dataclass
+class _GroupSummary:
+    """What is verified of a consumer group."""
+
+    last_delivered_id: bytes
+    consumers: int = 0
+    pending: int = 0
+
+
 class KeyDivider:
     """Creates the parts of a key that is not a string: `begin`, then those for its type, then `end`.
 
-    Each part verifies that the target has its members, and the last one that it has no others."""
+    Each part verifies that the target has its members. The last part verifies that the target has no others."""
 
     def __init__(self, database: int, key: bytes, type_name: bytes, deadline_ms: int) -> None:
         self.database = database
@@ -120,31 +160,47 @@ class KeyDivider:
         self.deadline_ms = deadline_ms
         self._length = 0
         self._missing_fields = 0
-        """The fields that the target lacks, minus those that may have expired."""
-        self._groups: dict[bytes, list[Any]] = {}
-        """The last delivered ID of each group, and its numbers of consumers and of pending entries."""
+        """The number of fields that the target lacks, minus those that may have expired."""
+        self._groups: dict[bytes, _GroupSummary] = {}
         self._positions: list[Words] = []
-        """Sets how many entries each group has read. This comes last: Redis 8 allows no more than were added."""
+        """Commands that set how many entries each group has read. They come last, because Redis 8 allows no more than
+        were added."""
 
     def _part(
         self, writes: list[Words], reads: list[Words], is_same: Callable[..., bool], *, is_last: bool = False
     ) -> KeyPart:
-        """`is_same` gets the replies to `reads`, unless one is an error."""
+        """A part of this key. `is_same` is called with the replies to `reads`, unless one of them is an error."""
 
         def differing(found: list[Any]) -> Sequence[bytes]:
-            is_right = not any(isinstance(reply, CommandError) for reply in found) and is_same(*found)
-            return () if is_right or is_due(self.deadline_ms) else (self.key,)
+            has_error = any(isinstance(reply, CommandError) for reply in found)
+            if not has_error and is_same(*found):
+                return ()
+            return () if is_due(self.deadline_ms) else (self.key,)
 
-        size_bytes = _size_of(chain.from_iterable(writes))
-        expiring = int(self.deadline_ms != NO_DEADLINE)
-        return KeyPart(self.database, (self.key,), size_bytes, writes, reads, differing, is_last, expiring)
+        return KeyPart(
+            self.database,
+            keys=(self.key,),
+            size_bytes=_size_of(chain.from_iterable(writes)),
+            writes=writes,
+            reads=reads,
+            differing=differing,
+            is_last=is_last,
+            expiring=0 if self.deadline_ms == NO_DEADLINE else 1,
+        )
+
+    def _unverified_part(self, writes: list[Words]) -> KeyPart:
+        return self._part(writes, reads=[], is_same=lambda: True)
+
+    def _listing_part(self, writes: list[Words], read: Words, expected: list[Any]) -> KeyPart:
+        """A part that is verified by comparing the reply to `read` with `expected`."""
+        return self._part(writes, [read], is_same=lambda found: found == expected)
 
     def begin(self) -> KeyPart:
-        """Deletes the key. It may exist in the target, and SCAN may return it twice."""
-        return self._part([[b"DEL", self.key]], [], lambda: True)
+        """The part that deletes the key. The key may exist in the target, and SCAN may return it twice."""
+        return self._unverified_part([[b"DEL", self.key]])
 
     def end(self) -> KeyPart:
-        """Sets the deadline. If the key could expire earlier, later parts would create it again without one."""
+        """The part that sets the deadline. If the key expired earlier, later parts would recreate it without one."""
         key = self.key
         deadline_ms = self.deadline_ms
 
@@ -160,17 +216,18 @@ class KeyDivider:
 
     def items(self, items: Iterable[bytes]) -> Iterator[KeyPart]:
         """The next items of a list."""
-        for some in divide(items, len):
+        for chunk in divide(items, len):
             start = self._length
-            self._length = self._length + len(some)
+            self._length += len(chunk)
             read = [b"LRANGE", self.key, b"%d" % start, b"%d" % (self._length - 1)]
-            yield self._part([[b"RPUSH", self.key, *some]], [read], some.__eq__)
+            yield self._listing_part([[b"RPUSH", self.key, *chunk]], read, expected=chunk)
 
     def members(self, members: Iterable[bytes]) -> Iterator[KeyPart]:
         """Members of a set."""
-        for some in divide(members, len):
-            self._length += len(some)
-            yield self._part([[b"SADD", self.key, *some]], [[b"SMISMEMBER", self.key, *some]], all)
+        for chunk in divide(members, len):
+            self._length += len(chunk)
+            # SMISMEMBER returns 1 for each member that the set has.
+            yield self._part([[b"SADD", self.key, *chunk]], [[b"SMISMEMBER", self.key, *chunk]], is_same=all)
 
     def scores(self, pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[KeyPart]:
         """Scores and members of a sorted set."""
@@ -178,7 +235,9 @@ class KeyDivider:
 
     def _scores(self, pairs: list[tuple[bytes, bytes]]) -> KeyPart:
         def is_same(found: list[Any]) -> bool:
-            return None not in found and list(map(float, found)) == [float(score) for score, _ in pairs]
+            if None in found:
+                return False
+            return [float(score) for score in found] == [float(score) for score, _ in pairs]
 
         self._length += len(pairs)
         read = [b"ZMSCORE", self.key, *(member for _, member in pairs)]
@@ -191,7 +250,8 @@ class KeyDivider:
     def _fields(self, pairs: list[tuple[bytes, bytes]]) -> KeyPart:
         def is_same(found: list[bytes | None]) -> bool:
             self._missing_fields += found.count(None)
-            return all(one is None or one == value for one, (_, value) in zip(found, pairs, strict=True))
+            compared = zip(found, pairs, strict=True)
+            return all(found_value is None or found_value == value for found_value, (_, value) in compared)
 
         self._length += len(pairs)
         read = [b"HMGET", self.key, *(name for name, _ in pairs)]
@@ -202,26 +262,30 @@ class KeyDivider:
 
         def is_same(found: list[int]) -> bool:
             self._missing_fields -= sum(is_due(deadline_ms) for deadline_ms, _ in pairs)
-            return all(one == ms or is_due(ms) for one, (ms, _) in zip(found, pairs, strict=True))
+            compared = zip(found, pairs, strict=True)
+            return all(found_ms == deadline_ms or is_due(deadline_ms) for found_ms, (deadline_ms, _) in compared)
 
         writes = []
-        for deadline_ms, same in groupby(pairs, lambda pair: pair[0]):
-            writes.append([b"HPEXPIREAT", self.key, b"%d" % deadline_ms, *fields_option([name for _, name in same])])
-        return self._part(writes, [[b"HPEXPIRETIME", self.key, *fields_option([name for _, name in pairs])]], is_same)
+        for deadline_ms, run in groupby(pairs, lambda pair: pair[0]):
+            names = [name for _, name in run]
+            writes.append([b"HPEXPIREAT", self.key, b"%d" % deadline_ms, *fields_option(names)])
+        all_names = [name for _, name in pairs]
+        read = [b"HPEXPIRETIME", self.key, *fields_option(all_names)]
+        return self._part(writes, [read], is_same)
 
     # --- Streams: first each group with its pending entries, then the entries, then the counters ---
 
     def group(self, name: bytes, last_id: bytes, entries_read: int | None) -> KeyPart:
         """A consumer group."""
-        self._groups[name] = [last_id, 0, 0]
+        self._groups[name] = _GroupSummary(last_id)
         if entries_read is not None and entries_read >= 0:
             self._positions.append([b"XGROUP", b"SETID", self.key, name, last_id, b"ENTRIESREAD", b"%d" % entries_read])
-        return self._part([[b"XGROUP", b"CREATE", self.key, name, last_id, b"MKSTREAM"]], [], lambda: True)
+        return self._unverified_part([[b"XGROUP", b"CREATE", self.key, name, last_id, b"MKSTREAM"]])
 
     def consumers(self, group: bytes, names: list[bytes]) -> KeyPart:
         """Consumers of a group."""
-        self._groups[group][1] += len(names)
-        return self._part([[b"XGROUP", b"CREATECONSUMER", self.key, group, name] for name in names], [], lambda: True)
+        self._groups[group].consumers += len(names)
+        return self._unverified_part([[b"XGROUP", b"CREATECONSUMER", self.key, group, name] for name in names])
 
     def pending(self, group: bytes, pending: list[PendingEntry]) -> KeyPart:
         """Pending entries of a group, in order.
@@ -229,41 +293,50 @@ class KeyDivider:
         XCLAIM needs an entry, but a pending one may have been deleted. So all of them are claimed from placeholders,
         after which the stream is empty again."""
         key = self.key
-        self._groups[group][2] += len(pending)
-        writes = [[b"XADD", key, entry_id, b"", b""] for entry_id, _, _, _ in pending]
-        for entry_id, consumer, delivered_ms, deliveries in pending:
-            options = b"TIME", b"%d" % delivered_ms, b"RETRYCOUNT", b"%d" % deliveries, b"FORCE", b"JUSTID"
-            writes.append([b"XCLAIM", key, group, consumer, b"0", entry_id, *options])
-        writes += [b"XTRIM", key, b"MAXLEN", b"0"], [b"XSETID", key, b"0-0"]
+        self._groups[group].pending += len(pending)
+        writes = [[b"XADD", key, entry.entry_id, b"", b""] for entry in pending]
+        for entry in pending:
+            options = [b"TIME", b"%d" % entry.delivered_ms, b"RETRYCOUNT", b"%d" % entry.deliveries]
+            writes.append([b"XCLAIM", key, group, entry.consumer, b"0", entry.entry_id, *options, b"FORCE", b"JUSTID"])
+        writes.append([b"XTRIM", key, b"MAXLEN", b"0"])
+        writes.append([b"XSETID", key, b"0-0"])
 
         def is_same(found: list[list[Any]]) -> bool:
-            return [(*each[:2], each[3]) for each in found] == [(*each[:2], each[3]) for each in pending]
+            # XPENDING has an idle time instead of the time of the delivery, so that is not compared.
+            found_entries = [(entry_id, consumer, deliveries) for entry_id, consumer, _, deliveries in found]
+            return found_entries == [(entry.entry_id, entry.consumer, entry.deliveries) for entry in pending]
 
-        read = [b"XPENDING", key, group, pending[0][0], pending[-1][0], b"%d" % (len(pending) + 1)]
+        read = [b"XPENDING", key, group, pending[0].entry_id, pending[-1].entry_id, b"%d" % (len(pending) + 1)]
         return self._part(writes, [read], is_same)
 
     def entries(self, entries: Iterable[list[Any]]) -> Iterator[KeyPart]:
         """The next entries, each an ID and a list of fields and values."""
-        for some in divide(entries, lambda entry: _size_of(entry[1])):
-            self._length += len(some)
-            writes = [[b"XADD", self.key, entry_id, *words] for entry_id, words in some]
-            yield self._part(writes, [[b"XRANGE", self.key, some[0][0], some[-1][0]]], some.__eq__)
+        for chunk in divide(entries, lambda entry: _size_of(entry[1])):
+            self._length += len(chunk)
+            writes = [[b"XADD", self.key, entry_id, *words] for entry_id, words in chunk]
+            first_id, _ = chunk[0]
+            last_id, _ = chunk[-1]
+            yield self._listing_part(writes, [b"XRANGE", self.key, first_id, last_id], expected=chunk)
 
     def counters(self, last_id: bytes, max_deleted_id: bytes, added: int) -> KeyPart:
         """The counters of a stream. Also verifies its groups."""
         key = self.key
-        writes = [] if self._length or self._groups else [[b"XADD", key, b"MAXLEN", b"0", b"0-1", b"", b""]]
+        writes = []
+        if not self._length and not self._groups:  # No earlier part has created the stream, so create an empty one.
+            writes.append([b"XADD", key, b"MAXLEN", b"0", b"0-1", b"", b""])
         writes.append([b"XSETID", key, last_id, b"ENTRIESADDED", b"%d" % added, b"MAXDELETEDID", max_deleted_id])
         writes += self._positions
 
-        def is_same(about: Any, groups: list[Any]) -> bool:
-            names = b"last-delivered-id", b"consumers", b"pending"
-            found = {group[b"name"]: [group[name] for name in names] for group in map(as_dict, groups)}
-            return as_dict(about)[b"last-generated-id"] == last_id and found == self._groups
+        def is_same(stream_info: Any, groups: list[Any]) -> bool:
+            found = {
+                group[b"name"]: _GroupSummary(group[b"last-delivered-id"], group[b"consumers"], group[b"pending"])
+                for group in map(as_dict, groups)
+            }
+            return as_dict(stream_info)[b"last-generated-id"] == last_id and found == self._groups
 
         return self._part(writes, [[b"XINFO", b"STREAM", key], [b"XINFO", b"GROUPS", key]], is_same)
 
 
 def fields_option(names: list[bytes]) -> Words:
-    """The end of the commands for deadlines of fields."""
+    """The option FIELDS, with which the commands for the deadlines of fields end."""
     return [b"FIELDS", b"%d" % len(names), *names]

@@ -6,6 +6,7 @@ master, and redirections are not followed: SCAN misses keys that move between ma
 
 from collections.abc import Callable, Mapping
 from contextlib import closing
+from itertools import chain
 from typing import Any, Final
 
 import redis
@@ -21,15 +22,16 @@ from tfraft.terminal.escapes import quoted
 _Step = tuple[int, Words]
 """The number of a master, and a command for it."""
 _Plan = tuple[list[_Step], Callable[[list[Any]], Any]]
-"""The steps that replace a command, and what combines their replies."""
+"""The steps that replace a command, and the function that combines their replies."""
 
 _KEY_IS_THIRD: Final = (b"MEMORY", b"XGROUP", b"XINFO")
+"""Commands with a subcommand before their key."""
 _REDIRECTIONS: Final = ("MOVED", "ASK", "TRYAGAIN")
 _WAIT: Final = "repeat the command when `redis-cli --cluster check` finds nothing"
 
 
 class RedisClusterEndpoint(RedisSide):
-    """The cluster of the node `seed`. It takes the commands that `parts` and `redis_source` use."""
+    """The Redis Cluster of the node `seed`. It supports only the commands that `parts` and `redis_source` use."""
 
     def __init__(self, seed: RedisEndpoint, timeout_s: float) -> None:
         self.name = f"the Redis Cluster of {seed.name}"
@@ -37,8 +39,10 @@ class RedisClusterEndpoint(RedisSide):
         numbers = {address: number for number, address in enumerate(sorted(set(owners)))}
         self._owners = [numbers[address] for address in owners]
         """The number of the master of each slot."""
-        options = [{**seed.options, "host": host, "port": port} for host, port in numbers]
-        self.servers = [RedisEndpoint(url_of(each), each, timeout_s) for each in options]
+        self.servers: list[RedisEndpoint] = []
+        for host, port in numbers:
+            options = {**seed.options, "host": host, "port": port}
+            self.servers.append(RedisEndpoint(url_of(options), options, timeout_s))
 
     def connect(self) -> None:
         for server in self.servers:
@@ -52,10 +56,12 @@ class RedisClusterEndpoint(RedisSide):
         for number, server in enumerate(self.servers):
             if b"cluster_state:ok" not in server.require(0, [b"CLUSTER", b"INFO"]):
                 raise DataError(f"{self.name} is down, according to {server.name}: {_WAIT}")
-            lines = map(bytes.split, server.require(0, [b"CLUSTER", b"NODES"]).splitlines())
+            # A line of CLUSTER NODES has the flags of a node as its third word, and its slots from the ninth on.
+            lines = [line.split() for line in server.require(0, [b"CLUSTER", b"NODES"]).splitlines()]
             ranges = next(words[8:] for words in lines if b"myself" in words[2])
             expected = {slot for slot, owner in enumerate(self._owners) if owner == number}
-            if any(each.startswith(b"[") for each in ranges) or _slots_in(ranges) != expected:
+            is_migrating = any(slot_range.startswith(b"[") for slot_range in ranges)
+            if is_migrating or _slots_in(ranges) != expected:
                 raise DataError(self._moving(server))
 
     def require_writable(self, *, flushes: bool) -> None:
@@ -71,41 +77,51 @@ class RedisClusterEndpoint(RedisSide):
         return dict(sorted(total.items()))
 
     def send(self, database: int, commands: list[Words], *, writes: bool) -> Replies:
-        plans = list(map(self._plan, commands))
+        plans = [self._plan(words) for words in commands]
         queues: dict[int, list[Words]] = {}
         for steps, _ in plans:
             for number, words in steps:
                 queues.setdefault(number, []).append(words)
-        sent = {number: self.servers[number].send(database, some, writes=writes) for number, some in queues.items()}
+        sent = {number: self.servers[number].send(database, queue, writes=writes) for number, queue in queues.items()}
 
         def replies() -> list[Any]:
-            found = {number: wait() for number, wait in sent.items()}
-            for number, some in found.items():
-                if any(isinstance(reply, CommandError) and code_of(reply) in _REDIRECTIONS for reply in some):
+            by_master = {number: wait_for_replies() for number, wait_for_replies in sent.items()}
+            for number, master_replies in by_master.items():
+                if any(_is_redirection(reply) for reply in master_replies):
                     raise MoveFailed(self._moving(self.servers[number]))
-            rest = {number: iter(some) for number, some in found.items()}
-            return [combine([next(rest[number]) for number, _ in steps]) for steps, combine in plans]
+            unread = {number: iter(master_replies) for number, master_replies in by_master.items()}
+            combined = []
+            for steps, combine in plans:
+                step_replies = [next(unread[number]) for number, _ in steps]
+                combined.append(combine(step_replies))
+            return combined
 
         return replies
 
     def _plan(self, words: Words) -> _Plan:
         match words[0]:
             case b"MGET":
-                return [self._step([b"GET", key]) for key in words[1:]], _values
+                steps = [self._step([b"GET", key]) for key in words[1:]]
+                return steps, _values
             case b"MSET":
-                return [self._step([b"SET", *pair]) for pair in zip(words[1::2], words[2::2], strict=True)], _first
+                pairs = zip(words[1::2], words[2::2], strict=True)
+                steps = [self._step([b"SET", key, value]) for key, value in pairs]
+                return steps, _first
             case b"SCAN":
                 return self._scan(words)
             case b"FLUSHALL" | b"FUNCTION":
                 steps = [(number, words) for number in range(len(self.servers))]
                 if words[:2] != [b"FUNCTION", b"LIST"]:
                     return steps, _first
-                return steps, _common_libraries if b"LIBRARYNAME" in words else self._all_libraries
+                if b"LIBRARYNAME" in words:
+                    return steps, _common_libraries
+                return steps, self._all_libraries
             case _:
                 return [self._step(words)], _first
 
     def _step(self, words: Words) -> _Step:
-        return self._owners[slot_of(words[2 if words[0] in _KEY_IS_THIRD else 1])], words
+        key = words[2] if words[0] in _KEY_IS_THIRD else words[1]
+        return self._owners[slot_of(key)], words
 
     def _scan(self, words: Words) -> _Plan:
         """Scans one master after the other. A cursor is the number of a master, a colon, and the cursor there."""
@@ -116,19 +132,23 @@ class RedisClusterEndpoint(RedisSide):
             if isinstance(replies[0], CommandError):
                 return replies[0]
             next_cursor, keys = replies[0]
-            next_number = number + (next_cursor == b"0")
-            return [b"%d:%b" % (next_number, next_cursor) if next_number < len(self.servers) else b"0", keys]
+            next_number = number + 1 if next_cursor == b"0" else number
+            if next_number >= len(self.servers):
+                return [b"0", keys]
+            return [b"%d:%b" % (next_number, next_cursor), keys]
 
         return [(number, [b"SCAN", cursor, *words[2:]])], with_next_cursor
 
     def _all_libraries(self, replies: list[Any]) -> Any:
-        """Redis Cluster leaves it to its users to load a function library on every master."""
-        if isinstance(error := _first(replies), CommandError):
-            return error
+        """The libraries of all masters together. Redis Cluster does not copy a library to the other masters."""
+        first = _first(replies)
+        if isinstance(first, CommandError):
+            return first
         libraries: dict[bytes, dict[bytes, Any]] = {}
-        for library in (as_dict(each) for reply in replies for each in reply):
+        for library in map(as_dict, chain.from_iterable(replies)):
             name = library[b"library_name"]
-            if libraries.setdefault(name, library).get(b"library_code") != library.get(b"library_code"):
+            earlier = libraries.setdefault(name, library)
+            if earlier.get(b"library_code") != library.get(b"library_code"):
                 problem = f"the masters of {self.name} have different versions of the function library {quoted(name)}"
                 raise DataError(f"{problem}: load the right one on all of them")
         return list(libraries.values())
@@ -158,29 +178,49 @@ def _find_owners(seed: RedisEndpoint, name: str) -> list[tuple[str, int]]:
 def _for_client(options: Mapping[str, Any]) -> dict[str, Any]:
     """The arguments of a client of redis-py, given those of a connection."""
     arguments = {"port": 6379, **options}
-    return {"ssl": arguments.pop("connection_class", None) is redis.SSLConnection, **arguments}
+    uses_tls = arguments.pop("connection_class", None) is redis.SSLConnection
+    return {"ssl": uses_tls, **arguments}
 
 
 def _slots_in(ranges: list[bytes]) -> set[int]:
     """The slots in words such as `0-5460` and `7000`."""
-    limits = (each.split(b"-") for each in ranges)
-    return {slot for each in limits for slot in range(int(each[0]), int(each[-1]) + 1)}
+    slots: set[int] = set()
+    for slot_range in ranges:
+        limits = slot_range.split(b"-")
+        slots.update(range(int(limits[0]), int(limits[-1]) + 1))
+    return slots
+
+
+def _is_redirection(reply: Any) -> bool:
+    return isinstance(reply, CommandError) and code_of(reply) in _REDIRECTIONS
 
 
 def _first(replies: list[Any]) -> Any:
     """The first error, or else the first reply."""
-    return next((reply for reply in replies if isinstance(reply, CommandError)), replies[0])
+    for reply in replies:
+        if isinstance(reply, CommandError):
+            return reply
+    return replies[0]
 
 
 def _values(replies: list[Any]) -> Any:
-    """The reply of MGET, given those of GET."""
-    values = [None if isinstance(one, CommandError) and code_of(one) == "WRONGTYPE" else one for one in replies]
-    return error if isinstance(error := _first(values), CommandError) else values
+    """The reply of MGET, given those of GET. MGET returns nil for a key of another type."""
+    values = []
+    for reply in replies:
+        if not isinstance(reply, CommandError):
+            values.append(reply)
+        elif code_of(reply) == "WRONGTYPE":
+            values.append(None)
+        else:
+            return reply
+    return values
 
 
 def _common_libraries(replies: list[Any]) -> Any:
     """A library counts as loaded only if every master has it."""
-    if isinstance(first := _first(replies), CommandError):
+    first = _first(replies)
+    if isinstance(first, CommandError):
         return first
-    codes = [{as_dict(library)[b"library_code"] for library in reply} for reply in replies]
-    return [library for library in first if all(as_dict(library)[b"library_code"] in some for some in codes)]
+    codes_by_master = [{as_dict(library)[b"library_code"] for library in reply} for reply in replies]
+    common_codes = set.intersection(*codes_by_master)
+    return [library for library in first if as_dict(library)[b"library_code"] in common_codes]

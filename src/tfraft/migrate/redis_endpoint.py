@@ -22,8 +22,13 @@ from tfraft.migrate.transfer import MoveObserver
 _SCHEMES: Final = {"redis": "redis", "rediss": "rediss", "valkey": "redis", "valkeys": "rediss", "unix": "unix"}
 _FORM: Final = "redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss://… for TLS"
 _LIKE_AN_ADDRESS: Final = re.compile(
-    r"://|^(?:redis|valkey)s?[:/]/|^rediss?:|:.*@|^[\w.-]+:[0-9]{4,5}(?:/[0-9]*)?$", re.I
+    r"://"  # Any URL.
+    r"|^(?:redis|valkey)s?[:/]/|^rediss?:"  # A URL with a typing error.
+    r"|:.*@"  # A password before a host.
+    r"|^[\w.-]+:[0-9]{4,5}(?:/[0-9]*)?$",  # HOST:PORT, perhaps with a database.
+    re.IGNORECASE,
 )
+_KEYSPACE_LINE: Final = re.compile(r"db([0-9]+):keys=([1-9][0-9]*),expires=([0-9]+)")
 _CODES: Final[dict[type, str]] = {
     exceptions.OutOfMemoryError: "OOM ",
     exceptions.ReadOnlyError: "READONLY ",
@@ -36,7 +41,7 @@ _CODES: Final[dict[type, str]] = {
 }
 """The error codes that redis-py removes."""
 _CLOSED: Final = re.compile("EOF occurred|certificate required|handshake failure|reset by peer|Broken pipe|closed by")
-"""How a connection ends if the server misses a client certificate. That depends on the timing."""
+"""The errors with which a connection ends if a required client certificate is missing. Timing decides which one."""
 _CONNECT_TIMEOUT_S: Final = 10.0
 _POLL_S: Final = 0.05
 _QUIET_S: Final = 0.5
@@ -57,18 +62,29 @@ def parse_redis_url(url: str) -> tuple[str, dict[str, Any]]:
         raise SettingError(f"the address of a Redis must have the form {_FORM}")
     scheme = _SCHEMES[scheme.lower()]
     # Parsers of URLs would take a password with a # or a / for the host, and show it in their errors.
-    is_in_query = re.match(r"[^@]*[?&]password=", rest) is not None
-    login, _, place = ("", "", rest) if is_in_query else rest.rpartition("@")
+    is_password_in_query = re.match(r"[^@]*[?&]password=", rest) is not None
+    if is_password_in_query:
+        login = ""
+        place = rest
+    else:
+        login, _, place = rest.rpartition("@")
     try:
         options = dict(redis.connection.parse_url(f"{scheme}://{place}"))  # type: ignore[no-untyped-call]
     except ValueError:
         options = {}
-    if not options.keys() & {"host", "path"}:
+    if "host" not in options and "path" not in options:
         raise SettingError(f"the host or the port of the Redis is invalid: use {_FORM}")
     if options.pop("db", 0):
         raise SettingError("all databases are carried, each with its own number: remove the database from the URL")
-    user, _, password = login.partition(":") if ":" in login else ("", "", login)  # As in redis-cli.
-    options |= {name: unquote_to_bytes(text) for name, text in (("username", user), ("password", password)) if text}
+    if ":" in login:
+        user, _, password = login.partition(":")
+    else:  # As in redis-cli, a login without a colon is a password.
+        user = ""
+        password = login
+    if user:
+        options["username"] = unquote_to_bytes(user)
+    if password:
+        options["password"] = unquote_to_bytes(password)
     return url_of(options), options
 
 
@@ -114,8 +130,9 @@ class RedisEndpoint(RedisSide):
             defaults["ssl_check_hostname"] = options.get("ssl_cert_reqs") != "none"
         self.options = {**defaults, **options, "protocol": 2}
         arguments = dict(self.options)
+        connection_class = arguments.pop("connection_class", redis.Connection)
         try:
-            self._connection = arguments.pop("connection_class", redis.Connection)(**arguments)
+            self._connection = connection_class(**arguments)
         except (TypeError, exceptions.RedisError):
             raise SettingError(f"{name} has an invalid option; those for TLS need rediss://") from None
         self._uses_tls = isinstance(self._connection, redis.SSLConnection)
@@ -129,11 +146,12 @@ class RedisEndpoint(RedisSide):
         self._database = 0
         with self._errors():
             self._connection.connect()
-        about = self.info(b"server")
-        version = tuple(map(int, re.findall("[0-9]+", about.get("redis_version", "7.0"))[:2]))
+        info = self.info(b"server")
+        numbers = re.findall("[0-9]+", info.get("redis_version", "7.0"))
+        version = tuple(int(number) for number in numbers[:2])
         if version < (6, 2):
-            raise SettingError(f"{self.name} is Redis {about['redis_version']}, but 6.2 is needed: import its RDB file")
-        mode = about.get("redis_mode") or about.get("server_mode")
+            raise SettingError(f"{self.name} is Redis {info['redis_version']}, but 6.2 is needed: import its RDB file")
+        mode = info.get("redis_mode") or info.get("server_mode")
         if mode == "sentinel":
             raise SettingError(f"{self.name} is a Sentinel: use the address of its master")
         self.is_in_cluster = mode == "cluster"
@@ -143,21 +161,21 @@ class RedisEndpoint(RedisSide):
         self._connection.disconnect()
 
     def require_whole(self) -> None:
-        self._offsets()
+        self._offsets()  # It raises an error if this is a replica without its master.
 
     def require_writable(self, *, flushes: bool) -> None:
-        about = self.info(b"default")
-        if _is_replica(about):
-            master = f"{about.get('master_host')}:{about.get('master_port')}"
+        info = self.info(b"default")
+        if _is_replica(info):
+            master = f"{info.get('master_host')}:{info.get('master_port')}"
             raise SettingError(f"{self.name} is a replica: export to its master, {master}")
         if flushes:
             self._require_allowed("FLUSHALL")
-            if about.get("number_of_libraries", "0") != "0":
+            if info.get("number_of_libraries", "0") != "0":
                 self._require_allowed("FUNCTION FLUSH")
 
     def _require_allowed(self, command: str) -> None:
         # Redis finds the invalid option only after it has checked that it would execute the command.
-        [reply] = self.send(0, [[*command.encode().split(), b"ONLY-A-TRIAL"]], writes=True)()
+        reply = self.execute(0, [*command.encode().split(), b"ONLY-A-TRIAL"], writes=True)
         if is_stopping(reply) or "unknown command" in str(reply):
             raise MoveFailed(f"{self.name} refuses {command}: {str(reply).rstrip('.')}; nothing was changed")
 
@@ -166,13 +184,16 @@ class RedisEndpoint(RedisSide):
         return _is_replica(self.info(b"default"))
 
     def wait_for_master(self, timeout_s: float, observer: MoveObserver) -> None:
-        """Wait until this replica has received something from its master, which sends a ping every 10 s, and then
-        nothing more. While a replica catches up, its link is never idle between two commands.
+        """Wait until this replica has caught up: it has received something from its master, and then nothing more.
 
-        The status of the link is not enough: it is `up` for a minute after the network has failed, and for good if the
-        master is itself a replica that has lost its master."""
-        first = last = self._offsets()
-        began_at = changed_at = time.monotonic()
+        The master sends a ping every 10 s. While a replica is catching up, its link is never idle between commands.
+
+        The status of the link is not enough: it stays `up` for a minute after the network has failed, and forever if
+        the master is itself a replica that has lost its master."""
+        first = self._offsets()
+        last = first
+        began_at = time.monotonic()
+        changed_at = began_at
         while True:
             observer.progress("waiting for the replica to catch up with its master", 0, None)
             time.sleep(_POLL_S)
@@ -181,8 +202,11 @@ class RedisEndpoint(RedisSide):
             if offsets != last:
                 last = offsets
                 changed_at = time.monotonic()
-            elif last != first and len(set(last)) <= 1 and now - changed_at >= _QUIET_S:
-                return
+            else:
+                has_received = last != first
+                has_executed_all = len(set(last)) <= 1
+                if has_received and has_executed_all and now - changed_at >= _QUIET_S:
+                    return
             if now - began_at > timeout_s:
                 state = "has received nothing from" if last == first else "has not stopped receiving writes from"
                 problem = f"is a replica that {state} its master for {timeout_s:g} s, so it may lack some writes"
@@ -190,13 +214,13 @@ class RedisEndpoint(RedisSide):
 
     def _offsets(self) -> list[str]:
         """How many bytes a replica has received, and how many it has executed. Empty for a master."""
-        about = self.info(b"default")
-        if not _is_replica(about):
+        info = self.info(b"default")
+        if not _is_replica(info):
             return []
-        if about.get("master_link_status") != "up":
+        if info.get("master_link_status") != "up":
             problem = "is a replica whose link to its master is down, so it may lack writes"
             raise DataError(f"{self.name} {problem}: {_USE_THE_MASTER}")
-        return [about[name] for name in ("slave_read_repl_offset", "slave_repl_offset") if name in about]
+        return [info[name] for name in ("slave_read_repl_offset", "slave_repl_offset") if name in info]
 
     def info(self, section: bytes) -> dict[str, str]:
         """The fields of a section of INFO."""
@@ -204,30 +228,37 @@ class RedisEndpoint(RedisSide):
         return dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
 
     def key_counts(self) -> dict[int, KeyCount]:
-        lines = map(":".join, self.info(b"keyspace").items())
-        found = filter(None, map(re.compile(r"db([0-9]+):keys=([1-9][0-9]*),expires=([0-9]+)").match, lines))
-        return {int(each[1]): KeyCount(int(each[2]), int(each[3])) for each in found}
+        counts = {}
+        for name, value in self.info(b"keyspace").items():
+            if found := _KEYSPACE_LINE.match(f"{name}:{value}"):
+                database, keys, expiring = map(int, found.groups())
+                counts[database] = KeyCount(keys, expiring)
+        return counts
 
     def send(self, database: int, commands: list[Words], *, writes: bool) -> Replies:
         if database != self._database:
-            [reply] = self._send([[b"SELECT", b"%d" % database]])()
+            wait_for_replies = self._send([[b"SELECT", b"%d" % database]])
+            [reply] = wait_for_replies()
             if isinstance(reply, CommandError):
                 return lambda: [reply] * len(commands)
             self._database = database
         return self._send_to_redis_6(commands) if self._is_redis_6 else self._send(commands)
 
     def _send_to_redis_6(self, commands: list[Words]) -> Replies:
+        """Redis 6.2 lacks PEXPIRETIME. It gets PTTL instead, and its current time is added to the replies."""
         replies = self._send([[b"TIME"], *map(_in_redis_6, commands)])
 
         def with_deadlines() -> list[Any]:
             now, *others = replies()
             if isinstance(now, CommandError):
                 raise MoveFailed(f"{self.name} refuses TIME: {now}")
-            now_ms = int(now[0]) * 1000 + int(now[1]) // 1000
-            return [
-                reply + now_ms if words[0] == b"PEXPIRETIME" and isinstance(reply, int) and reply >= 0 else reply
-                for words, reply in zip(commands, others, strict=True)
-            ]
+            seconds, microseconds = now
+            now_ms = int(seconds) * 1000 + int(microseconds) // 1000
+            converted = []
+            for words, reply in zip(commands, others, strict=True):
+                is_time_to_live = words[0] == b"PEXPIRETIME" and isinstance(reply, int) and reply >= 0
+                converted.append(now_ms + reply if is_time_to_live else reply)
+            return converted
 
         return with_deadlines
 
@@ -269,9 +300,9 @@ class RedisEndpoint(RedisSide):
             raise Unavailable(f"no answer from {self.name}: {_text_of(error)}{hint}") from None
 
 
-def _is_replica(about: dict[str, str]) -> bool:
+def _is_replica(info: dict[str, str]) -> bool:
     """The followers of tf-raft do not count: they accept writes, and never return outdated data."""
-    return about.get("role") in ("slave", "replica") and "raft_leader_addr" not in about
+    return info.get("role") in ("slave", "replica") and "raft_leader_addr" not in info
 
 
 def in_resp(words: Words) -> bytes:

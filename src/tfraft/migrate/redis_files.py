@@ -36,7 +36,7 @@ _SLOT_INFO: Final = re.compile(rb"\xfe\x00\xfb(?:[\x00-\x3f]|[\x40-\x7f].|\x80.{
 _HEADER_BYTES: Final = 512
 _BASE_FIELD: Final = b"\xfa\x08aof-base\xc0\x01"
 _PREAMBLE_FIELD: Final = b"\xfa\x0caof-preamble\xc0\x01"
-"""Since Redis 7.0 and before, the header of RDB data says that they start an append-only file."""
+"""The header fields that mark RDB data as the start of an append-only file: since Redis 7.0, and before it."""
 _PART_NAME: Final = re.compile(r"\.[0-9]+\.(?:base|incr)\.(?:rdb|aof)(?:\.gz)?$")
 _ABSOLUTE: Final = (b"PXAT", b"ABSTTL")
 """The options with which Redis logs deadlines."""
@@ -48,7 +48,7 @@ _ONLY_THIS_PART: Final = "if it is all that you have, move it to another directo
 
 @record
 class RedisFiles:
-    """What a redis-server has to load: `files`, by their names in its directory, with these `settings`."""
+    """What a redis-server has to load, and with which `settings`. `files` maps names in its directory to paths."""
 
     name: str
     files: dict[str, str]
@@ -58,10 +58,10 @@ class RedisFiles:
     """Signs that the user may have meant more data, or other data."""
     rdb_beside: Path | None
     """The dump.rdb of the Redis that wrote this append-only file. If Redis last ran with `appendonly no`, it has the
-    later data. Times do not tell: Redis also saves it when it stops, and copies have new times."""
+    later data. Modification times do not show that: Redis also saves it when it stops, and copies have new times."""
 
     def provide(self, directory: Path) -> None:
-        """Put the files there. Redis writes to append-only files, so it gets copies of them."""
+        """Put the files into `directory`. Redis writes to append-only files, so it gets copies of them."""
         for name, path in self.files.items():
             (directory / name).parent.mkdir(exist_ok=True)
             if "appendonly" in self.settings:
@@ -84,15 +84,21 @@ def in_directory(source: str) -> RedisFiles | None:
             return None
         manifest = _manifest_in(path) if path.is_dir() else path
         parts = _parts_of(manifest)
-        starts = list(map(_start_of, parts))
+        starts = [_start_of(part) for part in parts]
     except OSError as error:
         raise SettingError(f"{error.filename} cannot be read: {error.strerror}") from None
-    files = {f"parts/{part.name}": str(part) for part in parts} | {f"parts/appendonly.aof{_MANIFEST}": str(manifest)}
+    files = {f"parts/{part.name}": str(part) for part in parts}
+    files[f"parts/appendonly.aof{_MANIFEST}"] = str(manifest)
     # Redis 6.2 refuses the second setting. Without it, it would find no file, and start empty.
     settings = {"appendonly": "yes", "appenddirname": "parts"}
     home = manifest.parent.resolve().parent
     return RedisFiles(
-        source, files, settings, starts[0].startswith(b"VALKEY"), _warnings(starts[0], home), _rdb_file_in(home)
+        name=source,
+        files=files,
+        settings=settings,
+        is_of_valkey=starts[0].startswith(b"VALKEY"),
+        warnings=_warnings(starts[0], home),
+        rdb_beside=_rdb_file_in(home),
     )
 
 
@@ -101,17 +107,19 @@ def _manifest_in(directory: Path) -> Path:
     found = [path for path in directory.iterdir() if path.suffix == _MANIFEST and not path.name.startswith("temp-")]
     if len(found) == 1:
         return found[0]
-    found = found or [
-        *(path.parent for path in directory.glob(f"*/*{_MANIFEST}")),
-        *(path for path in directory.iterdir() if path.suffix in (".rdb", ".aof") and not _PART_NAME.search(path.name)),
-    ]
+    if not found:  # Look for other sources to suggest.
+        found = [path.parent for path in directory.glob(f"*/*{_MANIFEST}")]
+        for path in directory.iterdir():
+            if path.suffix in (".rdb", ".aof") and not _PART_NAME.search(path.name):
+                found.append(path)
     if found:
-        raise SettingError(f"{directory} is a directory: name the source in it, {' or '.join(map(str, sorted(found)))}")
+        sources = " or ".join(str(path) for path in sorted(found))
+        raise SettingError(f"{directory} is a directory: name the source in it, {sources}")
     raise DataError(f"{directory} is a directory without the manifest of an append-only file")
 
 
 def _parts_of(manifest: Path) -> list[Path]:
-    """The files that Redis would load. It would not notice that the base is empty, or the manifest too short."""
+    """The files that Redis would load. Redis itself would not detect an empty base or an incomplete manifest."""
     listed = _listed_in(manifest)
     parts = [manifest.parent / name for name, kind in listed.items() if kind != b"h"]  # History is never loaded.
     for part in parts:
@@ -119,10 +127,14 @@ def _parts_of(manifest: Path) -> list[Path]:
             raise DataError(f"{part} is missing, although the manifest lists it")
         if part.suffix == ".rdb" and not part.stat().st_size:
             raise DataError(f"{part} is empty")
-    later = re.compile(re.escape(manifest.stem) + r"\.([0-9]+)\.incr\.aof")
-    last = max((int(found[1]) for found in map(later.fullmatch, listed) if found), default=0)
+    incremental_name = re.compile(re.escape(manifest.stem) + r"\.([0-9]+)\.incr\.aof")
+    last_listed = 0
+    for name in listed:
+        if found := incremental_name.fullmatch(name):
+            last_listed = max(last_listed, int(found[1]))
     for path in manifest.parent.iterdir():
-        if (found := later.fullmatch(path.name)) and int(found[1]) > last and path.stat().st_size:
+        found = incremental_name.fullmatch(path.name)
+        if found and int(found[1]) > last_listed and path.stat().st_size > 0:
             raise DataError(f"{manifest} is cut off or outdated: it does not list the later writes in {path.name}")
     if not parts:
         raise DataError(f"{manifest} lists no files")
@@ -137,7 +149,8 @@ def _listed_in(manifest: Path) -> dict[str, bytes]:
             words = split_inline(line) or []
             fields = dict(zip(words[::2], words[1::2], strict=False))
             name = os.fsdecode(fields.get(b"file", b""))
-            if b"type" not in fields or not name or name != Path(name).name or "\0" in name:
+            is_plain_name = name != "" and name == Path(name).name and "\0" not in name
+            if b"type" not in fields or not is_plain_name:
                 raise DataError(f"{manifest} is cut off or damaged in line {number}")
             listed[name] = fields[b"type"]
     return listed
@@ -152,37 +165,63 @@ def _start_of(path: Path) -> bytes:
 
 
 def in_file(source: InputFile) -> RedisFiles | None:
-    """The RDB file or the append-only file. None for other commands."""
+    """The RDB file or the append-only file. None for an ordinary file of commands."""
     start = source.start(_HEADER_BYTES)
     path = source.path
-    is_named_aof = path is not None and ".aof" in map(str.lower, path.suffixes)
+    is_named_aof = False
     if path is not None:
+        is_named_aof = any(suffix.lower() == ".aof" for suffix in path.suffixes)
         _refuse_part(path)
-    is_rdb = False
-    if not start.startswith(_RDB_STARTS):
-        if not start.startswith((b"*", b"#TS:")) or not _is_append_only(CommandFile(source).commands(), is_named_aof):
-            return None
-    elif not is_named_aof and _PREAMBLE_FIELD not in start and _RDB_END.search(source.end(64)):
-        if _BASE_FIELD in start:
-            raise DataError(
-                f"{source.name} is the base of an append-only file, without the later writes: import the whole "
-                f"appendonlydir   ({_ONLY_THIS_PART})"
-            )
-        if path is not None:
-            _refuse_outdated(path, start)
-        # Redis ignores all that follows the checksum of an RDB file, but not that of an append-only file.
-        with mmap.mmap(source.file.fileno(), 0, access=mmap.ACCESS_READ) as data:
-            is_rdb = _NEXT_RDB.search(data) is None
-    name, settings = ("dump.rdb", {}) if is_rdb else ("appendonly.aof", {"appendonly": "yes"})
-    warnings = _warnings(start, path and path.parent)
-    rdb_beside = _rdb_file_in(path.parent) if path is not None and path.name == "appendonly.aof" else None
-    is_of_valkey = start.startswith(b"VALKEY")
-    return RedisFiles(source.name, {name: source.file.name}, settings, is_of_valkey, warnings, rdb_beside)
+
+    if start.startswith(_RDB_STARTS):
+        is_rdb = not is_named_aof and _is_single_rdb_file(source, start)
+    elif start.startswith((b"*", b"#TS:")) and _is_append_only(CommandFile(source).commands(), is_named_aof):
+        is_rdb = False
+    else:
+        return None
+
+    if is_rdb:
+        name = "dump.rdb"
+        settings = {}
+    else:
+        name = "appendonly.aof"
+        settings = {"appendonly": "yes"}
+    directory = None
+    rdb_beside = None
+    if path is not None:
+        directory = path.parent
+        if path.name == "appendonly.aof":
+            rdb_beside = _rdb_file_in(directory)
+    return RedisFiles(
+        name=source.name,
+        files={name: source.file.name},
+        settings=settings,
+        is_of_valkey=start.startswith(b"VALKEY"),
+        warnings=_warnings(start, directory),
+        rdb_beside=rdb_beside,
+    )
+
+
+def _is_single_rdb_file(source: InputFile, start: bytes) -> bool:
+    """Whether nothing follows the RDB data at the start. Raises DataError if the latest writes are in another file."""
+    if _PREAMBLE_FIELD in start or not _RDB_END.search(source.end(64)):
+        return False
+    if _BASE_FIELD in start:
+        raise DataError(
+            f"{source.name} is the base of an append-only file, without the later writes: import the whole "
+            f"appendonlydir   ({_ONLY_THIS_PART})"
+        )
+    if source.path is not None:
+        _refuse_outdated(source.path, start)
+    # Redis ignores all that follows the checksum of an RDB file, but not that of an append-only file.
+    with mmap.mmap(source.file.fileno(), 0, access=mmap.ACCESS_READ) as data:
+        return _NEXT_RDB.search(data) is None
 
 
 def _warnings(start: bytes, directory: Path | None) -> list[str]:
-    """`directory` is that of the Redis."""
-    if _SLOT_INFO.search(start) or (directory and os.path.exists(directory / "nodes.conf")):
+    """The warnings for a file that begins with `start`. `directory` is the data directory of the Redis."""
+    has_cluster_file = directory is not None and os.path.exists(directory / "nodes.conf")
+    if _SLOT_INFO.search(start) or has_cluster_file:
         return [
             "these are the data of only one node of a Redis Cluster: import those of the other masters with --replace"
         ]
@@ -205,9 +244,9 @@ def _refuse_part(path: Path) -> None:
 
 
 def _refuse_outdated(path: Path, start: bytes) -> None:
-    """A Redis with an append-only file also writes dump.rdb from time to time, but never loads it.
+    """Refuse a dump.rdb that is older than the append-only file beside it. Redis would load only the latter.
 
-    Copies have new times, in any order. The header has the second in which the RDB file was really saved."""
+    Copies have new modification times, in any order. So this also uses the time of the save, from the RDB header."""
     if path.name != "dump.rdb":
         return
     saved_at = path.stat().st_mtime
@@ -224,7 +263,7 @@ def _refuse_outdated(path: Path, start: bytes) -> None:
 def _is_append_only(commands: Iterator[Words], is_named_aof: bool) -> bool:
     """Whether a redis-server has to load these commands in RESP.
 
-    Without the name, an append-only file can only be told from a file for `redis-cli --pipe` by its start: Redis always
+    Without its name, an append-only file differs from a file for `redis-cli --pipe` only by its start: Redis always
     selects a database first. Other programs do so, too, so redis-server is only required if it makes a difference."""
     try:
         for words in commands:
@@ -240,26 +279,37 @@ def _is_append_only(commands: Iterator[Words], is_named_aof: bool) -> bool:
 
 
 def _may_renew_deadlines(commands: Iterable[Words]) -> bool:
-    """False if there are no absolute deadlines, or if each key is written from scratch and gets its deadline last, as
-    in the exports without marks."""
-    has_deadlines = builds_on_earlier = False
-    current = None
-    expiring: set[bytes] = set()  # The fields of the current key that have a deadline.
+    """Whether a command may depend on a key whose deadline has passed by now.
+
+    False if there are no absolute deadlines, or if each key is written from scratch and gets its deadline last, as in
+    the exports without marks."""
+    has_deadlines = False
+    builds_on_earlier = False
+    current_key = None  # The key that is being written from scratch. It is a list, which is empty if there is no key.
+    expiring_fields: set[bytes] = set()  # The fields of the current key that have a deadline.
     for words in commands:
         name = words[0].upper()
-        has_deadlines |= name.endswith(b"PEXPIREAT") or any(word[:7].upper() in _ABSOLUTE for word in words[3:])
+        if name.endswith(b"PEXPIREAT") or any(word[:7].upper() in _ABSOLUTE for word in words[3:]):
+            has_deadlines = True
         key = words[2:3] if name == b"XGROUP" else words[1:2]
-        if name == b"DEL" or (name == b"SET" and len(words) == 3):
-            current = key
-            expiring = set()
-        elif name in (b"SELECT", b"FUNCTION", b"MSET") or (name == b"SET" and words[3:-1] == [b"PXAT"]):
-            current = None
+        is_plain_set = name == b"SET" and len(words) == 3
+        is_set_with_deadline = name == b"SET" and words[3:-1] == [b"PXAT"]
+        if name == b"DEL" or is_plain_set:
+            current_key = key
+            expiring_fields = set()
+        elif name in (b"SELECT", b"FUNCTION", b"MSET") or is_set_with_deadline:
+            current_key = None
         else:
-            builds_on_earlier |= key != current or name not in _BUILDING
-            current = None if name == b"PEXPIREAT" else current
-            if name == b"HPEXPIREAT":
-                builds_on_earlier |= words[3:4] != [b"FIELDS"] or not expiring.isdisjoint(words[5:])
-                expiring.update(words[5:])
+            if key != current_key or name not in _BUILDING:
+                builds_on_earlier = True
+            if name == b"PEXPIREAT":
+                current_key = None
+            elif name == b"HPEXPIREAT":
+                has_condition = words[3:4] != [b"FIELDS"]
+                fields = words[5:]
+                if has_condition or not expiring_fields.isdisjoint(fields):
+                    builds_on_earlier = True
+                expiring_fields.update(fields)
         if has_deadlines and builds_on_earlier:
             return True
     return False

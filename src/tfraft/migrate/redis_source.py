@@ -1,7 +1,8 @@
 """Reads a Redis with ordinary commands, none of which takes long or counts as a write.
 
-Each key that is not a string has a *reader*: a generator that yields commands, for which it gets the replies, and
-parts. Many readers advance together, so a thousand small keys take only a few round trips.
+Each key that is not a string has a *reader*. That is a generator which yields two kinds of things: a command, whose
+reply it receives as the value of `yield`, and a finished part. `RedisSource._run` advances many readers together, so a
+thousand small keys take only a few round trips.
 """
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
@@ -62,7 +63,7 @@ class RedisSource:
         self._has_field_deadlines = "unknown command" not in str(reply)
         self._longest_string_bytes = 0
         self._has_only_short_strings = False
-        """Known after the first pass. The second then need not ask for types and sizes before it reads strings."""
+        """Set after the first pass. The second pass can then read strings without asking for types and sizes."""
 
     def parts(self) -> Iterator[KeyPart | LeftOut]:
         """All data. Keys that change meanwhile may be missing, or have parts from different times."""
@@ -85,7 +86,8 @@ class RedisSource:
         if self._has_only_short_strings:
             others = yield from self._strings(database, keys)
         else:
-            strings = set(self._server.require(database, [*scan, b"TYPE", b"string"])[1])  # Saves a TYPE for each.
+            _, found = self._server.require(database, [*scan, b"TYPE", b"string"])  # Saves a TYPE for each string.
+            strings = set(found)
             yield from self._strings_of_any_size(database, [key for key in keys if key in strings])
             others = [key for key in keys if key not in strings]
         types = dict(zip(others, self._ask(database, [b"TYPE"], others), strict=True))
@@ -94,8 +96,10 @@ class RedisSource:
                 yield self._left_out(database, key, type_name)
             elif type_name not in (*_READERS, b"string", b"none"):
                 yield LeftOut(database, key, f"tf-raft has no type {type_name.decode(errors='replace')}")
-        yield from self._strings_of_any_size(database, [key for key, name in types.items() if name == b"string"])
-        yield from self._collections(database, {key: name for key, name in types.items() if name in _READERS})
+        strings_left = [key for key, type_name in types.items() if type_name == b"string"]
+        yield from self._strings_of_any_size(database, strings_left)
+        collections = {key: type_name for key, type_name in types.items() if type_name in _READERS}
+        yield from self._collections(database, collections)
 
     def _ask(self, database: int, command: Words, keys: Iterable[bytes]) -> list[Any]:
         """The reply to a command for each key."""
@@ -108,14 +112,13 @@ class RedisSource:
                 sizes[key] = size
             else:
                 self._longest_string_bytes = MAX_VALUE_BYTES
-                yield (
-                    LeftOut(database, key, _LONG_STRING)
-                    if isinstance(size, int)
-                    else self._left_out(database, key, size)
-                )
-        self._longest_string_bytes = max([self._longest_string_bytes, *sizes.values()])
-        for some in _in_groups(sizes):
-            yield from self._strings(database, some)
+                if isinstance(size, int):
+                    yield LeftOut(database, key, _LONG_STRING)
+                else:
+                    yield self._left_out(database, key, size)
+        self._longest_string_bytes = max(self._longest_string_bytes, max(sizes.values(), default=0))
+        for group in _in_groups(sizes):
+            yield from self._strings(database, group)
 
     def _strings(self, database: int, keys: list[bytes]) -> Generator[KeyPart, None, list[bytes]]:
         """Yields the part with those of the keys that are strings, and returns the others."""
@@ -140,15 +143,16 @@ class RedisSource:
 
     def _collections(self, database: int, types: dict[bytes, bytes]) -> Iterator[KeyPart | LeftOut]:
         usages = self._ask(database, [b"MEMORY", b"USAGE"], types)
-        # Some providers of Redis disable this command.
-        sizes = {
-            key: size if isinstance(size, int) else _READ_BYTES // 64 for key, size in zip(types, usages, strict=True)
-        }
-        for some in _in_groups(sizes):
-            yield from self._run(database, [self._reader(database, key, types[key], sizes[key]) for key in some])
+        sizes = {}
+        for key, usage in zip(types, usages, strict=True):
+            # Some providers of Redis disable MEMORY USAGE, and the size is then guessed.
+            sizes[key] = usage if isinstance(usage, int) else _READ_BYTES // 64
+        for group in _in_groups(sizes):
+            readers = [self._reader(database, key, types[key], sizes[key]) for key in group]
+            yield from self._run(database, readers)
 
     def _run(self, database: int, readers: Sequence[_Reader]) -> Iterator[KeyPart | LeftOut]:
-        """The parts of all readers. Their commands are sent together, and an error is raised in its reader."""
+        """Yield the parts of all readers. Their commands are sent together; an error reply is raised in its reader."""
         replies: list[Any] = [None] * len(readers)
         while readers:
             waiting = []
@@ -156,7 +160,7 @@ class RedisSource:
             for reader, reply in zip(readers, replies, strict=True):
                 with suppress(StopIteration):
                     step = reader.throw(reply) if isinstance(reply, CommandError) else reader.send(reply)
-                    while not isinstance(step, list):
+                    while not isinstance(step, list):  # Pass on its parts, up to its next command.
                         yield step
                         step = next(reader)
                     waiting.append(reader)
@@ -167,7 +171,8 @@ class RedisSource:
     def _reader(self, database: int, key: bytes, type_name: bytes, size_bytes: int) -> _Reader:
         deadline_ms = NO_DEADLINE
         try:
-            if (deadline_ms := (yield [b"PEXPIRETIME", key])) == MISSING:
+            deadline_ms = yield [b"PEXPIRETIME", key]
+            if deadline_ms == MISSING:
                 return
             collection = KeyDivider(database, key, type_name, deadline_ms)
             yield collection.begin()
@@ -188,8 +193,9 @@ class RedisSource:
     def _libraries(self) -> Iterator[KeyPart | LeftOut]:
         [libraries] = self._server.read(0, [[b"FUNCTION", b"LIST", b"WITHCODE"]])
         if not isinstance(libraries, CommandError):
-            yield from (library_part(each[b"library_name"], each[b"library_code"]) for each in map(as_dict, libraries))
-        elif any(each.info(b"memory").get("number_of_libraries", "0") != "0" for each in self._server.servers):
+            for library in map(as_dict, libraries):
+                yield library_part(library[b"library_name"], library[b"library_code"])
+        elif any(node.info(b"memory").get("number_of_libraries", "0") != "0" for node in self._server.servers):
             yield LeftOut(None, b"*", str(libraries))
 
 
@@ -252,50 +258,73 @@ def _read_hash(key: KeyDivider, page: _PageSize) -> _Reader:
 def _read_expiring_hash(key: KeyDivider, page: _PageSize) -> _Reader:
     def with_deadlines(words: Words) -> _Reader:
         names = words[::2]
-        deadlines_ms = (yield [b"HPEXPIRETIME", key.key, *fields_option(names)]) if names else []
-        rows = [row for row in zip(deadlines_ms, names, words[1::2], strict=True) if row[0] != MISSING]
-        yield from key.fields((name, value) for _, name, value in rows)
-        if expiring := [(deadline_ms, name) for deadline_ms, name, _ in rows if deadline_ms != NO_DEADLINE]:
+        if not names:
+            return
+        deadlines_ms = yield [b"HPEXPIRETIME", key.key, *fields_option(names)]
+        fields = []
+        expiring = []
+        for name, value, deadline_ms in zip(names, words[1::2], deadlines_ms, strict=True):
+            if deadline_ms == MISSING:
+                continue
+            fields.append((name, value))
+            if deadline_ms != NO_DEADLINE:
+                expiring.append((deadline_ms, name))
+        yield from key.fields(fields)
+        if expiring:
             yield key.field_deadlines(expiring)
 
     return _scan(b"HSCAN", key, page, with_deadlines)
 
 
 def _read_stream(key: KeyDivider, page: _PageSize) -> _Reader:
-    about = as_dict((yield [b"XINFO", b"STREAM", key.key, b"FULL", b"COUNT", b"1"]))
-    for group in map(as_dict, about[b"groups"]):
+    reply = yield [b"XINFO", b"STREAM", key.key, b"FULL", b"COUNT", b"1"]
+    info = as_dict(reply)
+    for group in map(as_dict, info[b"groups"]):
         if group.get(b"nacked-count"):
             raise CommandError("it has entries that XNACK has released: claim or acknowledge them first")
         name = group[b"name"]
         yield key.group(name, group[b"last-delivered-id"], group.get(b"entries-read"))
         yield key.consumers(name, [as_dict(consumer)[b"name"] for consumer in group[b"consumers"]])
         if group[b"pending"]:
-            yield from _read_pending(key, name, tuple(group[b"pending"][0]))
+            first_pending = PendingEntry(*group[b"pending"][0][:4])
+            yield from _read_pending(key, name, first_pending)
     start = b"-"
-    last_id = about[b"last-generated-id"]
+    last_id = info[b"last-generated-id"]
     length = 0
-    while length < about[b"length"] and (
-        entries := (yield [b"XRANGE", key.key, start, last_id, b"COUNT", b"%d" % page.count])
-    ):
+    while length < info[b"length"]:
+        entries = yield [b"XRANGE", key.key, start, last_id, b"COUNT", b"%d" % page.count]
+        if not entries:
+            break
         yield from key.entries(entries)
-        start = b"(" + entries[-1][0]
-        length = length + len(entries)
+        last_read_id, _ = entries[-1]
+        start = b"(" + last_read_id
+        length += len(entries)
         page.adapt(word for _, words in entries for word in words)
-    yield key.counters(last_id, about.get(b"max-deleted-entry-id", b"0-0"), about.get(b"entries-added", length))
+    yield key.counters(last_id, info.get(b"max-deleted-entry-id", b"0-0"), info.get(b"entries-added", length))
 
 
 def _read_pending(key: KeyDivider, group: bytes, known: PendingEntry) -> _Reader:
-    """XPENDING only has idle times. Each page starts with an entry whose time is known, which gives the others."""
-    new = 0
+    """Read the pending entries of a group, starting with the entry `known`.
+
+    XPENDING has idle times instead of delivery times. So each page starts with an entry whose delivery time is known,
+    from which the others follow."""
+    repeated = 0  # Each page but the first starts with the last entry of the page before.
     while True:
-        rows = yield [b"XPENDING", key.key, group, known[0], b"+", b"%d" % _MEMBERS_AT_ONCE]
-        pending = [(entry_id, name, known[2] + rows[0][2] - idle_ms, count) for entry_id, name, idle_ms, count in rows]
-        if pending[new:]:
-            yield key.pending(group, pending[new:])
+        rows = yield [b"XPENDING", key.key, group, known.entry_id, b"+", b"%d" % _MEMBERS_AT_ONCE]
+        if not rows:
+            return
+        _, _, known_idle_ms, _ = rows[0]
+        now_ms = known.delivered_ms + known_idle_ms
+        pending = [
+            PendingEntry(entry_id, consumer, now_ms - idle_ms, deliveries)
+            for entry_id, consumer, idle_ms, deliveries in rows
+        ]
+        if len(pending) > repeated:
+            yield key.pending(group, pending[repeated:])
         if len(rows) < _MEMBERS_AT_ONCE:
             return
         known = pending[-1]
-        new = 1
+        repeated = 1
 
 
 _READERS: Final[dict[bytes, Callable[[KeyDivider, _PageSize], _Reader]]] = {

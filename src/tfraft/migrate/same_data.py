@@ -29,12 +29,12 @@ class _Comparison:
         raise _Differs
 
 
-def has_same_data(one: RedisSide, other: RedisSide, observer: MoveObserver) -> bool:
-    """Whether both have the same keys and function libraries, apart from those that cannot be carried.
+def has_same_data(first: RedisSide, second: RedisSide, observer: MoveObserver) -> bool:
+    """Whether both have the same keys and function libraries, apart from those that cannot be moved.
 
-    Counts would not replace the second direction, since they include keys that have expired."""
+    It compares in both directions. Comparing the numbers of keys would not do, since they include expired keys."""
     try:
-        for source, target in ((one, other), (other, one)):
+        for source, target in ((first, second), (second, first)):
             total = source.key_count().keys
             transfer = DataTransfer(total, target, _Comparison(observer, total))
             transfer.verify(RedisSource(source).parts(), may_have_others=True)

@@ -11,7 +11,7 @@ from msgspec.msgpack import Ext
 from tfraft.adapters.state.backup_file import BackupReader
 from tfraft.adapters.state.backup_places import BackupPlace
 from tfraft.client.conversion import value_of
-from tfraft.migrate.parts import NO_DEADLINE, KeyDivider, KeyPart, library_part, string_part
+from tfraft.migrate.parts import NO_DEADLINE, KeyDivider, KeyPart, PendingEntry, library_part, string_part
 from tfraft.migrate.unconfirmed import put_back, type_of, unconfirmed_in
 from tfraft.store.sessions import machine_pieces
 from tfraft.store.snapshots.snapshot import LIBRARY, Row
@@ -35,32 +35,38 @@ _SIZE_BYTES: Final = 4
 def parts_in_backup(place: BackupPlace) -> Iterator[KeyPart]:
     """The keys and function libraries in a backup."""
     database = 0
-    unconfirmed = unconfirmed_in(_rows_in(place))  # They follow the keys.
-    for kind, same in groupby(_rows_in(place), _kind_of):
+    unconfirmed = unconfirmed_in(_rows_in(place))  # This takes a pass of its own, since they come after the keys.
+    for kind, rows in groupby(_rows_in(place), _kind_of):
         if kind == "string":
-            for strings in divide(same, _string_bytes):
+            for strings in divide(rows, _string_bytes):
                 values = {key: value for key, value, _ in strings}
-                for key in values if unconfirmed else ():
-                    unconfirmed.pop((database, key), None)
-                yield string_part(database, values, {key: ms for key, _, ms in strings if ms is not None})
+                deadlines_ms = {key: deadline_ms for key, _, deadline_ms in strings if deadline_ms is not None}
+                if unconfirmed:
+                    for key in values:
+                        unconfirmed.pop((database, key), None)
+                yield string_part(database, values, deadlines_ms)
         elif kind == "database":
-            *_, (_, database, _) = same
+            _, database, _ = list(rows)[-1]
         elif kind == "collection":
-            for key, of_key in groupby(same, itemgetter(0)):
-                yield from _collection(database, key, of_key, unconfirmed.pop((database, key), []))
+            for key, rows_of_key in groupby(rows, itemgetter(0)):
+                taken = unconfirmed.pop((database, key), [])
+                yield from _collection(database, key, rows_of_key, taken)
         elif kind == "library":
-            yield from (library_part(name, decode_library(content.data).code) for name, content, _ in same)
+            for name, content, _ in rows:
+                yield library_part(name, decode_library(content.data).code)
     for (database, name), taken in unconfirmed.items():  # These were the last members of their keys.
         emptied = KeyDivider(database, name, type_of(taken[-1]), taken[-1].expires_ms or NO_DEADLINE)
-        yield from _whole(emptied, (), taken)
+        yield from _all_parts(emptied, (), taken)
 
 
 def _rows_in(place: BackupPlace) -> Iterator[Any]:
-    return rows_in(machine_pieces(BackupReader(place.read(), place.name).data()))
+    reader = BackupReader(place.read(), place.name)
+    return rows_in(machine_pieces(reader.data()))
 
 
 def _kind_of(row: Row) -> str:
-    match row[1]:
+    _, content, _ = row
+    match content:
         case bytes():
             return "string"
         case int():
@@ -74,7 +80,8 @@ def _kind_of(row: Row) -> str:
 
 
 def _string_bytes(row: Any) -> int:
-    return len(row[0]) + len(row[1]) + 32
+    key, value, _ = row
+    return len(key) + len(value) + 32
 
 
 def _collection(database: int, name: bytes, rows: Iterator[Any], taken: list[Items]) -> Iterator[KeyPart]:
@@ -86,11 +93,14 @@ def _collection(database: int, name: bytes, rows: Iterator[Any], taken: list[Ite
         type_name = b"hash" if isinstance(first, dict) else b"set"
     key = KeyDivider(database, name, type_name, deadline_ms or NO_DEADLINE)
     if type_name == StreamValue.type_name:
-        return _whole(key, _stream(key, (bytes(content.data) for content in contents)), taken)
-    return _whole(key, (part for content in contents for part in _members(key, content)), taken)
+        members = _stream(key, (bytes(content.data) for content in contents))
+    else:
+        members = chain.from_iterable(_members(key, content) for content in contents)
+    return _all_parts(key, members, taken)
 
 
-def _whole(key: KeyDivider, members: Iterable[KeyPart], taken: list[Items]) -> Iterator[KeyPart]:
+def _all_parts(key: KeyDivider, members: Iterable[KeyPart], taken: list[Items]) -> Iterator[KeyPart]:
+    """All parts of a key: its `members`, and the unconfirmed items that were `taken` from it."""
     yield key.begin()
     if taken:
         members = chain(put_back(key, taken, at_start=True), members, put_back(key, taken, at_start=False))
@@ -101,7 +111,8 @@ def _whole(key: KeyDivider, members: Iterable[KeyPart], taken: list[Items]) -> I
 def _members(key: KeyDivider, content: Any) -> Iterable[KeyPart]:
     if not isinstance(content, Ext):
         return key.fields(content.items()) if isinstance(content, dict) else key.members(content)
-    members: Any = (ListValue if content.code == ListValue.code else SortedSetValue).members_in(bytes(content.data))
+    value_class = ListValue if content.code == ListValue.code else SortedSetValue  # Field deadlines are like scores.
+    members: Any = value_class.members_in(bytes(content.data))
     if content.code == ListValue.code:
         return key.items(item for _, item in members)
     if content.code == SortedSetValue.code:
@@ -110,7 +121,7 @@ def _members(key: KeyDivider, content: Any) -> Iterable[KeyPart]:
 
 
 def _stream(key: KeyDivider, parts: Iterator[bytes]) -> Iterator[KeyPart]:
-    """The entries come first in a snapshot, but are written last. Meanwhile they wait in a file."""
+    """The parts of a stream. Its entries come first in a snapshot, but are written last, so they are kept in a file."""
     [(_, _, last_id, max_deleted_id, added)] = _rows_of(next(parts))
     with SpooledTemporaryFile(_IN_MEMORY_BYTES) as waiting:
         for part in parts:
@@ -119,14 +130,20 @@ def _stream(key: KeyDivider, parts: Iterator[bytes]) -> Iterator[KeyPart]:
             if kind == _ENTRIES:
                 waiting.write(len(part).to_bytes(_SIZE_BYTES) + part)
             elif kind == _GROUP:
-                yield key.group(name, _id(rows[0][2]), rows[0][3])
+                _, _, last_delivered_id, entries_read = rows[0]
+                yield key.group(name, _id(last_delivered_id), entries_read)
             elif kind == _CONSUMERS:
-                yield key.consumers(name, [row[2] for row in rows])
+                yield key.consumers(name, [consumer for _, _, consumer, _ in rows])
             elif kind == _PENDING:
-                yield key.pending(name, [(_id(row[2]), *row[3:]) for row in rows])
+                pending = [
+                    PendingEntry(_id(entry_id), consumer, delivered_ms, deliveries)
+                    for _, _, entry_id, consumer, delivered_ms, deliveries in rows
+                ]
+                yield key.pending(name, pending)
         waiting.seek(0)
         while size_bytes := int.from_bytes(waiting.read(_SIZE_BYTES)):
-            yield from key.entries([_id(row[2]), value_of(row[3])] for row in _rows_of(waiting.read(size_bytes)))
+            rows = _rows_of(waiting.read(size_bytes))
+            yield from key.entries([_id(entry_id), value_of(fields)] for _, _, entry_id, fields in rows)
     yield key.counters(_id(last_id), _id(max_deleted_id), added)
 
 

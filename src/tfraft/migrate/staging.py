@@ -14,7 +14,7 @@ _SIZE_BYTES: Final = 8
 
 
 class StagedParts:
-    """Parts in `file`, without what verifies them."""
+    """The writes of parts, stored in `file`. Their reads are not kept, so these parts cannot be verified."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
@@ -42,13 +42,13 @@ class StagedParts:
     def __iter__(self) -> Iterator[KeyPart]:
         self._file.seek(0)
         for _ in range(self._count):
-            data = self._file.read(int.from_bytes(self._file.read(_SIZE_BYTES)))
-            database, keys, size_bytes, writes, is_last = msgpack.decode(data)
-            yield KeyPart(database, keys, size_bytes, writes, [], tuple, is_last)
+            record_bytes = int.from_bytes(self._file.read(_SIZE_BYTES))
+            database, keys, size_bytes, writes, is_last = msgpack.decode(self._file.read(record_bytes))
+            yield KeyPart(database, keys, size_bytes, writes, reads=[], differing=lambda _: (), is_last=is_last)
 
 
 def _readable(parts: Iterable[KeyPart | LeftOut]) -> Iterator[KeyPart | LeftOut]:
-    """A source that refuses a read counts as incomplete. The exit code of MoveFailed would suggest a partial import."""
+    """Yield `parts`, but raise DataError for a refused read: the exit code of MoveFailed suggests a partial import."""
     try:
         yield from parts
     except MoveFailed as error:

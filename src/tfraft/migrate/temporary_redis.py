@@ -81,7 +81,8 @@ def serving(
                     observer.progress("waiting for redis-server to read the file", 0, None)
                     time.sleep(_POLL_S)
                 if failed := _FAILED_COMMAND.search(_text_in(log)):
-                    problem = f"{failed[2].upper()} fails with {failed[1].lstrip('-').strip()}"
+                    reply, command = failed.groups()
+                    problem = f"{command.upper()} fails with {reply.lstrip('-').strip()}"
                     raise DataError(f"{found} cannot read all of {files.name}: {problem}   ({_NEWER})")
                 yield server
             finally:
@@ -89,19 +90,29 @@ def serving(
 
 
 def _find_program(program: str | None, files: RedisFiles) -> str:
-    names = [program] if program else ["redis-server", "valkey-server"][:: -1 if files.is_of_valkey else 1]
-    found = next(filter(None, map(which, names)), None)
-    if found is None:
-        kind = "an append-only file" if files.settings else "an RDB file"
-        raise SettingError(f"{kind} is read by {names[0]}, which is not installed   (--redis-server PROGRAM)")
-    return os.path.abspath(found)
+    if program:
+        names = [program]
+    elif files.is_of_valkey:
+        names = ["valkey-server", "redis-server"]
+    else:
+        names = ["redis-server", "valkey-server"]
+    for name in names:
+        if found := which(name):
+            return os.path.abspath(found)
+    kind = "an append-only file" if files.settings else "an RDB file"
+    raise SettingError(f"{kind} is read by {names[0]}, which is not installed   (--redis-server PROGRAM)")
 
 
 def _command(program: str, files: RedisFiles) -> list[str]:
-    # With setpriv, it also ends if this process is killed.
-    prefix = ["setpriv", "--pdeathsig", "KILL", "--"] if which("setpriv") else []
-    settings = [word for setting, value in (_SETTINGS | files.settings).items() for word in (f"--{setting}", value)]
-    return [*prefix, program, *settings, *(word for name in _DISABLED for word in ("--rename-command", name, ""))]
+    command = []
+    if which("setpriv"):  # With setpriv, the server also ends if this process is killed.
+        command += ["setpriv", "--pdeathsig", "KILL", "--"]
+    command.append(program)
+    for setting, value in (_SETTINGS | files.settings).items():
+        command += [f"--{setting}", value]
+    for name in _DISABLED:
+        command += ["--rename-command", name, ""]
+    return command
 
 
 def _has_loaded(server: RedisEndpoint) -> bool:
@@ -119,9 +130,15 @@ def _text_in(log: IO[bytes]) -> str:
 
 def _explain(log: str, files: RedisFiles) -> str:
     """The first warning after the start, or else the last line, and what to do."""
-    lines = log.rpartition("Server initialized")[2].strip().splitlines()
+    _, _, after_start = log.rpartition("Server initialized")
+    lines = after_start.strip().splitlines()
     warnings = [line.partition(" # ")[2] for line in lines if " # " in line and "WARNING" not in line]
-    problem = (warnings or lines[-1:] or ["it has ended without a message"])[0]
+    if warnings:
+        problem = warnings[0]
+    elif lines:
+        problem = lines[-1]
+    else:
+        problem = "it has ended without a message"
     problem = re.sub(r"(\. You can: |: make a backup|, with args).*", "", problem).rstrip(". ")
     for pattern, advice in _ADVICE.items():
         if re.search(pattern, problem):

@@ -30,16 +30,16 @@ class ExistingData(Enum):
 
 
 class MoveObserver(Protocol):
-    """Is told what happens during a move."""
+    """Receives the events of an import or export."""
 
     def begin_writing(self) -> None:
-        """Until now, the target was unchanged."""
+        """Called before the first change to the target."""
 
     def progress(self, phase: str, done: int, total: int | None) -> None:
         """Called after each batch. The phase includes the unit, as in "keys copied"."""
 
     def not_carried(self, what: str, reason: str) -> None:
-        """A key, a function library or a line of a file is not in the target."""
+        """Called for a key, a function library or a line of a file that could not be moved."""
 
     def differs(self, what: str) -> None:
         """The verification has found a difference."""
@@ -47,7 +47,9 @@ class MoveObserver(Protocol):
 
 def label(database: int | None, key: bytes) -> str:
     """The name of a key or a function library in messages."""
-    name = quoted(key[:_SHOWN_KEY_BYTES]) + "…" * (len(key) > _SHOWN_KEY_BYTES)
+    name = quoted(key[:_SHOWN_KEY_BYTES])
+    if len(key) > _SHOWN_KEY_BYTES:
+        name += "…"
     return f"function library {name}" if database is None else f"key {name} in database {database}"
 
 
@@ -55,15 +57,17 @@ def data_in(target: Endpoint) -> str:
     """What the target has, as in "3 keys". Empty if it has neither keys nor function libraries."""
     keys = target.key_count().keys
     [libraries] = target.read(0, [[b"FUNCTION", b"LIST"]])
+    if keys == 1:
+        return "1 key"
     if keys:
-        return f"{keys:,} key" + "s" * (keys != 1)
+        return f"{keys:,} keys"
     return "function libraries" if isinstance(libraries, list) and libraries else ""
 
 
 def flush(target: Endpoint) -> None:
     """Delete all keys of the target, and its function libraries if it supports them."""
     target.require(0, [b"FLUSHALL"], writes=True)
-    target.send(0, [[b"FUNCTION", b"FLUSH"]], writes=True)()
+    target.execute(0, [b"FUNCTION", b"FLUSH"], writes=True)
 
 
 def exchange(target: Endpoint, batches: Iterable[Batch[T]], *, writes: bool) -> Iterator[tuple[T, list[Any]]]:
@@ -71,41 +75,50 @@ def exchange(target: Endpoint, batches: Iterable[Batch[T]], *, writes: bool) -> 
 
     Raises MoveFailed if the target cannot take any data, for example because it is full."""
 
-    def checked(context: T, wait: Replies) -> tuple[T, list[Any]]:
-        replies = wait()
-        if CommandError in map(type, replies):
-            for error in filter(is_stopping, replies):
-                raise MoveFailed(f"{target.name} refuses {'writes' if writes else 'reads'}: {error}")
+    def checked(context: T, wait_for_replies: Replies) -> tuple[T, list[Any]]:
+        replies = wait_for_replies()
+        if CommandError in map(type, replies):  # A shortcut without a Python call for each reply.
+            for reply in replies:
+                if is_stopping(reply):
+                    raise MoveFailed(f"{target.name} refuses {'writes' if writes else 'reads'}: {reply}")
         return context, replies
 
     sent: tuple[T, Replies] | None = None
     for database, commands, context in batches:
         answered = None if sent is None else checked(*sent)
-        sent = context, target.send(database, commands, writes=writes) if commands else list
+        wait_for_replies = target.send(database, commands, writes=writes) if commands else _no_replies
+        sent = (context, wait_for_replies)
         if answered is not None:
             yield answered
     if sent is not None:
         yield checked(*sent)
 
 
+def _no_replies() -> list[Any]:
+    return []
+
+
 def batches_of(
     parts: Iterable[KeyPart], commands_of: Callable[[KeyPart], list[Words]]
 ) -> Iterator[Batch[list[KeyPart]]]:
-    """Combine the writes or the reads of parts."""
-    some: list[KeyPart] = []
+    """Group the writes or the reads of parts into batches. Function libraries, which have no database, use 0."""
+    database: int | None = None
+    batch_parts: list[KeyPart] = []
     commands: list[Words] = []
     size_bytes = 0
     for part in parts:
-        if some and (size_bytes >= BATCH_BYTES or len(commands) >= BATCH_COMMANDS or part.database != some[0].database):
-            yield some[0].database or 0, commands, some
-            some = []
+        is_full = size_bytes >= BATCH_BYTES or len(commands) >= BATCH_COMMANDS
+        if batch_parts and (is_full or part.database != database):
+            yield database or 0, commands, batch_parts
+            batch_parts = []
             commands = []
             size_bytes = 0
-        some.append(part)
+        database = part.database
+        batch_parts.append(part)
         commands += commands_of(part)
         size_bytes += part.size_bytes
-    if some:
-        yield some[0].database or 0, commands, some
+    if batch_parts:
+        yield database or 0, commands, batch_parts
 
 
 class DataTransfer:
@@ -120,7 +133,7 @@ class DataTransfer:
         self.libraries = 0
 
     def copy(self, parts: Iterable[KeyPart]) -> None:
-        """Write all parts. A key of which the target refuses a part is reported, and deleted there."""
+        """Write all parts. If the target refuses a part, its key is reported, and deleted in the target."""
         self._observer.progress("keys copied", 0, self._total)
         for part, replies in self._exchange(parts, writes=True):
             error = next((reply for reply in replies if isinstance(reply, CommandError)), None)
@@ -128,38 +141,39 @@ class DataTransfer:
                 for key in part.keys:
                     self._note_refusal(part.database, key, error)
             if part.is_last and part.database is None:
-                self.libraries += error is None
+                if error is None:
+                    self.libraries += 1
             elif part.is_last:
                 self.keys += len(self._accepted(part.database, part.keys))
                 self._observer.progress("keys copied", self.keys, self._total)
         for database, key in self._refused:
             if database is not None:
-                self._target.send(database, [[b"DEL", key]], writes=True)()
+                self._target.execute(database, [b"DEL", key], writes=True)
 
     def verify(self, source: Iterable[KeyPart | LeftOut], *, may_have_others: bool) -> None:
         """Report each key of the source that differs in the target."""
         verified = 0
         expiring = 0
         has_differences = False
-        differing = set()
+        reported = set()  # So that a key with several differing parts is reported only once.
         parts = (part for part in source if isinstance(part, KeyPart))
         for part, replies in self._exchange(parts, writes=False):
             for key in self._accepted(part.database, part.differing(replies)):
-                if (part.database, key) not in differing:
+                if (part.database, key) not in reported:
                     has_differences = True
-                    differing.add((part.database, key))
+                    reported.add((part.database, key))
                     self._observer.differs(label(part.database, key))
-            if part.is_last:  # No more parts of these keys follow.
-                differing.difference_update([(part.database, key) for key in part.keys] if differing else ())
+            if part.is_last and reported:  # No more parts of these keys follow.
+                reported.difference_update((part.database, key) for key in part.keys)
             if part.is_last and part.database is not None:
-                verified = verified + len(part.keys)
-                expiring = expiring + part.expiring
+                verified += len(part.keys)
+                expiring += part.expiring
                 self._observer.progress("keys verified", verified, self.keys)
         if not may_have_others and not has_differences:
             self._compare_counts(KeyCount(verified, expiring))
 
     def _compare_counts(self, source: KeyCount) -> None:
-        """The target may have fewer keys, which have expired. It is known to have all others."""
+        """Report additional keys or deadlines in the target. It may have fewer, since keys can have expired."""
         target = self._target.key_count()
         if target.keys > source.keys:
             self._observer.differs(f"the target has {target.keys:,} keys, and the source only {source.keys:,}")
@@ -172,13 +186,17 @@ class DataTransfer:
         def commands_of(part: KeyPart) -> list[Words]:
             return part.writes if writes else part.reads
 
-        for some, replies in exchange(self._target, batches_of(parts, commands_of), writes=writes):
-            rest = iter(replies)
-            for part in some:
-                yield part, list(islice(rest, len(commands_of(part))))
+        for batch_parts, replies in exchange(self._target, batches_of(parts, commands_of), writes=writes):
+            unread = iter(replies)
+            for part in batch_parts:
+                count = len(commands_of(part))
+                yield part, list(islice(unread, count))
 
     def _accepted(self, database: int | None, keys: Iterable[bytes]) -> list[bytes]:
-        return [key for key in keys if (database, key) not in self._refused] if self._refused else list(keys)
+        """Those of `keys` that the target has not refused."""
+        if not self._refused:
+            return list(keys)
+        return [key for key in keys if (database, key) not in self._refused]
 
     def _note_refusal(self, database: int | None, key: bytes, error: CommandError) -> None:
         if (database, key) not in self._refused:

@@ -1,7 +1,7 @@
 """The items in a backup that were popped for waiting clients, but not confirmed (see `store/state/deliveries.py`).
 
-The cluster puts them back if no confirmation follows, so an export has them, too. What BLMOVE and XREADGROUP have
-taken needs nothing: it is still in the second list, or pending.
+The cluster puts them back if no confirmation follows, so an export includes them. Items taken by BLMOVE and XREADGROUP
+need no such care: they are still in the second list, or pending.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -44,10 +44,13 @@ def type_of(items: Items) -> bytes:
 
 def put_back(key: KeyDivider, taken: Sequence[Items], *, at_start: bool) -> Iterator[KeyPart]:
     """The parts with the items that belong before the members of the key, or after them."""
-    some = [items for items in taken if type_of(items) == key.type_name and items.from_start == at_start]
+    matching = [items for items in taken if type_of(items) == key.type_name and items.from_start == at_start]
     if key.type_name == b"list":
-        members = [member for items in some for member in items.members]
+        members = [member for items in matching for member in items.members]
         yield from key.items(members if at_start else reversed(members))
     else:
-        scores = {member: items.scores[member] for items in some if items.scores for member in items.members}
+        scores = {}
+        for items in matching:
+            if items.scores:
+                scores.update({member: items.scores[member] for member in items.members})
         yield from key.scores((b"%r" % score, member) for member, score in scores.items())
