@@ -25,7 +25,8 @@ async def stream_backup(cluster: Cluster) -> tuple[Backup, AsyncGenerator[bytes,
     health = await request_health(cluster)
     answering = {server_id: status for server_id, status in health.statuses.items() if status is not None}
     reasons = [] if answering else ["no server answers"]
-    for server_id in followers_first(ClusterStatus({one.server_id: one.address for one in health.members}, answering)):
+    addresses = {member.server_id: member.address for member in health.members}
+    for server_id in followers_first(ClusterStatus(addresses, answering)):
         parts = cluster.backup(server_id)
         try:
             # A cluster in memory has no id, and cannot be confused with another one.
@@ -44,7 +45,7 @@ def followers_first(status: ClusterStatus) -> list[ServerId]:
 
 
 async def describe_backup(parts: Parts, cluster_id: str, server_id: ServerId) -> Backup:
-    """The description of a backup made from `parts`, from the first of them."""
+    """Read the first of `parts`, and return the description of the backup."""
     snapshot = await anext(parts)
     assert isinstance(snapshot, Snapshot), "the first part describes the others"
     return Backup(cluster_id, server_id, int(time.time() * 1000), __version__, snapshot)

@@ -65,8 +65,8 @@ class LogFinding:
 
 @record
 class ReadableEntry:
-    """A readable entry. `place` is its position on disk, `time` the proposing server's timestamp in RFC 3339; `client`
-    and `sequence_num` are set if it belongs to a session."""
+    """A log entry, decoded for display. `place` is its position on disk, `time` the proposing server's timestamp in
+    RFC 3339. `client_id` and `sequence_num` are set if it belongs to a session."""
 
     index: int
     term: int
@@ -88,7 +88,7 @@ def logs_in(data_dir: Path, server_id: ServerId | None = None) -> list[StoredLog
     Raises `DataError` if there is none, and `SettingError` if there is none of this server."""
     with as_data_error(data_dir, "read"):
         all_logs = _find_logs(data_dir)
-    logs = [log for log in all_logs if server_id in (None, log.server_id)]
+    logs = [log for log in all_logs if server_id is None or log.server_id == server_id]
     if not logs:
         names = " ".join(log.server_id for log in all_logs)
         raise SettingError(f"there is no log of {server_id} in {data_dir}, only those of {names}")
@@ -146,19 +146,21 @@ def _finding_of_log(server_id: ServerId, report: LogReport) -> LogFinding:
             "entries up to "
             f"{report.repair_note.last_index}"
         )
-    damage = report.damage
+    damage = None
+    if report.damage is not None:
+        damage = (Path(report.damage.segment).name, report.damage.offset, report.damage.index)
     return LogFinding(
         server_id,
-        len(report.segments),
-        report.saves,
-        report.current_term,
-        report.voted_for,
-        report.base,
-        report.last_index,
-        report.snapshot,
-        report.problems,
-        tuple(remarks),
-        None if damage is None else (Path(damage.segment).name, damage.offset, damage.index),
+        segments=len(report.segments),
+        saves=report.saves,
+        current_term=report.current_term,
+        voted_for=report.voted_for,
+        base=report.base,
+        last_index=report.last_index,
+        snapshot=report.snapshot,
+        problems=report.problems,
+        remarks=tuple(remarks),
+        damage=damage,
     )
 
 
@@ -170,7 +172,8 @@ def _finding_of_json(log: StoredLog, saved: Saved) -> LogFinding:
     snapshot_paths = snapshots_in(files, directory, f"{log.server_id}.")
     try:
         if snapshot_paths:
-            snapshot = checked(files, snapshot_paths[max(snapshot_paths)], max(snapshot_paths)).snapshot
+            latest_index = max(snapshot_paths)
+            snapshot = checked(files, snapshot_paths[latest_index], latest_index).snapshot
         elif saved.base.index:
             problems.append(f"the log starts after entry {saved.base.index}, but there is no snapshot")
     except CorruptSnapshot as error:
@@ -204,9 +207,9 @@ def entries_of(log: StoredLog, first: int = 1, last: int | None = None) -> Itera
         return
     with _document(log) as text:
         saved = decode_document(text, str(log.path), STORE_CODEC).saved
-    for index, one in enumerate(saved.entries, saved.base.index + 1):
+    for index, saved_entry in enumerate(saved.entries, saved.base.index + 1):
         if first <= index and (last is None or index <= last):
-            yield readable_entry(index, one.term, one.kind, one.data, log.path.name)
+            yield readable_entry(index, saved_entry.term, saved_entry.kind, saved_entry.data, log.path.name)
 
 
 def readable_entry(index: int, term: int, kind: EntryKind, data: bytes, place: str = "") -> ReadableEntry:
@@ -217,14 +220,21 @@ def readable_entry(index: int, term: int, kind: EntryKind, data: bytes, place: s
         match kind:
             case EntryKind.COMMAND:
                 command = CommandEnvelope.decode(data)
-                words, time = _words(command.command), as_time(command.time_ms)
-                return ReadableEntry(index, term, name, words, time, command.client_id, command.sequence_num, place)
+                return ReadableEntry(
+                    index,
+                    term,
+                    name,
+                    words=_words(command.command),
+                    time=as_time(command.time_ms),
+                    client_id=command.client_id,
+                    sequence_num=command.sequence_num,
+                    place=place,
+                )
             case EntryKind.REGISTER_CLIENT:
                 registration = Registration.decode(data)
                 notes = {"timeout_ms": registration.timeout_ms, "max_sessions": registration.max_sessions}
-                return ReadableEntry(
-                    index, term, name, [], as_time(registration.time_ms), index, place=place, notes=notes
-                )
+                time = as_time(registration.time_ms)
+                return ReadableEntry(index, term, name, [], time=time, client_id=index, place=place, notes=notes)
             case EntryKind.VERSION:
                 return ReadableEntry(index, term, name, [], place=place, notes={"cluster_version": int(data)})
             case EntryKind.CONFIGURATION:
@@ -237,8 +247,12 @@ def readable_entry(index: int, term: int, kind: EntryKind, data: bytes, place: s
 
 def _words(command: bytes) -> list[bytes]:
     """The arguments of a command; several commands in one entry are separated by `;`."""
-    commands = [codec.decode(one) for one in apart(command)]
-    return [word for one in commands for word in (b";", *one)][1:]
+    words = []
+    for position, encoded in enumerate(apart(command)):
+        if position > 0:
+            words.append(b";")
+        words += codec.decode(encoded)
+    return words
 
 
 def as_time(time_ms: int) -> str:
@@ -260,9 +274,11 @@ def _members(configuration: Configuration) -> list[bytes]:
     }
     for name, members in parts.items():
         if members:
-            words += [name, *(f"{server}={address}" if address else server for server, address in members)]
+            words.append(name)
+            words += [f"{server}={address}" if address else server for server, address in members]
     if configuration.incarnations:
-        words += ["incarnations", *(f"{server}={number}" for server, number in configuration.incarnations)]
+        words.append("incarnations")
+        words += [f"{server}={number}" for server, number in configuration.incarnations]
     if configuration.removed:
         words += ["removed", *configuration.removed]
     return [word.encode(errors="backslashreplace") for word in words]

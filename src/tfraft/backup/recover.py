@@ -107,7 +107,8 @@ class Recovery:
         cluster_id = related_id(self._file.cluster_id, uuid4().hex)
         path = self._home.path / SERVER_FILE
         with as_data_error(path, "written"):
-            replace_file(Files(), path, replace(self._file, cluster_id=cluster_id, join=(), started=True).encode())
+            new_file = replace(self._file, cluster_id=cluster_id, join=(), started=True)
+            replace_file(Files(), path, new_file.encode())
         truncate_at_damage(self._log, LogFiles())
         new = force_new_cluster(self._log, self._file.server_id, address)
         change_cluster_id(self._log, cluster_id)
@@ -134,15 +135,19 @@ class Recovery:
         configuration, last_index = self._last_of_log(report)
         if not configuration.members:
             raise DataError(f"{self._file.server_id} has not joined its cluster yet: there is nothing to recover")
+        committed = report.base if report.snapshot is None else report.snapshot.base
+        damage = ""
+        if report.damage is not None:
+            damage = f"byte {report.damage.offset} of {Path(report.damage.segment).name}"
         return Remains(
-            self._file.cluster_id,
-            self._file.server_id,
-            report.current_term,
-            report.base.index if report.snapshot is None else report.snapshot.base.index,
-            last_index,
-            configuration,
-            "" if report.damage is None else f"byte {report.damage.offset} of {Path(report.damage.segment).name}",
-            "" if report.torn is None else report.torn.place,
+            cluster_id=self._file.cluster_id,
+            server_id=self._file.server_id,
+            current_term=report.current_term,
+            known_committed=committed.index,
+            last_index=last_index,
+            configuration=configuration,
+            damage=damage,
+            torn="" if report.torn is None else report.torn.place,
         )
 
     def _last_of_log(self, report: LogReport) -> tuple[Configuration, int]:

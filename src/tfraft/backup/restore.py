@@ -11,7 +11,6 @@ import shutil
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 from uuid import uuid4
 
 from tfraft.adapters.network.wire.identity import related_id
@@ -31,8 +30,6 @@ from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.server.server_directory import ServerDirectory
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
-
-T = TypeVar("T")
 
 
 @record
@@ -107,12 +104,15 @@ async def restore(
 def refuse_used(data_dir: Path) -> None:
     """Raise DataError if `data_dir` contains anything."""
     with as_data_error(data_dir, "read"):
-        there = used_names(data_dir) if data_dir.is_dir() else []
-    used = [name for name in there if name != LOCK_NAME]
+        names = used_names(data_dir) if data_dir.is_dir() else []
+    used = [name for name in names if name != LOCK_NAME]
     if used:
+        shown = ", ".join(used[:3])
+        if len(used) > 3:
+            shown += ", …"
         raise DataError(
-            f"{data_dir} is not empty ({', '.join(used[:3])}{', …' * (len(used) > 3)}): a backup is restored to an "
-            "empty directory, or to a new one. Nothing was changed"
+            f"{data_dir} is not empty ({shown}): a backup is restored to an empty directory, or to a new one. "
+            "Nothing was changed"
         )
 
 
@@ -137,20 +137,18 @@ async def _write_snapshot(snapshots: SnapshotStore, snapshot: Snapshot, place: B
     writer = snapshots.create(snapshot.base)
     data = BackupReader(place.read(), place.name).data()
     while (piece := await asyncio.to_thread(next, data, None)) is not None:
-        _raise(await _answer(partial(writer.write, piece)))
-    _raise(await _answer(partial(writer.finish, snapshot)))
+        await _complete(partial(writer.write, piece))
+    await _complete(partial(writer.finish, snapshot))
 
 
 async def _write_log(state: StateManager, base: Base) -> None:
-    _raise(await _answer(partial(state.save, Save(base.term, None, base=base))))
+    await _complete(partial(state.save, Save(base.term, None, base=base)))
 
 
-async def _answer(ask: Callable[[Callable[[T], None]], None]) -> T:
-    answer: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-    ask(answer.set_result)
-    return await answer
-
-
-def _raise(outcome: object) -> None:
+async def _complete(start: Callable[[Callable[[object], None]], None]) -> None:
+    """Start an operation that passes its outcome to a callback, and wait for it. An error is raised."""
+    future: asyncio.Future[object] = asyncio.get_running_loop().create_future()
+    start(future.set_result)
+    outcome = await future
     if isinstance(outcome, TfRaftError):
         raise outcome
