@@ -26,8 +26,8 @@ class Button:
     for the leader. With an `outage`, the hint says whether a quorum remains. `body` is the request. A `LastingFault`
     derives both the body and the tooltip from `amount`.
 
-    In all of them, {node} is the selected node, and {others} the list of the other voters. A fault of a link has one
-    button for each {other} node."""
+    In the texts and the body, {node} stands for the selected node, and {others} for the list of the other voters. A
+    fault of a link has one button for each other node, for which {other} stands."""
 
     label: str
     hint: str = ""
@@ -42,9 +42,10 @@ class Button:
 
 @dataclass(frozen=True, kw_only=True)
 class _Fault:
-    """What all faults have. `summary` is for HELP and OpenAPI; `example` is a line for the prompt, if it has a verb.
+    """The base class of all faults. `summary` is for HELP and OpenAPI; `example` is a line for the prompt, if any.
 
-    A remote cluster says that it cannot `refusal`, and suggests the `alternative`; by default a local cluster."""
+    A remote cluster refuses the fault with "cannot {refusal}", followed by `alternative`. The default alternative
+    suggests a local cluster."""
 
     name: str
     summary: str
@@ -92,20 +93,25 @@ class Target(Enum):
 
 @record
 class Unit:
-    """The kind of amount that a fault has. In Python it is from 0 to `limit`, and else `invalid`.
-
-    Users may enter up to `maximum`. Requests have it in `field`, multiplied by `field_scale`. The prompt and all texts
-    multiply it by `scale`, and call it `word` in the usage, `description` in errors, and `symbol` after a number."""
+    """The kind of amount that a fault has, such as a delay, and how it is entered and shown."""
 
     limit: float
+    """The highest amount that the Python API accepts. The lowest is 0."""
     invalid: str
+    """The error message for an amount outside of that range."""
     maximum: float
+    """The highest amount that a user may enter."""
     field: str
+    """The field of an HTTP request that has the amount, multiplied by `field_scale`."""
     field_scale: int
     scale: int
+    """The factor by which the prompt and all texts multiply the amount."""
     word: str
+    """Its name in the usage of a command."""
     description: str
+    """Its name in error messages."""
     symbol: str
+    """The symbol after a number."""
 
 
 DELAY: Final = Unit(
@@ -137,7 +143,7 @@ class LastingFault(_Fault):
     """A fault of the network or of a disk that lasts until HEAL, or until its amount is set to 0.
 
     Without a `unit`, users give no amount, and it is 1. `effect` and `ended` are sentences with {node}, for a link also
-    with {other}; `effect` may have {amount}, and {now} where the prompt says "now". `why` tells what Raft does then."""
+    with {other}; `effect` may have {amount}, and {now} where the prompt says "now". `why` explains how Raft reacts."""
 
     route: str
     target: Target = Target.NODE
@@ -165,7 +171,8 @@ class LastingFault(_Fault):
     def describe(self, nodes: Sequence[ServerId], amount: float, *, now: str = "") -> str:
         """The effect with this amount, as a sentence."""
         shown = f"{amount * self.unit.scale:g} {self.unit.symbol}" if self.unit else ""
-        text = self.effect if amount or self.unit else self.ended
+        has_ended = not amount and not self.unit
+        text = self.ended if has_ended else self.effect
         return text.format(node=nodes[0], other=nodes[-1], amount=shown, now=now)
 
 
@@ -207,14 +214,16 @@ async def _restart(cluster: Cluster, node: ServerId) -> None:
 
 async def _partition(cluster: Cluster, body: Groups) -> str:
     await cluster.partition(body.groups)
-    return f"{' and '.join(','.join(group) for group in body.groups)} can no longer reach each other"
+    groups = [",".join(group) for group in body.groups]
+    return f"{' and '.join(groups)} can no longer reach each other"
 
 
 async def _cut(cluster: Cluster, body: Cut) -> str:
     await cluster.cut(body.from_, body.to)
-    if body.both:
-        await cluster.cut(body.to, body.from_)
-    return f"messages from {body.from_} to {body.to}{' and back' * body.both} are lost"
+    if not body.both:
+        return f"messages from {body.from_} to {body.to} are lost"
+    await cluster.cut(body.to, body.from_)
+    return f"messages from {body.from_} to {body.to} and back are lost"
 
 
 async def _heal(cluster: Cluster, body: object) -> str:
@@ -263,8 +272,8 @@ _ALL: Final = (
         done="started from its saved state",
         button=Button(
             "Start",
-            "from its disk",
-            "{node} starts from its disk, and catches up.",
+            hint="from its disk",
+            tooltip="{node} starts from its disk, and catches up.",
             states=(NodeState.STOPPED, NodeState.KILLED, NodeState.FAILED),
         ),
         refusal="start {node}",
@@ -293,8 +302,8 @@ _ALL: Final = (
         done="resumed",
         button=Button(
             "Resume",
-            "time has passed",
-            "{node} continues, and notices that time has passed.",
+            hint="time has passed",
+            tooltip="{node} continues, and notices that time has passed.",
             states=(NodeState.PAUSED,),
         ),
         refusal="resume {node}",
@@ -400,6 +409,6 @@ def lasting_fault(name: str) -> LastingFault:
     """The lasting fault with this name. Raises SettingError if there is none."""
     fault = FAULTS.get(name)
     if not isinstance(fault, LastingFault):
-        names = ", ".join(one.name for one in FAULTS.values() if isinstance(one, LastingFault))
+        names = ", ".join(other.name for other in FAULTS.values() if isinstance(other, LastingFault))
         raise SettingError(f'there is no fault "{name}" to inject; choose one of {names}')
     return fault

@@ -20,6 +20,11 @@ _RECONNECT_S = 1.0
 _POLL_S = 0.02
 
 
+def _recency(status: NodeStatus) -> tuple[int, bool, int]:
+    """A sort key: first the term, then whether it is the leader, then the last index."""
+    return status.current_term, status.role == "leader", status.last_index
+
+
 @record
 class ClusterHealth:
     """The status of all nodes, requested at the same time (None for a node that did not answer), and the injected
@@ -34,13 +39,13 @@ class ClusterHealth:
     def latest(self) -> NodeStatus | None:
         """The most recent status: the one with the highest term, preferably the leader's, then the highest index."""
         answered = [status for status in self.statuses.values() if status is not None]
-        return max(answered, key=lambda one: (one.current_term, one.role == "leader", one.last_index), default=None)
+        return max(answered, key=_recency, default=None)
 
     @property
     def leader(self) -> NodeStatus | None:
         """The leader of the highest term: a deposed leader may not have noticed yet."""
-        leaders = [one for one in self.statuses.values() if one is not None and one.role == "leader"]
-        return max(leaders, key=lambda one: one.current_term, default=None)
+        leaders = [status for status in self.statuses.values() if status is not None and status.role == "leader"]
+        return max(leaders, key=lambda status: status.current_term, default=None)
 
     @property
     def object_problems(self) -> list[ObjectProblem]:
@@ -65,8 +70,10 @@ class ClusterHealth:
 
 @record
 class Quorum:
-    """`connected` is the largest set of running voters around one that reaches them all; `cut`: there are network
-    faults."""
+    """The voters of a cluster, and which of them can form a quorum.
+
+    `connected` is the largest set of running voters in which one reaches all the others. `cut` says whether there are
+    network faults."""
 
     voters: tuple[ServerId, ...]
     connected: tuple[ServerId, ...]
@@ -99,19 +106,23 @@ async def request_health(cluster: Cluster) -> ClusterHealth:
     """Query all nodes at the same time. Takes up to a second if one does not answer, or has just been restarted."""
     health = await _query(cluster)
     leader = health.leader
-    restarted = [
-        server
-        for server, status in health.statuses.items()
-        if status and leader and awaits_first_contact(status, leader)
-        if are_connected(health.network, server, leader.server_id)
-    ]
-    return await query_while(cluster, health, lambda now: any(_is_unheard(now, one) for one in restarted), _RECONNECT_S)
+    restarted = []
+    for server, status in health.statuses.items():
+        if status is None or leader is None:
+            continue
+        if awaits_first_contact(status, leader) and are_connected(health.network, server, leader.server_id):
+            restarted.append(server)
+
+    def awaits_reconnection(current: ClusterHealth) -> bool:
+        return any(_is_silent_to_leader(current, server) for server in restarted)
+
+    return await query_while(cluster, health, awaits_reconnection, _RECONNECT_S)
 
 
 async def query_while(
     cluster: Cluster, health: ClusterHealth, is_unsettled: Callable[[ClusterHealth], bool], limit_s: float
 ) -> ClusterHealth:
-    """`health`, or a later one if it `is_unsettled`: the first that is not, or the last within `limit_s`."""
+    """Repeat the query while `is_unsettled(health)`, for up to `limit_s`. Returns the last result."""
     now = asyncio.get_running_loop().time
     give_up_at_s = now() + limit_s
     while is_unsettled(health) and now() < give_up_at_s:
@@ -127,7 +138,8 @@ async def _query(cluster: Cluster) -> ClusterHealth:
     by_id = dict(zip((member.server_id for member in members), statuses, strict=True))
     if not is_local:  # The state of a remote member is from the last survey, when it may still have been down.
         members = tuple(
-            replace(one, state=NodeState.RUNNING, detail="") if by_id[one.server_id] else one for one in members
+            replace(member, state=NodeState.RUNNING, detail="") if by_id[member.server_id] else member
+            for member in members
         )
     return ClusterHealth(members, by_id, cluster.network, is_local)
 
@@ -138,7 +150,7 @@ async def quorum_of(cluster: Cluster) -> Quorum:
 
 
 def quorum_in(health: ClusterHealth) -> Quorum:
-    """The same for a status that is already known."""
+    """Like `quorum_of`, for a `ClusterHealth` that was already requested."""
     running = {member.server_id for member in health.members if member.state is NodeState.RUNNING}
     running_voters = [voter for voter in health.voters if voter in running and _works(health, voter)]
     # The leader must reach the others; they need not reach each other.
@@ -152,20 +164,28 @@ def quorum_in(health: ClusterHealth) -> Quorum:
 def _works(health: ClusterHealth, server: ServerId) -> bool:
     """Whether a running server can acknowledge entries: it reaches its leader, its disk works, and it keeps up."""
     status = health.statuses.get(server)
-    if status is not None and entries_to_replay(status):
-        return False
-    lags = status is not None and status.is_behind and max(status.saving_s, status.lag_s) > status.election_timeout_s
-    return not lags and not _is_silent(health, server)
+    if status is not None:
+        if entries_to_replay(status):
+            return False
+        if status.is_behind and max(status.saving_s, status.lag_s) > status.election_timeout_s:
+            return False
+    return not _is_frozen_or_cut_off(health, server)
 
 
-def _is_silent(health: ClusterHealth, server: ServerId) -> bool:
-    """Whether the leader gets no answers from a server that is frozen or cut off."""
+def _is_frozen_or_cut_off(health: ClusterHealth, server: ServerId) -> bool:
+    """Whether a server does not answer the leader, and its own status, or the lack of one, confirms a problem."""
     status = health.statuses.get(server)
-    is_suspect = status is None or (not health.is_local and (status.is_behind or status.leader_id is None))
-    return is_suspect and _is_unheard(health, server)
+    if status is None:
+        is_suspect = True
+    elif health.is_local:  # Its network has only the injected faults, which are known.
+        is_suspect = False
+    else:
+        is_suspect = status.is_behind or status.leader_id is None
+    return is_suspect and _is_silent_to_leader(health, server)
 
 
-def _is_unheard(health: ClusterHealth, server: ServerId) -> bool:
+def _is_silent_to_leader(health: ClusterHealth, server: ServerId) -> bool:
+    """Whether the leader has had no answer from a server for `SILENT_S`."""
     peers = health.leader.peers if health.leader else ()
     return any(peer.server_id == server and (peer.heard_s or 0) > SILENT_S for peer in peers)
 
@@ -186,8 +206,14 @@ def is_healthy(health: ClusterHealth, quorum: Quorum) -> bool:
 
 def _shortage_in(health: ClusterHealth) -> str:
     """Why the leader refuses writes; empty if it does not."""
-    shortages = shortages_among(filter(None, health.statuses.values()), health.leader) if health.leader else {}
-    return next((f"no writes: {server} has no {missing} left" for server, missing in shortages.items()), "")
+    if health.leader is None:
+        return ""
+    answered = [status for status in health.statuses.values() if status is not None]
+    shortages = shortages_among(answered, health.leader)
+    if not shortages:
+        return ""
+    server, missing = next(iter(shortages.items()))
+    return f"no writes: {server} has no {missing} left"
 
 
 def describe_health(health: ClusterHealth, quorum: Quorum) -> str:

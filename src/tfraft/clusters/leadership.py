@@ -22,7 +22,9 @@ class Leadership:
         if event.kind is EventKind.LEADER and event.term > self.term:
             self._leader = (event.server_id, event.term)
             self.term = event.term
-        elif self._leader is not None and event.server_id == self._leader[0]:
-            steps_down = event.kind is EventKind.FOLLOWER and event.term >= self._leader[1]
-            if steps_down or event.kind in (EventKind.STOPPED, EventKind.STORAGE_FAILED):
+        elif self._leader is not None:
+            leader_id, leader_term = self._leader
+            steps_down = event.kind is EventKind.FOLLOWER and event.term >= leader_term
+            stops = event.kind in (EventKind.STOPPED, EventKind.STORAGE_FAILED)
+            if event.server_id == leader_id and (steps_down or stops):
                 self._leader = None

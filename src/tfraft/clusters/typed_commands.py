@@ -31,9 +31,11 @@ class StoreCommands(AwaitedScans):
         max_staleness_s: float = 0.0,
     ) -> bytes:
         """Run one command of the store; returns its reply (RESP3 bytes). Commands such as BLPOP wait."""
-        if not args or (wait_s := timeout_of(list(args))) is None:
+        wait_s = timeout_of(list(args)) if args else None
+        if wait_s is None:
             return await self.client.execute(args, timeout_s, consistency, max_staleness_s)
-        return await WaitingCall(self.client, CallSettings(timeout_s), list(args), prepare(args), wait_s).reply()
+        call = WaitingCall(self.client, CallSettings(timeout_s), list(args), prepare(args), wait_s)
+        return await call.reply()
 
     def as_client(self) -> AsyncClient:
         """A client of this cluster, for pipelines, transactions, read modes and timeouts.
@@ -44,7 +46,8 @@ class StoreCommands(AwaitedScans):
     async def send(self, request: Request[T]) -> T:
         if request.once is not None:
             return await self.as_client().send(request)
-        return await convert_reply(self.execute(words_of(request.words)), lambda reply: request.read(result_in(reply)))
+        reply = self.execute(words_of(request.words))
+        return await convert_reply(reply, lambda reply: request.read(result_in(reply)))
 
 
 async def _keep_open() -> None:

@@ -38,16 +38,16 @@ class DirectorySettings:
         """Create the settings from user input. Raises SettingError for an unknown kind of state."""
         if state is not None and state not in tuple(StateKind):
             raise SettingError(f'"{state}" is not a state adapter. Choose memory, json or wal')
-        return cls(
-            kind, nodes, None if data is None else Path(data), None if state is None else StateKind(state), fresh
-        )
+        data_path = None if data is None else Path(data)
+        state_kind = None if state is None else StateKind(state)
+        return cls(kind, nodes, data_path, state_kind, fresh)
 
     @property
     def is_needed(self) -> bool:
         """Whether the cluster needs a directory: nodes in this process can keep their state in memory."""
-        return (
-            self.kind is not ClusterKind.MEMORY or self.data is not None or self.state not in (None, StateKind.MEMORY)
-        )
+        if self.kind is not ClusterKind.MEMORY or self.data is not None:
+            return True
+        return self.state not in (None, StateKind.MEMORY)
 
     def new_nodes(self) -> list[NodeRecord]:
         """The nodes of a new cluster."""
@@ -70,9 +70,8 @@ class ClusterDirectory:
         temporary = settings.data is None
         path = settings.data or Path(tempfile.mkdtemp(prefix="tf-raft-"))
         removed = DataDirectory.contents(path) if settings.fresh else ""
-        cluster_directory = cls(
-            DataDirectory.open(path, kind=settings.kind, state=settings.state, fresh=settings.fresh), temporary
-        )
+        directory = DataDirectory.open(path, kind=settings.kind, state=settings.state, fresh=settings.fresh)
+        cluster_directory = cls(directory, temporary)
         if removed:
             cluster_directory.remarks.append(f"--fresh removed {removed}")
         if not (temporary or cluster_directory.keeps_data):
@@ -126,7 +125,11 @@ class ClusterDirectory:
 
     def lost(self) -> dict[ServerId, str]:
         """For each node that has run and lost its state, the reason why it must not start."""
-        return {server_id: str(error) for server_id in self._directory.wiped if (error := self._why_lost(server_id))}
+        reasons = {}
+        for server_id in self._directory.wiped:
+            if error := self._why_lost(server_id):
+                reasons[server_id] = str(error)
+        return reasons
 
     def check(self, server_id: ServerId) -> None:
         """Raise CorruptState if the node has run and lost its state."""
@@ -134,10 +137,10 @@ class ClusterDirectory:
             raise error
 
     def _why_lost(self, server_id: ServerId) -> CorruptState | None:
-        in_objects = self.kind is ClusterKind.MEMORY and self.state is StateKind.MEMORY
+        if self.kind is ClusterKind.MEMORY and self.state is StateKind.MEMORY:
+            return None  # Its state is in a `MemoryDisk` of this process, and survives a restart of the node.
         try:
-            if not in_objects:
-                self._directory.check_state(server_id)
+            self._directory.check_state(server_id)
         except CorruptState as error:
             return error
         return None

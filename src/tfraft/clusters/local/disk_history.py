@@ -34,7 +34,11 @@ class Timeline(Generic[T]):
 
     def at(self, moment_s: float) -> T:
         """The value at a time in seconds since 1970; the oldest known one if that is too long ago."""
-        return next((value for at_s, value in reversed(self._changes) if at_s <= moment_s), self._changes[0][1])
+        for at_s, value in reversed(self._changes):
+            if at_s <= moment_s:
+                return value
+        _, oldest = self._changes[0]
+        return oldest
 
 
 MAX_SAVES: Final = 2_000
@@ -50,9 +54,12 @@ class DiskHistory:
     def __init__(self) -> None:
         self.runs = Timeline(first=False)
         self._oldest_s = -inf
+        """The earliest time for which the contents are known; infinite after the history has been dropped."""
         self._oldest = Save(0, None)
+        """The contents at that time."""
         self._saves: deque[tuple[float, Save]] = deque()
-        self._entries = self._bytes = 0
+        self._entries = 0
+        self._bytes = 0
 
     def started(self, saved: Saved) -> None:
         """Record a start of the server, with the state found on its disk."""
@@ -69,10 +76,12 @@ class DiskHistory:
         self._entries += len(save.entries)
         self._bytes += sum(map(len, save.entries.data))
         if self._entries > MAX_ENTRIES or self._bytes > MAX_BYTES:
-            self._oldest_s, self._oldest = inf, Save(0, None)
+            self._oldest_s = inf
+            self._oldest = Save(0, None)
             self._saves.clear()
         elif len(self._saves) > MAX_SAVES:
-            self._forget_until(self._saves[MAX_SAVES // 2][0])
+            middle_s, _ = self._saves[MAX_SAVES // 2]
+            self._forget_until(middle_s)
 
     def at(self, moment_s: float) -> Saved | None:
         """The contents at a time in seconds since 1970; None if that is too long ago or the history was too large."""
@@ -137,10 +146,11 @@ def with_complete_log(saved: Saved, others: Iterable[Saved]) -> Saved | None:
         return saved
     for other in others:
         beginning = other.entries.first(base.index)
-        if not other.base.index and len(beginning) == base.index and beginning.terms[-1] == base.term:
+        has_beginning = other.base.index == 0 and len(beginning) == base.index
+        if has_beginning and beginning.terms[-1] == base.term:
             replay = Replay(other.base)
-            for first, entries in ((1, beginning), (base.index + 1, saved.entries)):
-                replay.apply(Save(saved.current_term, saved.voted_for, first, entries))
+            replay.apply(Save(saved.current_term, saved.voted_for, 1, beginning))
+            replay.apply(Save(saved.current_term, saved.voted_for, base.index + 1, saved.entries))
             return replay.saved()
     return None
 
@@ -188,7 +198,10 @@ def latest_members(saved_states: Mapping[ServerId, Saved]) -> frozenset[ServerId
     """The members, according to the most up-to-date log."""
     most_recent = max(saved_states.values(), key=_last_entry_of, default=Saved())
     configurations = configurations_in(most_recent.entries, most_recent.base.index + 1)
-    configuration = configurations[-1][1] if configurations else most_recent.base.configuration
+    if configurations:
+        _, configuration = configurations[-1]
+    else:
+        configuration = most_recent.base.configuration
     return frozenset(configuration.members)
 
 

@@ -40,7 +40,9 @@ class NetworkFaults:
         """Set the amount of a lasting fault at these nodes; 0 ends it. Raises SettingError for invalid arguments."""
         fault = lasting_fault(name)
         fault.check(nodes, amount)
-        self._amounts[name, tuple(sorted(nodes)) if fault.target is Target.LINK else nodes] = amount
+        if fault.target is Target.LINK:
+            nodes = tuple(sorted(nodes))
+        self._amounts[name, nodes] = amount
 
     def heal(self) -> None:
         """Remove all faults."""
@@ -58,15 +60,31 @@ class NetworkFaults:
 
     def view(self) -> Network:
         """The current faults, for the nodes and for display."""
-        injected = [InjectedFault(*key, amount) for key, amount in sorted(self._amounts.items()) if amount]
-        in_ms = [(one.name, one.nodes, round(one.amount * 1000, 3)) for one in injected]
+        injected = [
+            InjectedFault(name, nodes, amount) for (name, nodes), amount in sorted(self._amounts.items()) if amount
+        ]
+        delays_ms = {}
+        losses = {}
+        disk_delays_ms = {}
+        slow_links = []
+        for fault in injected:
+            amount_ms = round(fault.amount * 1000, 3)
+            match fault.name:
+                case "slow":
+                    delays_ms[fault.nodes[0]] = amount_ms
+                case "lose":
+                    losses[fault.nodes[0]] = fault.amount
+                case "slow-disk":
+                    disk_delays_ms[fault.nodes[0]] = amount_ms
+                case "slow-link":
+                    slow_links.append((fault.nodes[0], fault.nodes[1], amount_ms))
         return Network(
-            [sorted(group) for group in self._groups if group],
-            sorted(self._cuts),
-            delays_ms={nodes[0]: ms for name, nodes, ms in in_ms if name == "slow"},
-            losses={one.nodes[0]: one.amount for one in injected if one.name == "lose"},
-            disk_delays_ms={nodes[0]: ms for name, nodes, ms in in_ms if name == "slow-disk"},
-            slow_links=[(nodes[0], nodes[1], ms) for name, nodes, ms in in_ms if name == "slow-link"],
+            groups=[sorted(group) for group in self._groups if group],
+            cuts=sorted(self._cuts),
+            delays_ms=delays_ms,
+            losses=losses,
+            disk_delays_ms=disk_delays_ms,
+            slow_links=slow_links,
             injected=injected,
         )
 
@@ -74,7 +92,8 @@ class NetworkFaults:
         """The partition as PARTITION takes it, without the implicit group, and the cuts; empty if there are none."""
         groups = [",".join(sorted(group)) for group in self._groups if group]
         cuts = [f"{source} → {target}" for source, target in sorted(self._cuts)]
-        return "; ".join(filter(None, [" | ".join(groups), ", ".join(cuts)]))
+        parts = [" | ".join(groups), ", ".join(cuts)]
+        return "; ".join(part for part in parts if part)
 
 
 class FaultInjection:

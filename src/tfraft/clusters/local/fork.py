@@ -15,7 +15,7 @@ from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.slow_motion import SLOWEST
 
 CALM_S = 3.0
-"""Slows time down at first, so that the first election begins after this time: enough to kill a node before it."""
+"""A fork starts in slow motion, so that its first election begins after this time: enough to kill a node before it."""
 
 
 class Fork(MemoryCluster):

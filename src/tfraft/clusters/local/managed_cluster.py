@@ -1,4 +1,4 @@
-"""ManagedCluster: the common part of local clusters, which starts and stops nodes and changes the membership."""
+"""ManagedCluster: the base class of local clusters, which starts and stops nodes and changes the membership."""
 
 import asyncio
 import time
@@ -122,8 +122,12 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         """Possible reasons for a missing answer, for error messages."""
         cut = self._faults.description()
         missing = self._roster.describe_missing(is_partitioned=bool(cut))
-        reasons = [missing, f"the network is partitioned: {cut}" if cut else ""]
-        return "; ".join(filter(None, reasons)) or "there is no leader, or it is busy"
+        reasons = [missing] if missing else []
+        if cut:
+            reasons.append(f"the network is partitioned: {cut}")
+        if not reasons:
+            return "there is no leader, or it is busy"
+        return "; ".join(reasons)
 
     # --- Start and end ---
 
@@ -146,12 +150,15 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
 
     async def _start(self) -> None:
         """Start all nodes except those that have lost their state; at least a majority must be left."""
-        home = self._home = ClusterDirectory.open(self._settings) if self._settings.is_needed else None
-        nodes = self._nodes = self._make_nodes(home)
+        home = ClusterDirectory.open(self._settings) if self._settings.is_needed else None
+        self._home = home
+        nodes = self._make_nodes(home)
+        self._nodes = nodes
         nodes.watch(self._step_observers.on_step)
         recorded = home.nodes if home else self._first_nodes()
         addresses, remarks = nodes.assign_addresses(recorded)
-        self._remarks = [*(home.remarks if home else ()), *remarks]
+        self._remarks = list(home.remarks) if home else []
+        self._remarks += remarks
         for server_id, address in addresses.items():
             self._roster.enter(server_id, address, nodes.redis_address(server_id))
         self._client.set_members(addresses)
@@ -203,9 +210,16 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
     async def _drain(self) -> None:
         """Let all nodes answer pending requests while there is a quorum; the leader last, since the others need it."""
         running = list(self._roster.running)
-        leader = [server_id for server_id in running if self.leader is not None and server_id == self.leader[0]]
-        await run_all(self._running_nodes.drain(server_id) for server_id in running if server_id not in leader)
-        await run_all(self._running_nodes.drain(server_id) for server_id in leader)
+        leader_id = self._leader_id
+        await run_all(self._running_nodes.drain(server_id) for server_id in running if server_id != leader_id)
+        await run_all(self._running_nodes.drain(server_id) for server_id in running if server_id == leader_id)
+
+    @property
+    def _leader_id(self) -> ServerId | None:
+        if self.leader is None:
+            return None
+        leader_id, _ = self.leader
+        return leader_id
 
     # --- Operations on nodes ---
 
@@ -316,8 +330,10 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         return latest.removed if latest else []
 
     async def _status_of_leader(self) -> NodeStatus | None:
-        leader = self.leader
-        return await self.status(leader[0]) if leader and leader[0] in self._roster else None
+        leader_id = self._leader_id
+        if leader_id is None or leader_id not in self._roster:
+            return None
+        return await self.status(leader_id)
 
     async def _start_new(self, server_id: ServerId) -> None:
         """Start a node that waits for the leader to contact it; recorded first, so that a crash cannot lose it."""
@@ -374,12 +390,12 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         nodes = self._running_nodes
         network = self.network
 
-        async def tell(server_id: ServerId) -> None:
+        async def apply_faults(server_id: ServerId) -> None:
             # Checked in the task, because a node may begin to end before the task starts.
             if server_id in self._roster.running and server_id not in self._ending:
                 await nodes.break_links(server_id, network)
 
-        await run_all(map(tell, self._roster.running))
+        await run_all(apply_faults(server_id) for server_id in self._roster.running)
 
     @property
     def _running_nodes(self) -> Nodes:

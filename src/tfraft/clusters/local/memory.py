@@ -129,18 +129,18 @@ class MemoryCluster(ManagedCluster):
 
     def _make_nodes(self, home: ClusterDirectory | None) -> Nodes:
         return MemoryNodes(
-            self._network,
-            home,
-            self._config,
-            self._node_settings,
-            self._seed,
-            self._machine,
-            self._objects,
-            self._roster.on_event,
-            RedisPorts(self._redis_port),
-            self._clock,
-            self._disks,
-            self._histories,
+            network=self._network,
+            home=home,
+            config=self._config,
+            settings=self._node_settings,
+            seed=self._seed,
+            machine=self._machine,
+            objects=self._objects,
+            on_event=self._roster.on_event,
+            redis_ports=RedisPorts(self._redis_port),
+            clock=self._clock,
+            disks=self._disks,
+            histories=self._histories,
         )
 
     async def _break_links(self) -> None:
@@ -202,7 +202,8 @@ class MemoryNodes(Nodes):
             await self.end(server_id, EndMode.STOP)
         server = MemoryServer()
         self._network.add(server_id, server)
-        links = self._links[server_id] = Links(server_id, self._rng_for(f"{server_id} links"))
+        links = Links(server_id, self._rng_for(f"{server_id} links"))
+        self._links[server_id] = links
         state, snapshots = self._storage_of(server_id)
         durable = is_durable(state)
         peers = links.wrap(self._network.connect)
@@ -214,12 +215,14 @@ class MemoryNodes(Nodes):
             self._loops[server_id] = ScaledLoop(self._clock)
             links.set_travel_time(self._clock.travel_s)
         loop = self._loops.get(server_id)
-        state = self._slow_disks[server_id] = SlowDisk(state, loop)
+        state = SlowDisk(state, loop)
+        self._slow_disks[server_id] = state
         await self.break_links(server_id, faults)
+        cluster_id = self._home.cluster_id if self._home else ""
         self._nodes[server_id], _ = await build_node(
             server_id,
             Adapters(server, peers, state, snapshots, durable),
-            Equipment(cluster_id=self._home.cluster_id if self._home else "", objects=self._objects),
+            Equipment(cluster_id=cluster_id, objects=self._objects),
             self._redis_port_of(server_id),
             founders=founders if founders.voters else None,
             config=self._config,
@@ -229,13 +232,13 @@ class MemoryNodes(Nodes):
             rng=self._rng_for(server_id),
             loop=loop,
         )
-        if self._clock is None:  # That clock stops during a delay.
+        if self._clock is None:  # A `ScaledClock` would stop during a delay.
             self._nodes[server_id].busy.count_all_delays()
         self._watch(server_id)
 
-    def _rng_for(self, whose: str) -> Random | None:
+    def _rng_for(self, purpose: str) -> Random | None:
         """A reproducible random generator; None without a seed."""
-        return None if self._seed is None else Random(f"{self._seed} {whose}")
+        return None if self._seed is None else Random(f"{self._seed} {purpose}")
 
     def _redis_port_of(self, server_id: ServerId) -> "RedisPort | None":
         listen = self._redis_ports.address(server_id)

@@ -29,13 +29,12 @@ class Nodes(Protocol):
     The cluster receives the events of running nodes, and is notified if a node ends unexpectedly."""
 
     def assign_addresses(self, nodes: Sequence[NodeRecord]) -> tuple[dict[ServerId, str], list[str]]:
-        """Assign an address to each of `nodes`; returns the addresses, and remarks for the user on how they were
-        chosen.
+        """Assign an address to each of `nodes`. Returns the addresses, and remarks for the user on their choice.
 
         Recorded addresses are kept if possible. Raises SettingError if no address is left."""
 
     def redis_address(self, server_id: ServerId) -> str:
-        """The address of a placed node for Redis clients; empty if it has none."""
+        """The address for Redis clients that `assign_addresses` has given to a node; empty if it has none."""
 
     async def start(self, server_id: ServerId, founders: Configuration, faults: Network) -> None:
         """Start a node at its address. Without a state it begins with `founders`; if these are empty, it waits to be

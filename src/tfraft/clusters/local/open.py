@@ -33,7 +33,8 @@ def open_cluster(
     ports; 0 means any free ports, None means no ports for Redis clients. `objects` are replicated classes.
 
     Raises SettingError for invalid settings, and a DataError if `data` cannot be read; entering can raise more."""
-    match (kind or recorded_kind(data, fresh)).lower():
+    chosen_kind = kind or recorded_kind(data, fresh)
+    match chosen_kind.lower():
         case ClusterKind.MEMORY:
             config = allowing(config or IN_PROCESS, lease_reads)
             return MemoryCluster(

@@ -12,7 +12,7 @@ FIRST_REDIS_PORT: Final = 7379
 """The default port of n1, unless it is taken; those of n2, n3 and so on follow."""
 
 ANY_REDIS_PORT: Final = 0
-"""Means that port, or the next free one."""
+"""Stands for `FIRST_REDIS_PORT`, or the next free port."""
 
 
 class RedisPorts:
@@ -29,7 +29,12 @@ class RedisPorts:
         """Assign ports to these servers. Raises SettingError if a chosen port is taken, or none is left."""
         if self._first is None:
             return
-        first = 1 + max(self._assigned.values(), default=(self._first or FIRST_REDIS_PORT) - 1)
+        if self._assigned:
+            first = max(self._assigned.values()) + 1
+        elif self._first == ANY_REDIS_PORT:
+            first = FIRST_REDIS_PORT
+        else:
+            first = self._first
         requested = dict(zip(servers, range(first, LAST_PORT + 1), strict=False))
         assigned, _ = self._ports.assign(requested)
         self._assigned.update(assigned)

@@ -77,7 +77,8 @@ class Roster:
 
     def next_name(self, removed: Iterable[ServerId] = ()) -> ServerId:
         """An id that no node of this cluster has had; `removed` are those of earlier runs."""
-        return f"{self.prefix}{1 + max([self._highest_number, *map(self._number_in, removed)])}"
+        numbers = [self._highest_number] + [self._number_in(server_id) for server_id in removed]
+        return f"{self.prefix}{max(numbers) + 1}"
 
     def _number_in(self, server_id: ServerId) -> int:
         """The number in an id such as n2; 0 for ids of any other form."""
@@ -113,7 +114,9 @@ class Roster:
         self._members[server_id] = replace(self._members[server_id], state=state, detail=detail)
         if was_alive and state not in ALIVE:
             self._on_stopped(server_id)
-            text = f"{server_id} {state.value}{f': {detail}' if detail else ''}"
+            text = f"{server_id} {state.value}"
+            if detail:
+                text += f": {detail}"
             self._publish(Event(time.time(), server_id, EventKind.STOPPED, self._leadership.term, text))
 
     def remove(self, server_id: ServerId) -> None:

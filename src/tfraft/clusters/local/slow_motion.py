@@ -1,7 +1,6 @@
 """Slow motion: lets time run slower for the nodes of this process, or pauses a node.
 
-Everything that a node does on its own is started by a timer or callback of its event loop. So giving it another loop is
-enough.
+All activity of a node is started by a timer or a callback of its event loop. So it is enough to give it another loop.
 """
 
 import asyncio
@@ -26,13 +25,16 @@ class ScaledClock:
     """The clock of all nodes. It starts with the time of the event loop and runs `rate` times as fast.
 
     It stops while timers are late. All nodes in a process are delayed together, for example when a browser starts on a
-    small machine. None of them has been silent then, so none should start an election."""
+    small machine. That is not the fault of the leader, so no follower should start an election."""
 
     def __init__(self) -> None:
         self.rate = 1.0
-        self._real_s = self._shown_s = 0.0
+        self._real_s = 0.0
+        self._shown_s = 0.0
+        """The time of the event loop and the time of this clock, when the rate was last set."""
         self._timers: set[ScaledTimer | AwaitedDisk] = set()
         self._latest_s = inf
+        """The clock stops at this time, shortly after the earliest timer is due."""
 
     def time(self) -> float:
         """The current time of the nodes."""
@@ -45,7 +47,8 @@ class ScaledClock:
         """Set the speed of the clock. Raises SettingError if it is out of range."""
         if not SLOWEST <= rate <= 1:
             raise SettingError(f"the rate of time must be from {SLOWEST:g} to 1, not {rate:g}")
-        self._shown_s, self._real_s = self.time(), asyncio.get_running_loop().time()
+        self._shown_s = self.time()
+        self._real_s = asyncio.get_running_loop().time()
         self.rate = rate
         for timer in tuple(self._timers):
             if isinstance(timer, ScaledTimer):
@@ -64,7 +67,8 @@ class ScaledClock:
     def end(self, timer: "ScaledTimer | AwaitedDisk") -> None:
         """Do not wait for this timer any more."""
         self._timers.discard(timer)
-        self._latest_s = min((one.due for one in self._timers), default=inf) + LATE_S * self.rate
+        next_due = min((other.due for other in self._timers), default=inf)
+        self._latest_s = next_due + LATE_S * self.rate
 
 
 class ScaledLoop:

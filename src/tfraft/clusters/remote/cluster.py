@@ -202,7 +202,10 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
     async def _refresh(self) -> None:
         """Update members, leader and listeners. If no server answers, the members stay the same."""
         async with self._refresh_lock:
-            self._status = await (self._survey.first_query() if self._client is None else self._survey.query())
+            if self._client is None:
+                self._status = await self._survey.first_query()
+            else:
+                self._status = await self._survey.query()
             if not any(member.state is NodeState.RUNNING for member in self.members):
                 return
             await self._connect()
@@ -224,9 +227,11 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
         now_s = time.time()
         known_leader = self._leadership.leader
         leader = self._status.leader
-        if known_leader is not None and known_leader[0] not in self._status.statuses:
-            self._leadership.observe(Event(now_s, known_leader[0], EventKind.STOPPED, known_leader[1], ""))
-            self._connected_client.drop(known_leader[0])
+        if known_leader is not None:
+            known_id, known_term = known_leader
+            if known_id not in self._status.statuses:
+                self._leadership.observe(Event(now_s, known_id, EventKind.STOPPED, known_term, ""))
+                self._connected_client.drop(known_id)
         if leader is not None:
             self._leadership.observe(Event(now_s, leader.server_id, EventKind.LEADER, leader.current_term, ""))
             self._connected_client.believe(leader.server_id)
@@ -238,7 +243,8 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
         for event in self._presence.changes(self._status, time.time()):
             self._publish(event)
             if event.kind is EventKind.RETURNED and event.server_id in self._step_listeners:
-                await self._step_listeners.pop(event.server_id)[1].close()
+                _, listener = self._step_listeners.pop(event.server_id)
+                await listener.close()
 
     async def _listen(self) -> None:
         """Listen to each member at its current address, and to no other server."""

@@ -45,7 +45,8 @@ async def aconnect(
     settings = CallSettings(timeout_s, decode_responses=decode_responses, once_ttl_s=once_ttl_s)
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
     cluster, close = await open_connection(addresses_in(addresses), credentials, timeout_s)
-    return AsyncClient(cluster, replace(settings, usage=Usage.in_this_loop(lambda: cluster.is_closed, close)), close)
+    usage = Usage.in_this_loop(lambda: cluster.is_closed, close)
+    return AsyncClient(cluster, replace(settings, usage=usage), close)
 
 
 def connect(
@@ -67,14 +68,16 @@ def connect(
     credentials = Credentials.of(user, password, tls_ca, tls_cert, tls_key)
     seeds = addresses_in(addresses)
     connection = ForkSafeConnection(partial(open_connection, seeds, credentials, timeout_s))
-    return Client(connection, replace(settings, usage=Usage(connection.is_closed_here, connection.close_soon)))
+    usage = Usage(connection.is_closed_here, connection.close_soon)
+    return Client(connection, replace(settings, usage=usage))
 
 
 async def open_connection(
     addresses: Sequence[str], credentials: Credentials, timeout_s: float, parent: ClusterClient | None = None
 ) -> Connection:
     """Connect to the cluster at `addresses`, or after a fork to that of `parent`. Raises the errors of `aconnect`."""
-    seeds = tuple(dict.fromkeys([*addresses, *(parent.addresses if parent else ())]))
+    parent_addresses = parent.addresses if parent else []
+    seeds = tuple(dict.fromkeys([*addresses, *parent_addresses]))  # Without duplicates, in order.
     if not seeds:
         raise SettingError("no address is given: use that of at least one server")
     connection = ClusterConnection(seeds, credentials, parent)

@@ -2,7 +2,8 @@
 
 Each server announces new leaders and members over its connection (`tcp/announcements.py`). When there is a new leader,
 all requests at other servers are sent again, so a frozen leader delays them no longer than the election does. A leader
-that is only busy keeps its requests. Other servers lose theirs when they stop answering (`followed_server.py`).
+that is only busy keeps its requests. Requests at any other server are sent elsewhere when that server stops answering
+(`followed_server.py`).
 
 Each connection names the cluster that it is meant for, and servers of other clusters refuse it. When the client follows
 a restored or recovered cluster (`succession.py`), all connections are replaced, so no request gets there by accident.
@@ -43,9 +44,9 @@ FIRST_PAUSE_S: Final = 0.1
 LONGEST_PAUSE_S: Final = 10.0
 """Pauses before an idle client connects again. A slow request ends them."""
 POLL_INTERVAL_S: Final = 1.0
-"""Interval of the questions to older servers, which announce nothing, and to a cluster that runs beside its copy."""
+"""How often to poll older servers, which announce nothing, and a cluster that runs beside its copy."""
 HELD_S: Final = 600.0
-"""A request for news is repeated after this time, so that routers do not take the connection for unused."""
+"""A request for announcements is repeated after this time, so that routers do not drop the connection as idle."""
 
 
 class NeedsGrpc(Unavailable):
@@ -65,9 +66,11 @@ class ClusterConnection:
         self._seeds = tuple(seeds)
         self._credentials = credentials
         self._servers: dict[str, FollowedServer] = {}
-        self._followers: dict[str, asyncio.Task[None]] = {}
+        self._follow_tasks: dict[str, asyncio.Task[None]] = {}
+        """The task that receives the announcements from each address."""
         self._members: dict[ServerId, str] = {}
         self._at_seed: dict[str, ServerId] = {}
+        """The server that has answered at each seed."""
         self._advertised: list[str] = []
         self._leader: ServerId = ""
         self._is_needed = asyncio.Event()
@@ -81,14 +84,15 @@ class ClusterConnection:
         patience = Deadline(min(PATIENCE_S, timeout_s / 2))
         while True:
             seeds = [self._server_at(address) for address in self._seeds]
-            answered = await _identify_all(seeds, min(ANSWER_TIMEOUT_S, max(deadline.left_s, FIRST_PAUSE_S)))
-            members = [one for one in answered.values() if one and one.members]
+            answer_timeout_s = min(ANSWER_TIMEOUT_S, max(deadline.left_s, FIRST_PAUSE_S))
+            answered = await _identify_all(seeds, answer_timeout_s)
+            members = [found for found in answered.values() if found and found.members]
             if members and not self.client.cluster_id:
                 if successor_among(members) and patience.left_s > 0:  # The first cluster may be electing a leader.
                     await asyncio.sleep(FIRST_PAUSE_S)
                     continue
                 self._choose_cluster(members)
-            # Servers that name themselves as the leader come last: they know best.
+            # Servers that name themselves as the leader come last, so that their information prevails.
             for server, identification in sorted(answered.items(), key=lambda pair: _leads(pair[1])):
                 self._learn(server, identification)
             if self._members:
@@ -102,9 +106,11 @@ class ClusterConnection:
 
     def _choose_cluster(self, members: Sequence[Identification]) -> None:
         """Choose the cluster of the first of these servers, unless a restore or a recovery has replaced it."""
-        chosen = self.client.cluster_id = successor_among(members) or members[0].cluster_id
+        chosen = successor_among(members) or members[0].cluster_id
+        self.client.cluster_id = chosen
         self.client.former_ids = frozenset({members[0].cluster_id} - {chosen})
-        if others := {one.cluster_id for one in members} - {chosen}:
+        others = {member.cluster_id for member in members} - {chosen}
+        if others:
             logger.warning("the servers at %s belong to several clusters: using %s", ", ".join(self._seeds), chosen)
             self._succession = Succession(chosen, self.client.former_ids, others)
 
@@ -126,11 +132,11 @@ class ClusterConnection:
             await asyncio.wait(tasks)
 
     def _stop_following(self) -> list[asyncio.Task[None]]:
-        followers = list(self._followers.values())
-        self._followers = {}
-        for task in followers:
+        tasks = list(self._follow_tasks.values())
+        self._follow_tasks = {}
+        for task in tasks:
             task.cancel()
-        return followers
+        return tasks
 
     def _server_at(self, address: str) -> FollowedServer:
         if address not in self._servers:
@@ -140,7 +146,7 @@ class ClusterConnection:
         return self._servers[address]
 
     def _claim(self) -> Claim | None:
-        """Servers of a restored cluster may use addresses of the old one. With this, they refuse us."""
+        """The cluster that a connection is meant for. A restored cluster at the same address then refuses it."""
         return Claim(self.client.cluster_id, "", "") if self.client.cluster_id else None
 
     # --- Following the leader and the members ---
@@ -155,7 +161,7 @@ class ClusterConnection:
                 identification = await server.identify(HELD_S, known)
             except Unavailable:
                 server.identification = None
-                if held.left_s < HELD_S - LONGEST_PAUSE_S:
+                if held.left_s < HELD_S - LONGEST_PAUSE_S:  # The connection had lasted longer than any pause.
                     backoff.reset()
                 await self._pause(backoff.next_s())
                 continue
@@ -163,7 +169,7 @@ class ClusterConnection:
                 await self._pause(POLL_INTERVAL_S)
             else:
                 self._learn(server, identification)
-        del self._followers[server.address]
+        del self._follow_tasks[server.address]
 
     async def _pause(self, seconds: float) -> None:
         self._is_needed.clear()
@@ -172,7 +178,7 @@ class ClusterConnection:
                 await self._is_needed.wait()
 
     def _on_slow(self, server: FollowedServer) -> bool:
-        """Ask the other servers for news now. Returns whether requests leave `server` if it does not work."""
+        """Wake the tasks that poll for announcements. Returns whether requests may be moved away from `server`."""
         self._is_needed.set()
         return server.address != self._members.get(self._leader)
 
@@ -187,29 +193,30 @@ class ClusterConnection:
         if server.address in self._seeds:
             self._at_seed[server.address] = identification.server_id
         leader = identification.leader_hint or self._leader
-        self._set_members(
-            next((one for one in self._ours() if one.server_id == leader and _leads(one)), identification)
-        )
+        # The leader's own list of the members is the most recent one.
+        from_leader = (found for found in self._ours() if found.server_id == leader and _leads(found))
+        self._set_members(next(from_leader, identification))
         if leader != self._leader and leader in self._members:
             self._leader = leader
             self.client.believe(leader)
 
     def _ours(self) -> list[Identification]:
+        """The latest identifications of the servers of the client's cluster."""
         identifications = (server.identification for server in self._servers.values())
-        return [one for one in identifications if one is not None and one.cluster_id == self.client.cluster_id]
+        return [found for found in identifications if found is not None and found.cluster_id == self.client.cluster_id]
 
     def _set_members(self, identification: Identification) -> None:
-        """A server that was reached at a seed keeps that address, since there may be a proxy in between."""
+        """Use the members that a server reports. One reached at a seed keeps that address, which may be a proxy."""
         seed_of = {server_id: address for address, server_id in self._at_seed.items()}
         before = self._members
-        self._members = {name: seed_of.get(name, at) for name, at in identification.members}
+        self._members = {name: seed_of.get(name, address) for name, address in identification.members}
         self._advertised = [address for _, address in identification.members]
         self.client.set_members(self._members)
         for address in set(before.values()).difference(self._members.values()):
             self._server_at(address).leave()
-        for address in {*self._seeds, *self._members.values()} - self._followers.keys():
+        for address in {*self._seeds, *self._members.values()} - self._follow_tasks.keys():
             following = self._follow(self._server_at(address))
-            self._followers[address] = asyncio.create_task(following, name=f"announcements of {address}")
+            self._follow_tasks[address] = asyncio.create_task(following, name=f"announcements of {address}")
 
     # --- Following a restored or recovered cluster ---
 
@@ -221,7 +228,9 @@ class ClusterConnection:
         """Probe for as long as a related cluster answers, or until the client follows it."""
         cluster_id = self.client.cluster_id
         loop = asyncio.get_running_loop()
-        succession = self._succession = self._succession or Succession(cluster_id, self.client.former_ids)
+        if self._succession is None:
+            self._succession = Succession(cluster_id, self.client.former_ids)
+        succession = self._succession
         while True:
             found = await self._probe_all()
             successor = succession.successor(found, self._members.values() or self._seeds, loop.time())
@@ -234,12 +243,15 @@ class ClusterConnection:
             await asyncio.sleep(POLL_INTERVAL_S if cluster_id in found.values() else PROBE_INTERVAL_S)
 
     async def _probe_all(self) -> dict[str, str]:
-        """The ids of the clusters by address. While an own server answers on its link, no new ones are opened."""
+        """The id of the cluster at each address. Opens no new links while one of our servers still answers."""
         cluster_id = self.client.cluster_id
         addresses = list(dict.fromkeys([*self._seeds, *self._members.values(), *self._advertised]))
         servers = [self._server_at(address) for address in addresses]
         answered = await _identify_all([server for server in servers if server.is_connected], PROBE_TIMEOUT_S)
-        ours = {server.address: cluster_id for server, one in answered.items() if one and one.cluster_id == cluster_id}
+        ours = {}
+        for server, identification in answered.items():
+            if identification and identification.cluster_id == cluster_id:
+                ours[server.address] = cluster_id
         if ours:
             return {server.address: server.relative for server in servers} | ours
         found = await asyncio.gather(*(probe(address, cluster_id, self._credentials) for address in addresses))
@@ -247,14 +259,15 @@ class ClusterConnection:
 
     async def _replace_cluster(self, address: str, identification: Identification) -> None:
         """Follow the cluster of the server at `address`, once no request can use the old connections any more."""
-        if followers := self._stop_following():
-            await asyncio.wait(followers)
+        if tasks := self._stop_following():
+            await asyncio.wait(tasks)
         self._members = {}
         self._at_seed = {}
         self._leader = ""
         self.client.set_members({})
         while self._servers:
-            await self._servers.popitem()[1].close()
+            _, server = self._servers.popitem()
+            await server.close()
         logger.warning(
             "no server of cluster %s answers: following cluster %s at %s, which was restored or recovered from it",
             self.client.cluster_id,
@@ -280,9 +293,9 @@ class ClusterConnection:
     def _about_relatives(self) -> str:
         ignored = {"", *self.client.former_ids}
         addresses = ", ".join(address for address, server in self._servers.items() if server.relative not in ignored)
-        return addresses and (
-            f"; a restored or recovered cluster is at {addresses}, and is used once all old servers have stopped"
-        )
+        if not addresses:
+            return ""
+        return f"; a restored or recovered cluster is at {addresses}, and is used once all old servers have stopped"
 
     async def _raise_if_hopeless(self, seeds: Sequence[FollowedServer]) -> None:
         """Raise an error if waiting will not help: a server refuses us, or something else listens at an address."""
@@ -323,7 +336,7 @@ async def _identify_all(
         pending = set(tasks.values())
         while pending:
             done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
-            if not all(task.exception() for task in done):
+            if any(task.exception() is None for task in done):
                 break
         await asyncio.wait(tasks.values(), timeout=OTHERS_TIMEOUT_S)
         return {server: task.result() for server, task in tasks.items() if task.done() and not task.exception()}

@@ -1,4 +1,4 @@
-"""FollowedServer: a client's connection to one server, whose requests can be taken away when the server fails."""
+"""FollowedServer: a client's connection to one server. Its requests are sent elsewhere when the server fails."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -53,7 +53,9 @@ class FollowedServer(TcpRequester):
         """The id of the related cluster whose server has refused the latest attempt to connect; otherwise empty."""
         claim = self._claim()
         other = refusing_cluster(self.refusal)
-        return other if claim is not None and self.failure is None and are_related(other, claim.cluster_id) else ""
+        if claim is not None and self.failure is None and are_related(other, claim.cluster_id):
+            return other
+        return ""
 
     def request(self, request: NodeRequest, timeout_s: float) -> Coroutine[Any, Any, Answer]:
         if self._watchdog is None and not self._closed:
@@ -86,8 +88,13 @@ class FollowedServer(TcpRequester):
             self._on_relative()
 
     def _undelivered(self) -> Answer:
-        """Requests wait for the decision whether to follow a related cluster. An outdated refusal is ignored."""
-        return NO_ANSWER if self.relative or self.failure is not None else super()._undelivered()
+        """The answer to a request that could not be sent.
+
+        The refusal of a related cluster is not passed on, so that the request waits for the decision whether to follow
+        that cluster. Nor is a refusal that a later failure has made outdated."""
+        if self.relative or self.failure is not None:
+            return NO_ANSWER
+        return super()._undelivered()
 
     def _on_room(self) -> None:
         """If a request has opened a new link, ask who answers: behind a load balancer, it may be another server."""
@@ -99,14 +106,18 @@ class FollowedServer(TcpRequester):
         while True:
             await asyncio.sleep(PATIENCE_S)
             now = self._loop.time()
-            sent_at = [at for _, at, _, request in self._open.values() if request is not None]
-            if not sent_at:
+            sent_times = [sent_at for _, sent_at, _, request in self._open.values() if request is not None]
+            if not sent_times:
                 break
-            slow = [at for at in sent_at if at <= now - PATIENCE_S]
-            if slow and (slow[-1] > checked_at or now - checked_at >= PING_INTERVAL_S):
+            slow_times = [sent_at for sent_at in sent_times if sent_at <= now - PATIENCE_S]
+            if not slow_times:
+                continue
+            has_new_slow_request = slow_times[-1] > checked_at
+            if has_new_slow_request or now - checked_at >= PING_INTERVAL_S:
                 checked_at = now
-                needs_to_work = self._on_slow(self)
-                if not await self._works() and needs_to_work:
+                may_leave = self._on_slow(self)
+                works = await self._works()
+                if may_leave and not works:
                     self.leave()
         self._watchdog = None
 

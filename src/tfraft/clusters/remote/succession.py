@@ -1,12 +1,12 @@
-"""Decides when a client follows a cluster that `restore` or `recover` has made from its own.
+"""Decides when a client follows a cluster that `restore` or `recover` has made from the client's current cluster.
 
 Such a cluster has a related id (`wire/identity.py`), which its servers name when they refuse the client. It may be the
 successor of the client's cluster, or only a copy beside it. So the client probes all addresses that it knows, and
 follows only when no server of its own cluster has shown a sign of life for some time.
 
 A server that accepts a connection and then hangs counts as alive: it may be frozen or busy. A machine that cannot be
-reached may be destroyed or only cut off. It counts as dead, unless the other cluster was seen running beside the own
-one, and so is probably a copy.
+reached may be destroyed or only cut off. It counts as dead, unless the other cluster was seen running beside the
+current one, and so is probably a copy.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -21,10 +21,10 @@ from tfraft.errors import Unavailable
 PROBE_TIMEOUT_S: Final = 1.5
 PROBE_INTERVAL_S: Final = 0.5
 PATIENCE_S: Final = 3.0
-"""How long the own cluster must have been silent."""
+"""How long the current cluster must have been silent."""
 PATIENCE_WITH_COPY_S: Final = 30.0
-"""The same, if the other cluster may be a copy, and the own one only restarting: both were seen running at once, or the
-other has not taken the address of any own server."""
+"""Replaces `PATIENCE_S` if the other cluster may be a copy, and the current one may only be restarting. That is the
+case if both were seen running at once, or if the other has not taken over the address of any current server."""
 UNREACHABLE: Final = "?"
 """The result of a probe that has not reached the machine."""
 
@@ -44,7 +44,7 @@ class Succession:
     def successor(self, found: Mapping[str, str], members: Collection[str], now: float) -> str | None:
         """The id of the cluster to follow now, if any.
 
-        `found` has the result of `probe` by address, and `members` are the addresses of the own servers."""
+        `found` has the result of `probe` by address, and `members` are the addresses of the current servers."""
         related = {other for other in found.values() if are_related(other, self._cluster_id)}
         if self._cluster_id in found.values():
             self._copies |= related
@@ -55,29 +55,38 @@ class Succession:
         if candidate != self._candidate:
             self._candidate = candidate
             self._candidate_since = now
-        return candidate if candidate and now - self._candidate_since >= patience_s[candidate] else None
+        if candidate and now - self._candidate_since >= patience_s[candidate]:
+            return candidate
+        return None
 
     def _patience_s(self, other: str, found: Mapping[str, str], members: Collection[str]) -> float:
-        if all(found.get(address) == other for address in members):
+        """How long to wait before following the cluster `other`; infinite if it must not be followed."""
+        at_members = [found.get(address) for address in members]
+        if all(cluster_id == other for cluster_id in at_members):
             return PATIENCE_S
         if other in self._former_ids:  # Servers that were given up for lost have come back.
             return inf
         if other not in self._copies:
-            return PATIENCE_S if any(found.get(address) == other for address in members) else PATIENCE_WITH_COPY_S
-        may_have_quorum = sum(found.get(address) == UNREACHABLE for address in members) > len(members) // 2
+            return PATIENCE_S if other in at_members else PATIENCE_WITH_COPY_S
+        may_have_quorum = at_members.count(UNREACHABLE) > len(members) // 2
         return inf if may_have_quorum else PATIENCE_WITH_COPY_S
 
 
 def successor_among(servers: Sequence[Identification]) -> str:
     """For a client that has no cluster yet: the id of a cluster that seems to have replaced that of the first server.
 
-    That is a related one with a leader, at the address of a member of the first, which has none. Otherwise empty."""
+    The cluster of the first server must have no leader. Its successor is a related cluster that has a leader, and has
+    a member at one of the first cluster's addresses. Returns an empty string if there is none."""
     first = servers[0]
-    if any(one.leader_hint for one in servers if one.cluster_id == first.cluster_id):
+    if any(server.leader_hint for server in servers if server.cluster_id == first.cluster_id):
         return ""
-    addresses = {address for _, address in first.members}
-    leading = (one for one in servers if one.leader_hint and are_related(one.cluster_id, first.cluster_id))
-    return next((one.cluster_id for one in leading if any(address in addresses for _, address in one.members)), "")
+    first_addresses = {address for _, address in first.members}
+    for server in servers:
+        if not server.leader_hint or not are_related(server.cluster_id, first.cluster_id):
+            continue
+        if any(address in first_addresses for _, address in server.members):
+            return server.cluster_id
+    return ""
 
 
 async def probe(address: str, cluster_id: str, credentials: Credentials) -> str:

@@ -72,12 +72,13 @@ class Feed:
 
     def complete_trace(self) -> bytes:
         """The whole recorded trace."""
-        return b"".join(line + b"\n" for line in (line_of(self.header()), *self._history.complete_trace()))
+        lines = [line_of(self.header()), *self._history.complete_trace()]
+        return b"".join(line + b"\n" for line in lines)
 
     async def follow(self, after: int | None = None) -> AsyncGenerator[TraceBatch, None]:
         """First the recorded trace, then new lines as they are produced; with `after`, only the lines after this number
         if they are still available. Followers that are too slow start over. Ends after `close`."""
-        self._watch(+1)
+        self._count_followers(+1)
         try:
             number = after if after is not None and self._history.has(after) else None
             while True:
@@ -91,7 +92,7 @@ class Feed:
                 else:
                     await self._has_new_lines.wait()
         finally:
-            self._watch(-1)
+            self._count_followers(-1)
 
     def _after(self, number: int | None) -> TraceBatch | None:
         """The lines after this number, or the whole trace if some are no longer available. None if there are none."""
@@ -107,9 +108,9 @@ class Feed:
         self._closed = True
         self._publish(self._now())
 
-    def _watch(self, more: int) -> None:
+    def _count_followers(self, change: int) -> None:
         """Add or remove a follower. The nodes are traced while there is at least one."""
-        self._followers += more
+        self._followers += change
         if self._followers and self._stop_watching is None:
             self._stop_watching = self._cluster.watch(self._on_step)
         elif not self._followers and self._stop_watching is not None:

@@ -91,11 +91,10 @@ class StepHistory:
         limit = self._max_older - self._max_older // 4
         rows = list(self._older)
         middle = len(rows) // 2
-        rows = (
-            merge_routine_steps(rows[:middle], RoutineFilter(), rows[-1].step.t, self._initial_states) + rows[middle:]
-        )
+        now = rows[-1].step.t
+        rows = merge_routine_steps(rows[:middle], RoutineFilter(), now, self._initial_states) + rows[middle:]
         if len(rows) > limit:
-            rows = merge_routine_steps(rows, RoutineFilter(with_elections=True), rows[-1].step.t, self._initial_states)
+            rows = merge_routine_steps(rows, RoutineFilter(with_elections=True), now, self._initial_states)
         self._older = deque(rows)
         while len(self._older) > limit:
             oldest = self._older.popleft().step
@@ -114,7 +113,7 @@ class RoutineFilter:
 
     def __call__(self, row: StoredStep) -> bool:
         step = row.step
-        message = row.step.message
+        message = step.message
         if row.is_loss:
             return False
         if message is None:
@@ -145,14 +144,14 @@ def merge_routine_steps(
 
     for row in rows:
         step = row.step
-        node = row.step.node
+        node = step.node
         is_first = False
         if node is not None and node not in nodes and step.state:
             is_first = True
             nodes.add(node)
         if not is_routine(row) or is_first:
-            if node is not None and (steps := waiting.pop(node, None)):
-                combined = combine_steps([*steps, step])
+            if node is not None and node in waiting:
+                combined = combine_steps([*waiting.pop(node), step])
                 step = replace(step, state=combined.state, log=combined.log)
                 row = StoredStep(step, line_of(step), row.is_loss)
             kept.append(row)
@@ -160,7 +159,8 @@ def merge_routine_steps(
             steps = waiting.setdefault(node, [])
             if steps and step.t - steps[0].t > (now - step.t) * MERGE_FRACTION:
                 add_combined(steps)
-                waiting[node] = steps = []
+                steps = []
+                waiting[node] = steps
             steps.append(step)
     for steps in waiting.values():
         add_combined(steps)
@@ -190,7 +190,8 @@ def combine_steps(steps: Sequence[Step]) -> Step:
     state: Changes = {}
     for step in steps:
         state |= step.state
-    return Step(steps[-1].t, "Look", steps[-1].node, state, combine_changes([step.log for step in steps if step.log]))
+    log = combine_changes([step.log for step in steps if step.log])
+    return Step(steps[-1].t, "Look", steps[-1].node, state, log)
 
 
 def combine_changes(changes: Sequence[LogChange]) -> LogChange | None:
@@ -198,15 +199,16 @@ def combine_changes(changes: Sequence[LogChange]) -> LogChange | None:
     if len(changes) <= 1:
         return changes[0] if changes else None
     first = 0
-    terms = list[int]()
-    kinds = list[int]()
-    commands = list[str]()
+    terms: list[int] = []
+    kinds: list[int] = []
+    commands: list[str] = []
     for change in changes:
         kept = change.from_ - first
         if not terms or not 0 <= kept <= len(terms):
             first = change.from_
             kept = 0
-        for known, new in ((terms, change.terms), (kinds, change.kinds), (commands, change.commands)):
-            known[kept:] = new  # type: ignore[assignment]
+        terms[kept:] = change.terms
+        kinds[kept:] = change.kinds
+        commands[kept:] = change.commands
     cut = max(len(terms) - MAX_ENTRIES, 0)
     return LogChange(first + cut, terms[cut:], kinds[cut:], commands[cut:])
