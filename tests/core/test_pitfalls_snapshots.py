@@ -73,7 +73,7 @@ def test_a_snapshot_replaces_a_conflicting_log_and_is_sent_only_once() -> None:
     assert lab.commands("c") == ["x"]
     assert lab.waiting["c"] == set()
     lab.heartbeat("a")
-    assert lab.raft("a").state.progress["c"].sending is None
+    assert lab.raft("a").state.progress["c"].outgoing_snapshot is None
 
 
 def test_an_older_snapshot_never_replaces_a_newer_state() -> None:

@@ -263,10 +263,10 @@ def test_a_snapshot_completed_after_an_election_reduces_the_uncommitted_bytes() 
 def test_an_old_reply_does_not_restart_a_snapshot_transfer() -> None:
     """§5.1: after reordered replies, the leader sent the same pieces again and again."""
     sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=60)
-    sending.answered(40, 1.0)
-    sending.answered(20, 2.0)
+    sending.record_reply(40, 1.0)
+    sending.record_reply(20, 2.0)
     assert (sending.acked, sending.offset, sending.progressed_at) == (40, 60, 1.0)
-    sending.answered(0, 3.0)
+    sending.record_reply(0, 3.0)
     assert (sending.acked, sending.offset) == (0, 0), "it has lost its pieces, and starts again"
 
 
@@ -277,11 +277,11 @@ def test_a_follower_that_lost_part_of_a_snapshot_gets_the_rest_again() -> None:
     """§5.1: a delayed message brought the first piece again, so the follower never requested a restart, and the leader
     always continued from the old offset (simulator, seed 119705)."""
     sending = OutgoingSnapshot(snapshot_at(9), progressed_at=0.0, tried_at=0.0, offset=100)
-    sending.answered(60, 1.0)
-    sending.answered(20, 2.0)
+    sending.record_reply(60, 1.0)
+    sending.record_reply(20, 2.0)
     sending.try_again(3.5, timeout_s=1.0)
     assert (sending.acked, sending.offset) == (20, 20)
-    sending.answered(40, 4.0)
+    sending.record_reply(40, 4.0)
     assert (sending.acked, sending.progressed_at) == (40, 4.0)
 
 

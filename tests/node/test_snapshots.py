@@ -297,7 +297,7 @@ def test_a_new_snapshot_waits_while_a_follower_is_receiving_the_previous_one() -
     lab, snapshots = started()
     finish(lab, snapshots)
     lab.loop.advance(lab.node.raft.deadline)
-    assert lab.node.raft.state.progress["c"].sending is not None
+    assert lab.node.raft.state.progress["c"].outgoing_snapshot is not None
     for index in range(4, 3 + MAX_GROWTH * 3):
         lab.ask(SET)
         lab.commit(index)

@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.raftlab import Lab
 from tests.support.servers import CONFIG, TIMEOUT_S, append, followed_leader, follower_of, receive, server, tick
-from tfraft.core.config import AT_LEAST_ONE, IN_PROCESS, MAX_ENTRY_BYTES, RaftConfig
+from tfraft.core.config import FIELDS_WITH_MINIMUM_1, IN_PROCESS, MAX_ENTRY_BYTES, RaftConfig
 from tfraft.errors import SettingError
 
 
@@ -28,7 +28,7 @@ def bound(name: str, value: int) -> Any:
     return {name: value}
 
 
-@pytest.mark.parametrize("name", AT_LEAST_ONE)
+@pytest.mark.parametrize("name", FIELDS_WITH_MINIMUM_1)
 def test_a_limit_below_one_is_refused(name: str) -> None:
     """The leader could never send anything."""
     with pytest.raises(SettingError, match=f"{name} must be at least 1, not 0"):

@@ -210,7 +210,7 @@ def test_heartbeats_continue_during_a_snapshot_transfer() -> None:
     beat = tick(raft, raft.deadline).messages[-1]
     assert beat == ("c", append("a", 1, commit=3, sent_at=raft.state.now))
     receive(raft, accepted("c", 1, 0))
-    assert raft.state.progress["c"].sending is not None
+    assert raft.state.progress["c"].outgoing_snapshot is not None
 
 
 def test_the_entries_after_the_snapshot_are_sent_once_it_is_installed() -> None:
@@ -221,7 +221,7 @@ def test_the_entries_after_the_snapshot_are_sent_once_it_is_installed() -> None:
     turn = receive(raft, accepted("c", 1, 3))
     (entry,) = raft.state.log.read(4, 4)
     assert turn.messages == [("c", append("a", 1, prev=(3, 1), entries=joined(entry), commit=3))]
-    assert raft.state.progress["c"].sending is None
+    assert raft.state.progress["c"].outgoing_snapshot is None
 
 
 def test_replies_to_snapshot_pieces_keep_the_leader_in_office() -> None:
@@ -294,7 +294,7 @@ def test_a_different_snapshot_at_the_same_index_is_sent_from_its_beginning() -> 
 def test_a_transfer_counts_as_overtaken_only_if_a_piece_had_arrived(arrived: list[int], overtaken: int) -> None:
     """§5.1: otherwise the follower is down, and not slow."""
     raft = leader_sending()
-    first = raft.state.progress["c"].sending
+    first = raft.state.progress["c"].outgoing_snapshot
     assert first is not None
     assert first.restarts == 0
     receive(raft, *map(wants, arrived))
@@ -303,7 +303,7 @@ def test_a_transfer_counts_as_overtaken_only_if_a_piece_had_arrived(arrived: lis
     receive(raft, accepted("b", 1, 4))
     raft.snapshot_taken(snapshot_at(4))
     settle(raft)
-    sending = raft.state.progress["c"].sending
+    sending = raft.state.progress["c"].outgoing_snapshot
     assert sending is not None
     assert sending.restarts == overtaken
 

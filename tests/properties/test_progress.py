@@ -33,7 +33,7 @@ class ProgressAgainstFollower(RuleBasedStateMachine):
         if progress.next_index <= LAST_INDEX and progress.may_send(CONFIG):
             last = min(progress.next_index + size - 1, LAST_INDEX)
             self.requests.append((progress.next_index - 1, last))
-            progress.sent(last, last - progress.next_index + 1)
+            progress.record_sent(last, last - progress.next_index + 1)
 
     @rule()
     def heartbeat(self) -> None:
@@ -62,9 +62,9 @@ class ProgressAgainstFollower(RuleBasedStateMachine):
         if not keep:
             self.answers.remove((accepted, prev, index))
         if accepted:
-            self.progress.accepted(index)
+            self.progress.record_success(index)
         else:
-            self.progress.rejected(prev, index)
+            self.progress.record_rejection(prev, index)
 
     @precondition(lambda self: self.requests or self.answers)
     @rule()

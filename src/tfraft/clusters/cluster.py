@@ -105,7 +105,7 @@ class Cluster(Protocol):
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
     ) -> bytes:
-        """Run one command of the store and return its reply (RESP3 bytes, see `store.replies`). A read may be as stale
+        """Run one command of the store and return its reply (RESP3 bytes, see `store/replies.py`). A read may be as stale
         as `consistency` allows. Commands such as BLPOP wait; `timeout_s` begins after their own timeout.
 
         Waits through leader changes and retries only where that is safe. Raises `CommandError` for a malformed command,

@@ -33,7 +33,7 @@ def on_busy(raft: RaftState, notice: Busy) -> None:
         progress.busy_until = valid_until(raft.now, progress.heard_at)
     elif notice.server_id == raft.leader_id:
         raft.leader_busy_until = valid_until(raft.now, raft.leader_heard_at)
-        raft.leader_busy_sent_at = notice.sent_at
+        raft.busy_notice_sent_at = notice.sent_at
         raft.leader_failure = None
 
 

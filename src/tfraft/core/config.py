@@ -6,7 +6,7 @@ from tfraft.record import record
 MAX_ENTRY_BYTES = 24 * 1024 * 1024
 """Maximum size of a command: a single AppendEntries must be able to carry it."""
 
-AT_LEAST_ONE = (
+FIELDS_WITH_MINIMUM_1 = (
     "max_batch_entries",
     "max_batch_bytes",
     "max_inflight",
@@ -18,12 +18,12 @@ AT_LEAST_ONE = (
     "snapshot_window",
 )
 
-AT_LEAST_ZERO = ("keep_entries", "keep_bytes", "priority")
+FIELDS_WITH_MINIMUM_0 = ("keep_entries", "keep_bytes", "priority")
 
 
 @record
 class RaftConfig:
-    """The settings of one server. The defaults suit real clusters, `IN_PROCESS` tests and one-process clusters.
+    """The settings of one server. The defaults suit real clusters. For a cluster in one process, use `IN_PROCESS`.
 
     Raises `SettingError` for values that cannot work (§3.9: the broadcast time must be well below the election
     timeout)."""
@@ -39,8 +39,8 @@ class RaftConfig:
     max_inflight: int = 64
     """Maximum number of unanswered AppendEntries with entries per follower (§10.2.2)."""
     max_inflight_bytes: int = 4 * 1024 * 1024
-    """No more entries are sent to a follower while its unanswered AppendEntries contain this many bytes. It may save
-    them all at once, and must then reply within an election timeout."""
+    """No more entries are sent to a follower while its unanswered AppendEntries contain this many bytes. Keep the
+    limit low enough for a follower to save that much within an election timeout."""
     max_uncommitted_bytes: int = 256 * 1024 * 1024
     """A leader rejects new proposals while this many bytes of commands are uncommitted."""
     max_waiting: int = 100_000
@@ -52,8 +52,8 @@ class RaftConfig:
     pre_vote: bool = True
     """Servers start an election only if a majority would vote for them (§9.6)."""
     priority: int = 0
-    """A leader transfers leadership to a voter with a higher priority once that is up to date (§3.10). Any server can
-    still be elected: neither safety nor the duration of elections depends on priorities."""
+    """A leader transfers leadership to a voter with a higher priority once that voter's log is up to date (§3.10). Any
+    server can still be elected: neither safety nor the duration of elections depends on priorities."""
     lease_reads: bool = False
     """Allow reads that are answered by lease (§6.4.1). This setting and the timeouts must be the same on all servers.
 
@@ -68,10 +68,11 @@ class RaftConfig:
     snapshot_window: int = 4
     """Maximum number of unanswered InstallSnapshot messages per server."""
     keep_bytes: int = 8 * 1024 * 1024
-    """Maximum size of the entries that remain in the log after a snapshot: a single one may contain 1,024 writes. A
-    leader keeps more for a follower that responds and lacks fewer bytes than the snapshot has."""
+    """Maximum size of the entries that remain in the log after a snapshot. A leader keeps more if a running follower
+    needs them, and they are smaller than the snapshot."""
     overlap_from_s: float = 0.005
-    """If a round trip between servers takes this long, reads and forwarded writes do not wait for the previous one."""
+    """If a round trip between servers takes at least this long, the next batch of reads or forwarded writes starts
+    before the last batch is answered."""
 
     def __post_init__(self) -> None:
         if not 0 < self.heartbeat_interval_s <= self.election_timeout_s / 2:
@@ -86,10 +87,10 @@ class RaftConfig:
             raise SettingError(f"max_batch_bytes must be at most {MAX_ENTRY_BYTES}, not {self.max_batch_bytes}")
         if self.clock_drift_bound < 1:
             raise SettingError(f"clock_drift_bound must be at least 1, not {self.clock_drift_bound}")
-        for name in AT_LEAST_ZERO:
+        for name in FIELDS_WITH_MINIMUM_0:
             if getattr(self, name) < 0:
                 raise SettingError(f"{name} must be at least 0, not {getattr(self, name)}")
-        for name in AT_LEAST_ONE:
+        for name in FIELDS_WITH_MINIMUM_1:
             if getattr(self, name) < 1:
                 raise SettingError(f"{name} must be at least 1, not {getattr(self, name)}")
 

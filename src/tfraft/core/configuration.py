@@ -22,8 +22,8 @@ class Configuration:
 
     While there are `old_voters`, the configuration is joint: decisions need a majority of the voters and one of the old
     voters (§4.3). `removed` contains the ids of former members, which are never used again. `incarnations` counts how
-    often a voter's disk has lost its data, if ever. Only messages from that incarnation count (see `repair`). Learners
-    that wait for their vote to be restored are included.
+    often a voter's disk has lost its data, if ever. Only messages from that incarnation count (see `repair.py`).
+    Learners that wait for their vote to be restored are included.
 
     A server with an empty configuration does not know its cluster yet, and never starts an election."""
 

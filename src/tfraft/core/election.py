@@ -4,12 +4,15 @@ against disruptive servers (§4.2.3).
 A follower whose election timer expires first asks the others whether they would vote for it (PreVote). If a majority
 would, it increments its term and asks for real votes (RequestVote). With the votes of a majority, it becomes leader.
 
-Messages leave through two queues. Those in `raft.messages` are sent at once. Those in `raft.replies` are sent only
-after the term, the vote and the log have been saved.
+Outgoing messages wait in two lists. `raft.messages` is sent at once; PreVote and its reply go there, because they
+promise nothing. `raft.replies` is sent only after the term and the vote are saved; RequestVote and its reply go there.
+
+A server's `incarnation` counts how often its disk has lost its data, and is normally 0. A vote counts only if it comes
+from the incarnation that the configuration names (see `repair.py`).
 """
 
 from tfraft.core.busy import leader_is_busy
-from tfraft.core.fast_failover import break_tie, leader_is_gone, preferred_candidate
+from tfraft.core.fast_failover import better_candidate, break_tie, leader_is_gone
 from tfraft.core.messages import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from tfraft.core.roles import become_candidate, become_follower, become_leader, become_pre_candidate
 from tfraft.core.state import RaftState, Role
@@ -18,8 +21,8 @@ from tfraft.core.state import RaftState, Role
 def on_election_timeout(raft: RaftState) -> None:
     """Start an election, because no leader has contacted us for an election timeout (§3.4).
 
-    We keep waiting if our leader is only busy (see `busy`), or if our disk hangs. With a hanging disk we could not save
-    our own vote, and our higher term would only disrupt the elections of other servers."""
+    We keep waiting if our leader is executing a long command (see `busy.py`), or if our disk hangs. With a hanging disk
+    we could not save our own vote, and our higher term would only disrupt the elections of other servers."""
     if not may_start_election(raft) or leader_is_busy(raft) or raft.disk_hangs:
         raft.reset_election_timer()
     elif raft.config.pre_vote:
@@ -36,17 +39,17 @@ def may_start_election(raft: RaftState) -> bool:
     replicate its removal to the others."""
     if raft.configuration.is_voter(raft.server_id, raft.incarnation):
         return True
-    if raft.configuration_index <= raft.commit_index or len(raft.configurations) < 2:
-        return False
-    _, previous_configuration = raft.configurations[-2]
-    return previous_configuration.is_voter(raft.server_id, raft.incarnation)
+    if raft.configuration_index <= raft.commit_index:
+        return False  # The configuration in which we have no vote is committed.
+    previous = raft.previous_configuration
+    return previous is not None and previous.is_voter(raft.server_id, raft.incarnation)
 
 
 def may_vote(raft: RaftState) -> bool:
     """Whether this server may vote: it has log entries or a configuration.
 
-    Every voter has one of the two (§4.2.1). A server with neither is new, or its disk was wiped. If it was wiped, the
-    server may already have voted in this term, and must not vote again. `repair` explains how it gets its vote back."""
+    A server with neither is new (§4.2.1), or its disk was wiped. A wiped server might have voted in this term already,
+    and must not vote again. `repair.py` explains how it gets its vote back."""
     return raft.log.last_index > 0 or bool(raft.configuration.members)
 
 
@@ -60,8 +63,9 @@ def on_pre_vote(raft: RaftState, request: PreVote) -> None:
         and not has_leader_contact(raft)
         and raft.log.is_up_to_date(request.last_log_index, request.last_log_term)
     )
-    # When the leader's process has ended, all followers ask at once. We support only one of them (see `fast_failover`).
-    if preferred_candidate(raft, request) is not None:
+    # When the leader's process has ended, all followers ask for pre-votes at the same moment. Then we grant ours only
+    # to the best candidate, and withdraw if the sender is better than we are. Otherwise, these lines do nothing.
+    if better_candidate(raft, request) is not None:
         granted = False
     break_tie(raft, request, granted)
     reply = PreVoteReply(
@@ -118,7 +122,8 @@ def on_request_vote(raft: RaftState, request: RequestVote) -> None:
 def has_leader_contact(raft: RaftState) -> bool:
     """Whether we had contact with a leader within the minimum election timeout; always true for a leader (§4.2.3).
 
-    The contact does not count if that leader is gone (see `fast_failover`)."""
+    A leader that executes a long command counts as in contact (see `busy.py`). A leader whose process has ended does
+    not (see `fast_failover.py`)."""
     if leader_is_busy(raft):
         return True
     if leader_is_gone(raft):
@@ -138,7 +143,7 @@ def on_request_vote_reply(raft: RaftState, reply: RequestVoteReply) -> None:
 
 
 def count_vote(raft: RaftState, reply: PreVoteReply | RequestVoteReply) -> None:
-    """Record a granted vote, unless its sender is no voter, or has lost its disk since it became one (see `repair`)."""
+    """Record a granted vote, unless its sender is not a voter, or has lost its disk since it became one."""
     if reply.vote_granted and raft.configuration.is_voter(reply.server_id, reply.incarnation):
         raft.votes_granted.add(reply.server_id)
 
@@ -146,7 +151,7 @@ def count_vote(raft: RaftState, reply: PreVoteReply | RequestVoteReply) -> None:
 def on_own_vote_saved(raft: RaftState) -> None:
     """Count our own vote once it is on disk. If it counted earlier, a crash could lead to two leaders in one term."""
     if raft.role is Role.CANDIDATE and raft.saved_term == raft.current_term:
-        # The term started with this vote, so both were saved together.
+        # We voted for ourselves when we raised the term, so a saved term implies a saved vote.
         raft.votes_granted.add(raft.server_id)
         become_leader_if_elected(raft)
 

@@ -54,7 +54,7 @@ def is_breaking_tie(raft: RaftState) -> bool:
     return failure.begins_at <= raft.now < failure.begins_at + raft.config.election_timeout_s
 
 
-def preferred_candidate(raft: RaftState, request: PreVote) -> ServerId | None:
+def better_candidate(raft: RaftState, request: PreVote) -> ServerId | None:
     """The server that we prefer to the sender of `request` in a tie-break, possibly this one; otherwise None."""
     if raft.leader_failure is None or not is_breaking_tie(raft):
         return None
@@ -81,6 +81,6 @@ def break_tie(raft: RaftState, request: PreVote, granted: bool) -> None:
         raft.leader_failure.best_request = request
         become_follower(raft, raft.current_term)
         raft.reset_election_timer()
-    elif preferred_candidate(raft, request) == raft.server_id:
+    elif better_candidate(raft, request) == raft.server_id:
         # The sender may have refused our first request, because it got its report later than we did.
         raft.messages.append((request.candidate_id, pre_vote_request(raft)))

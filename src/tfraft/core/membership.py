@@ -145,7 +145,7 @@ def quorum_loss_reason(raft: RaftState, request: AddServer | RemoveServer | Chan
     goal = target_configuration(raft, request)
     old = set(raft.configuration.ids)
     limit = raft.now - raft.config.election_timeout_s
-    live = {server for server, progress in raft.valid_progress() if progress.heard_at >= limit}
+    live = {server for server, progress in raft.intact_peers() if progress.heard_at >= limit}
     newcomers = set(goal.ids) - old
     if not goal.has_quorum({raft.server_id} | live | newcomers):
         return "the remaining voters that answer would not be a quorum"
@@ -236,7 +236,7 @@ def may_append(raft: RaftState) -> bool:
 def append_configuration(raft: RaftState, configuration: Configuration, token: Token | None) -> None:
     """Append a configuration, which takes effect at once (§4.1). The token is settled when the final one is committed.
 
-    New voters are recorded with their current incarnation: a later one counts as a different server (see `repair`).
+    New voters are recorded with their current incarnation: a later one counts as a different server (see `repair.py`).
     Removed servers are notified for a while, so that they can shut down."""
     newcomers = [server for server in configuration.ids if server not in raft.configuration]
     incarnations = {server: raft.progress[server].incarnation for server in newcomers}
@@ -278,8 +278,8 @@ def advance_catch_up(raft: RaftState, change: PendingChange) -> None:
         if progress.match_index > catch_up.match_index:
             catch_up.match_index = progress.match_index
             catch_up.progressed_at = raft.now
-        if progress.sending is not None:
-            catch_up.progressed_at = max(catch_up.progressed_at, progress.sending.progressed_at)
+        if progress.outgoing_snapshot is not None:
+            catch_up.progressed_at = max(catch_up.progressed_at, progress.outgoing_snapshot.progressed_at)
         round_ended = progress.match_index >= catch_up.round_end
         if round_ended and raft.now - catch_up.round_started_at < raft.config.election_timeout_s:
             del change.catching_up[catch_up.server_id]

@@ -161,7 +161,7 @@ class ReadIndexReply:
 
 @record
 class Busy:
-    """The sender is running, but executes a long command (see `busy`). `sent_at` is its clock. There is no reply."""
+    """The sender is running, but executes a long command (see `busy.py`). `sent_at` is its clock. There is no reply."""
 
     term: int
     server_id: ServerId

@@ -22,7 +22,7 @@ class OutgoingSnapshot:
     requested_offset: int = 0
     """The offset requested by the server's last reply, which may be a delayed one."""
 
-    def answered(self, offset: int, now: float) -> None:
+    def record_reply(self, offset: int, now: float) -> None:
         """Process a request for the bytes from `offset` on. Offset 0 means that the server has lost the earlier ones.
 
         Any other offset that is lower than `acked` belongs to a delayed reply, unless it persists (see `try_again`)."""
@@ -75,7 +75,7 @@ class Progress:
     busy_at: float = float("-inf")
     busy_until: float = float("-inf")
     """When the server's latest `Busy` notice arrived, and until when it is valid."""
-    sending: OutgoingSnapshot | None = None
+    outgoing_snapshot: OutgoingSnapshot | None = None
     incarnation: int = 0
     """How often the server's disk has lost its data. Replies from earlier incarnations are ignored."""
     priority: int = 0
@@ -87,7 +87,7 @@ class Progress:
             return not self.awaiting_probe
         return len(self.inflight) < config.max_inflight and self.inflight_bytes < config.max_inflight_bytes
 
-    def sent(self, last_index: int, size_bytes: int) -> None:
+    def record_sent(self, last_index: int, size_bytes: int) -> None:
         """Record an AppendEntries with entries up to `last_index`, `size_bytes` in total."""
         if self.probing:
             self.awaiting_probe = True
@@ -96,13 +96,13 @@ class Progress:
             self.inflight_bytes += size_bytes
             self.next_index = last_index + 1
 
-    def accepted(self, match_index: int) -> None:
+    def record_success(self, match_index: int) -> None:
         """Record that the logs match up to `match_index`. Delayed and duplicate replies never move it back."""
-        if self.sending is not None:
-            if match_index < self.sending.snapshot.base.index:
+        if self.outgoing_snapshot is not None:
+            if match_index < self.outgoing_snapshot.snapshot.base.index:
                 # This is the reply to a heartbeat. During a snapshot transfer, the state of the log is unknown.
                 return
-            self.sending = None
+            self.outgoing_snapshot = None
         if self.probing:
             self.probing = False
             self.awaiting_probe = False
@@ -116,7 +116,7 @@ class Progress:
             self.inflight.popleft()
             self.inflight_bytes -= size_bytes
 
-    def rejected(self, prev_log_index: int, next_index: int) -> None:
+    def record_rejection(self, prev_log_index: int, next_index: int) -> None:
         """Record that the server lacks the entry at `prev_log_index`, and probe again from `next_index`.
 
         Outdated replies are ignored: the logs are known to match up to `match_index`, and during probing only the reply

@@ -184,7 +184,7 @@ class Raft:
         busy.was_busy(self.state, busy_s)
 
     def server_gone(self, server: ServerId, now: float) -> None:
-        """Report that the process of `server` seems to have ended. The report may be wrong (see `fast_failover`)."""
+        """Report that the process of `server` seems to have ended. The report may be wrong (see `fast_failover.py`)."""
         self.state.set_time(now)
         fast_failover.on_server_gone(self.state, server)
 

@@ -85,8 +85,8 @@ def advance_reads(raft: RaftState) -> None:
 def open_round(raft: RaftState) -> None:
     """Start a round for all waiting reads. The read index must be fixed before the heartbeats are sent (§6.4).
 
-    Later reads share the next round (see `overlap`): under load, the rounds grow instead of the number of messages. If
-    messages are lost, the next heartbeats repeat the number of the round."""
+    Later reads share the next round (see `overlap.py`): under load, the rounds grow instead of the number of messages.
+    If messages are lost, the next heartbeats repeat the number of the round."""
     raft.read_round += 1
     raft.open_rounds.append(ReadRound(raft.read_round, raft.commit_index, raft.reads_waiting, raft.now))
     raft.overlap.started_at = raft.now
@@ -106,7 +106,7 @@ def close_rounds(raft: RaftState) -> None:
             servers_answered += 1
     if 2 * servers_answered <= len(raft.configuration.voters):
         return
-    answered = {server: progress.acked_round for server, progress in raft.valid_progress()}
+    answered = {server: progress.acked_round for server, progress in raft.intact_peers()}
     answered[raft.server_id] = raft.read_round
     confirmed_round = raft.configuration.quorum_value(answered)
     while rounds and rounds[0].number <= confirmed_round:
@@ -233,4 +233,4 @@ def staleness(raft: RaftState) -> float:
     if raft.clock_offset_s == inf:
         return inf
     leader_now = raft.now - raft.clock_offset_s
-    return leader_now - raft.fresh_at
+    return leader_now - raft.commits_known_until

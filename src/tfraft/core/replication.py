@@ -5,10 +5,16 @@ peer the entries from nextIndex on, without waiting for earlier replies, up to a
 
 A follower accepts entries only if its log contains the entry before them. If not, its reply names the conflicting term,
 and the leader moves nextIndex back by a whole term at a time. A successful reply raises matchIndex, and an entry of the
-current term is committed once a majority has stored it.
+current term is committed once a majority has stored it. `Raft.take_effects` calls `advance_commit_index` and
+`replicate` once per turn, after all replies of that turn have been processed.
 
-Messages in `raft.messages` are sent at once; those in `raft.replies` only after the log has been saved. A server's
-`incarnation` counts how often its disk has lost its data, and is normally 0 (see `repair`).
+Messages in `raft.messages` are sent at once, and messages in `raft.replies` only after the log has been saved. They
+have a few fields beyond Figure 3.1:
+
+    read_round     numbers the heartbeats with which a leader confirms that it may answer reads (see `reads.py`)
+    sent_at        the leader's clock, for leases and for reads that accept old data (see `reads.py`)
+    incarnation    how often the follower's disk has lost its data; normally 0 (see `repair.py`)
+    priority       how much the follower is preferred as leader (see `transfer.py`)
 """
 
 from math import inf
@@ -43,12 +49,13 @@ def on_append_entries(raft: RaftState, request: AppendEntries) -> None:
 
 
 def record_leader_state(raft: RaftState, request: AppendEntries) -> None:
-    """Record what `busy`, `reads` and `repair` need from an AppendEntries. None of this is part of Figure 3.1."""
-    if request.sent_at > raft.leader_busy_sent_at:
+    """Record what `busy.py`, `reads.py` and `repair.py` need from an AppendEntries. None of this is in Figure 3.1."""
+    if request.sent_at > raft.busy_notice_sent_at:
         raft.leader_busy_until = -inf  # The leader has finished its long command.
-    # Stale reads need the offset between the leader's clock and ours. Right after our process was paused, requests have
-    # waited in the socket, and would give a wrong offset.
-    if raft.now - raft.woke_at >= raft.config.heartbeat_interval_s:
+    # Reads that accept data up to a maximum age need the offset between the leader's clock and ours. The smallest
+    # difference contains the least network delay. After a pause of our process, requests have waited in the socket.
+    was_just_paused = raft.now - raft.woke_at < raft.config.heartbeat_interval_s
+    if not was_just_paused:
         raft.clock_offset_s = min(raft.clock_offset_s, raft.now - request.sent_at)
     if raft.repairing and raft.repair_index is None:
         raft.repair_index = request.leader_commit  # Our disk has lost its data, and must catch up to here.
@@ -65,16 +72,16 @@ def store_entries(raft: RaftState, request: AppendEntries) -> None:
         already_stored = raft.log.count_matching(request.prev_log_index, request.entries)
         new_entries = new_entries.skip(already_stored)
         first_new_index += already_stored
-    if new_entries.data:
+    if new_entries.data:  # The list of their commands.
         if first_new_index <= raft.log.last_index:
             raft.truncate_log(first_new_index)
         raft.extend_log(new_entries)
     last_new_index = request.prev_log_index + len(request.entries.data)
     raft.commit_index = max(raft.commit_index, min(request.leader_commit, last_new_index))
-    # For stale reads: we now have everything that was committed when the request was sent. That holds only once the
-    # leader has committed an entry of its own term; before that, its own commit index may lag.
+    # For reads with a maximum age: we now have everything that was committed when the request was sent. That holds only
+    # once the leader has committed an entry of its own term; before that, its own commit index may lag.
     if raft.commit_index >= request.leader_commit and raft.has_committed_in_term:
-        raft.fresh_at = max(raft.fresh_at, request.sent_at)
+        raft.commits_known_until = max(raft.commits_known_until, request.sent_at)
 
 
 def success_reply(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
@@ -93,7 +100,7 @@ def success_reply(raft: RaftState, request: AppendEntries) -> AppendEntriesReply
 
 
 def rejection_reply(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
-    """Report that we lack the entry before `request`. The conflict lets the leader skip a whole term (§3.5)."""
+    """Report that we lack the entry at `prev_log_index`. With `conflict_term`, the leader can skip a term (§3.5)."""
     conflict_term = raft.log.term_at(request.prev_log_index)
     if request.prev_log_index > raft.log.last_index:
         conflict_index = raft.log.last_index + 1  # Our log is too short, and `conflict_term` is 0.
@@ -137,17 +144,18 @@ def on_append_entries_reply(raft: RaftState, reply: AppendEntriesReply) -> None:
             priority=reply.priority,
         )
         return
+    # For reads and leases (§6.4): even a rejection confirms that the peer accepts us as leader.
     progress.acked_round = max(progress.acked_round, reply.read_round)
     progress.acked_sent_at = max(progress.acked_sent_at, reply.sent_at)
     if reply.success:
-        progress.accepted(reply.match_index)
+        progress.record_success(reply.match_index)
         progress.accepted_at = raft.now
     else:
-        progress.rejected(reply.prev_log_index, next_index_after_rejection(raft, reply))
+        progress.record_rejection(reply.prev_log_index, next_index_after_rejection(raft, reply))
 
 
 def has_lost_entries(progress: Progress, reply: AppendEntriesReply) -> bool:
-    """Whether a peer rejects a request for an entry that it had acknowledged before the request was sent.
+    """Whether a peer now lacks an entry that it has acknowledged. Only a request sent afterwards can prove that.
 
     Raft assumes that this never happens, but a faulty disk or an old copy of a directory can cause it."""
     if reply.success:
@@ -163,7 +171,7 @@ def next_index_after_rejection(raft: RaftState, reply: AppendEntriesReply) -> in
     if last_index_of_term == 0:
         # We have no entry of that term, so all of the peer's entries of that term must be replaced.
         return reply.conflict_index
-    # The logs match up to our last entry of that term.
+    # The logs match up to our last entry of that term. In any case, move back by at least one entry.
     return min(last_index_of_term + 1, reply.prev_log_index)
 
 
@@ -185,21 +193,22 @@ def on_heartbeat_timeout(raft: RaftState) -> None:
     raft.broadcast_due = True
     raft.heartbeat_deadline = raft.now + raft.config.heartbeat_interval_s
     for progress in raft.progress.values():
+        # Until the logs are known to match, only one request, the probe, is outstanding. It may have been lost.
         progress.probe_again()
-        if progress.sending is not None:
-            progress.sending.try_again(raft.now, raft.config.election_timeout_s)
-    if raft.transfer is not None:
-        raft.transfer.timeout_now_due = True
+        if progress.outgoing_snapshot is not None:
+            progress.outgoing_snapshot.try_again(raft.now, raft.config.election_timeout_s)
+    if raft.transfer is not None:  # We are transferring our leadership (§3.10).
+        raft.transfer.must_send_timeout_now = True
 
 
 def must_step_down(raft: RaftState) -> bool:
-    """Whether, for an election timeout, no majority has replied to us or our disk has hung (§6.2, "CheckQuorum").
+    """Whether an election timeout has passed without replies from a majority, or from our disk (§6.2, CheckQuorum).
 
     A leader that cannot commit must step down: clients would keep waiting, and followers would take its heartbeats as a
     sign that all is well."""
     if raft.disk_hangs:
         return True
-    contact_times = {server: alive_until(progress) for server, progress in raft.valid_progress()}
+    contact_times = {server: alive_until(progress) for server, progress in raft.intact_peers()}
     contact_times[raft.server_id] = raft.now
     quorum_contact_at = raft.configuration.quorum_value(contact_times)
     return quorum_contact_at < raft.now - raft.config.election_timeout_s
@@ -208,7 +217,8 @@ def must_step_down(raft: RaftState) -> bool:
 def replicate(raft: RaftState) -> None:
     """Send each peer its missing entries, as far as flow control allows, or a heartbeat if one is due.
 
-    A peer that needs compacted entries receives a snapshot (see `snapshot`), and heartbeats meanwhile."""
+    Entries up to `log.base_index` have been replaced by a snapshot. A peer that needs one of them gets only heartbeats
+    here; `snapshot.py` sends it the snapshot."""
     request_cache: dict[int, AppendEntries] = {}
     for server, progress in raft.progress.items():
         needs_snapshot = progress.next_index <= raft.log.base_index
@@ -239,7 +249,7 @@ def send_entries(
         commands = request.entries.data
         last_index = request.prev_log_index + len(commands)
         size_bytes = sum(map(len, commands))
-        progress.sent(last_index, size_bytes)
+        progress.record_sent(last_index, size_bytes)
 
 
 def append_entries_request(raft: RaftState, next_index: int, max_entries: int) -> AppendEntries:
@@ -272,7 +282,9 @@ def heartbeat_at_index_zero(raft: RaftState) -> AppendEntries:
 
 
 def overload_reason(raft: RaftState) -> str:
-    """Why the leader rejects new proposals at the moment; an empty string if it accepts them."""
+    """Why the leader rejects new proposals at the moment; an empty string if it accepts them.
+
+    `proposals` are in the log and wait for their commit. `delayed_proposals` wait for a leadership transfer to end."""
     config = raft.config
     waiting = len(raft.proposals) + len(raft.delayed_proposals)
     if waiting >= config.max_waiting:

@@ -24,9 +24,9 @@ def become_follower(raft: RaftState, term: int, leader_id: ServerId | None = Non
     assert term >= raft.current_term, f"term would go back from {raft.current_term} to {term}"
     old_role = raft.role
     raft.role = Role.FOLLOWER
-    fresh_at = -inf
+    commits_known_until = -inf
     if old_role is Role.LEADER and raft.has_committed_in_term:
-        fresh_at = raft.last_quorum_contact_at()
+        commits_known_until = raft.last_quorum_contact_at()
     if term > raft.current_term or old_role is Role.CANDIDATE:
         # Unsent replies and vote requests are obsolete. They may also acknowledge entries that the new leader
         # overwrites before they are saved.
@@ -43,7 +43,7 @@ def become_follower(raft: RaftState, term: int, leader_id: ServerId | None = Non
         if leader_id is None:
             # The applied state is as fresh as it was just now, measured with our own clock until there is a new leader.
             raft.clock_offset_s = 0.0
-            raft.fresh_at = fresh_at
+            raft.commits_known_until = commits_known_until
 
 
 def set_leader(raft: RaftState, leader_id: ServerId | None) -> None:
@@ -51,7 +51,7 @@ def set_leader(raft: RaftState, leader_id: ServerId | None) -> None:
     if raft.leader_id != leader_id:
         raft.leader_id = leader_id
         raft.clock_offset_s = inf
-        raft.fresh_at = -inf
+        raft.commits_known_until = -inf
         raft.leader_busy_until = -inf
     if leader_id is not None:
         settle_transfer(raft)
@@ -160,13 +160,12 @@ def become_leader(raft: RaftState) -> None:
     raft.reads_waiting = raft.follower_reads
     raft.follower_reads = []
     raft.progress = {server: new_progress(raft, server) for server in raft.peers}
-    if len(raft.configurations) > 1:
+    if raft.previous_configuration is not None:
         # The previous leader may have stopped before it notified the servers that it had removed.
-        _, previous_configuration = raft.configurations[-2]
-        notify_removed_servers(raft, previous_configuration.members)
+        notify_removed_servers(raft, raft.previous_configuration.members)
     raft.lease_broken = False
     raft.priority_check_at = raft.now + PRIORITY_CHECK_TIMEOUTS * raft.config.election_timeout_s
-    raft.receiving = None
+    raft.incoming_snapshot = None
     raft.uncommitted_bytes = raft.log.size_bytes(raft.commit_index + 1, raft.log.last_index)
     if raft.first_version and raft.log.last_index == 0:
         raft.append_entry(EntryKind.VERSION, b"%d" % raft.first_version)

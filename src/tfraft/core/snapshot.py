@@ -52,7 +52,9 @@ def entries_kept_after(raft: RaftState, snapshot: Snapshot) -> int:
 def active_transfers(raft: RaftState) -> list[OutgoingSnapshot]:
     """The snapshot transfers that are making progress."""
     limit = raft.now - PATIENCE_TIMEOUTS * raft.config.election_timeout_s
-    under_way = [progress.sending for progress in raft.progress.values() if progress.sending is not None]
+    under_way = [
+        progress.outgoing_snapshot for progress in raft.progress.values() if progress.outgoing_snapshot is not None
+    ]
     return [sending for sending in under_way if sending.progressed_at >= limit]
 
 
@@ -69,11 +71,11 @@ def send_snapshots(raft: RaftState) -> None:
 def send_pieces(raft: RaftState, server: ServerId, progress: Progress) -> None:
     """Send pieces of the latest snapshot until the limit on unconfirmed ones is reached."""
     assert raft.snapshot is not None, "a log that was compacted without a snapshot"
-    sending = progress.sending
+    sending = progress.outgoing_snapshot
     if sending is None or sending.snapshot != raft.snapshot:
         restarts = count_restarts(sending)
         sending = OutgoingSnapshot(raft.snapshot, progressed_at=raft.now, tried_at=raft.now, restarts=restarts)
-        progress.sending = sending
+        progress.outgoing_snapshot = sending
     piece_bytes = raft.config.snapshot_piece_bytes
     total_bytes = sending.snapshot.size_bytes
     window_end = min(total_bytes, sending.acked + raft.config.snapshot_window * piece_bytes)
@@ -108,8 +110,8 @@ def on_install_snapshot_reply(raft: RaftState, reply: InstallSnapshotReply) -> N
     if reply.term < raft.current_term or progress is None:
         return
     progress.heard_at = raft.now
-    if progress.sending is not None and progress.sending.snapshot.base.index == reply.last_index:
-        progress.sending.answered(reply.offset, raft.now)
+    if progress.outgoing_snapshot is not None and progress.outgoing_snapshot.snapshot.base.index == reply.last_index:
+        progress.outgoing_snapshot.record_reply(reply.offset, raft.now)
 
 
 # --- The follower's side ---
@@ -128,9 +130,9 @@ def on_install_snapshot(raft: RaftState, request: InstallSnapshot) -> None:
         stop_receiving(raft, base)
         raft.replies.append((request.leader_id, snapshot_success_reply(raft, base)))
         return
-    if request.offset == 0 and (raft.receiving is None or raft.receiving.snapshot != request.snapshot):
-        raft.receiving = IncomingSnapshot(request.snapshot)
-    receiving = raft.receiving
+    if request.offset == 0 and (raft.incoming_snapshot is None or raft.incoming_snapshot.snapshot != request.snapshot):
+        raft.incoming_snapshot = IncomingSnapshot(request.snapshot)
+    receiving = raft.incoming_snapshot
     if receiving is None or receiving.snapshot != request.snapshot:
         reply = InstallSnapshotReply(raft.current_term, raft.server_id, base.index, 0)
         raft.replies.append((request.leader_id, reply))
@@ -143,7 +145,7 @@ def on_install_snapshot(raft: RaftState, request: InstallSnapshot) -> None:
 
 def on_piece_written(raft: RaftState, snapshot: Snapshot, written: int) -> None:
     """Request more data after the first `written` bytes of a snapshot were written to a file."""
-    receiving = raft.receiving
+    receiving = raft.incoming_snapshot
     if receiving is not None and receiving.snapshot == snapshot:
         receiving.written = written
         report_offset(raft, receiving)
@@ -159,8 +161,8 @@ def report_offset(raft: RaftState, receiving: IncomingSnapshot) -> None:
 
 def on_snapshot_refused(raft: RaftState, snapshot: Snapshot) -> None:
     """Discard the received data, which do not match the announced snapshot. It must be sent again."""
-    if raft.receiving is not None and raft.receiving.snapshot == snapshot:
-        raft.receiving = None
+    if raft.incoming_snapshot is not None and raft.incoming_snapshot.snapshot == snapshot:
+        raft.incoming_snapshot = None
 
 
 def on_snapshot_received(raft: RaftState, snapshot: Snapshot) -> None:
@@ -185,8 +187,8 @@ def on_snapshot_received(raft: RaftState, snapshot: Snapshot) -> None:
 
 def stop_receiving(raft: RaftState, base: Base) -> None:
     """Stop receiving a snapshot that is not newer than `base`."""
-    if raft.receiving is not None and raft.receiving.snapshot.base.index <= base.index:
-        raft.receiving = None
+    if raft.incoming_snapshot is not None and raft.incoming_snapshot.snapshot.base.index <= base.index:
+        raft.incoming_snapshot = None
 
 
 def settle_replaced_proposals(raft: RaftState) -> None:

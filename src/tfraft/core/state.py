@@ -78,7 +78,7 @@ class PendingChange:
 
     @property
     def is_requested(self) -> bool:
-        """Whether it was requested. If not, the leader started it, and any request takes precedence (see `repair`)."""
+        """Whether an operator requested the change. One that the leader started itself gives way (see `repair.py`)."""
         return self.token is not None
 
 
@@ -89,13 +89,13 @@ class Transfer:
     target: ServerId
     deadline: float
     token: Token
-    timeout_now_due: bool = True
+    must_send_timeout_now: bool = True
     """TimeoutNow must be sent once the target's log is as long as ours. Repeated with each heartbeat."""
 
 
 @dataclass(slots=True)
 class LeaderFailure:
-    """The leader of `term` was reported gone, and counts as gone from `begins_at` on (see `fast_failover`)."""
+    """The leader of `term` was reported gone, and counts as gone from `begins_at` on (see `fast_failover.py`)."""
 
     term: int
     begins_at: float
@@ -152,7 +152,7 @@ class RaftState:
     """Set if the network has reported since that contact that our leader's process has ended."""
     leader_busy_until: float = float("-inf")
     """Until when the leader's latest `Busy` notice is valid."""
-    leader_busy_sent_at: float = float("-inf")
+    busy_notice_sent_at: float = float("-inf")
     """When that notice was sent, on the leader's clock."""
 
     # Volatile on candidates and leaders.
@@ -171,7 +171,7 @@ class RaftState:
     change: PendingChange | None = None
     """The membership change that is not in the log yet; at most one (§4.1)."""
     delayed_changes: list[tuple[MembershipChange, Token]] = field(default_factory=list)
-    """Requests received before we know whether the last change is committed (see `membership`)."""
+    """Requests received before we know whether the last change is committed (see `membership.py`)."""
     joint_token: Token | None = None
     """The token of a joint consensus whose first configuration is in the log (§4.3)."""
     leaving: dict[ServerId, float] = field(default_factory=dict)
@@ -195,18 +195,18 @@ class RaftState:
     pending_read_index: PendingReadIndex | None = None
     read_index_requests: int = 0
     """The number of our latest ReadIndex."""
-    receiving: IncomingSnapshot | None = None
+    incoming_snapshot: IncomingSnapshot | None = None
     clock_offset_s: float = float("inf")
     """The smallest difference seen between our clock and `sent_at` of the current leader's AppendEntries."""
     woke_at: float = float("-inf")
     """When we last noticed that our process had been paused."""
-    fresh_at: float = float("-inf")
+    commits_known_until: float = float("-inf")
     """We know of all entries committed by this time, on the leader's clock, or on ours if we were the leader."""
 
     # The disk: its known contents, and the save in progress.
     incarnation: int = 0
     repairing: bool = False
-    """The disk has lost its data, which are not restored yet. Our votes and replies do not count (see `repair`)."""
+    """The disk has lost its data, which are not restored yet. Our votes and replies do not count (see `repair.py`)."""
     repair_index: int | None = None
     """The repair needs at least the entries up to this index, which was committed when we first heard from a leader."""
     snapshot: Snapshot | None = None
@@ -263,6 +263,14 @@ class RaftState:
         self.now = now
 
     @property
+    def previous_configuration(self) -> Configuration | None:
+        """The configuration before the current one; None if there is none, or if it has been compacted."""
+        if len(self.configurations) < 2:
+            return None
+        _, configuration = self.configurations[-2]
+        return configuration
+
+    @property
     def others(self) -> list[ServerId]:
         """The other voters, sorted."""
         return [voter for voter in self.configuration.ids if voter != self.server_id]
@@ -277,7 +285,7 @@ class RaftState:
         """Whether an entry of the current term is committed. If not, a leader's commit index may lag (§3.6.2, §6.4)."""
         return self.log.term_at(self.commit_index) == self.current_term
 
-    def valid_progress(self) -> list[tuple[ServerId, Progress]]:
+    def intact_peers(self) -> list[tuple[ServerId, Progress]]:
         """The progress of all other servers, except those that have lost their disk since they got their vote."""
         incarnations = dict(self.configuration.incarnations)
         return [
@@ -288,7 +296,7 @@ class RaftState:
 
     def last_quorum_contact_at(self) -> float:
         """On a leader: when the latest message answered by a majority was sent. No other leader was elected before."""
-        answered = {server: progress.acked_sent_at for server, progress in self.valid_progress()}
+        answered = {server: progress.acked_sent_at for server, progress in self.intact_peers()}
         answered[self.server_id] = self.now
         return self.configuration.quorum_value(answered)
 
@@ -309,7 +317,7 @@ class RaftState:
         """On a leader: the index up to which a majority, including our own disk, has stored the log."""
         if not self.may_commit():
             return self.commit_index
-        stored = {server: progress.match_index for server, progress in self.valid_progress()}
+        stored = {server: progress.match_index for server, progress in self.intact_peers()}
         stored[self.server_id] = self.durable_index
         return self.configuration.quorum_value(stored)
 

@@ -35,11 +35,11 @@ def transfer_to_higher_priority(raft: RaftState) -> None:
         return
     raft.priority_check_at = raft.now + PRIORITY_CHECK_TIMEOUTS * raft.config.election_timeout_s
     if raft.change is not None:
-        return  # A transfer would cancel our own change, which would then start again each time (see `repair`).
+        return  # A transfer would cancel our own change, which would then start again each time (see `repair.py`).
     limit = raft.now - raft.config.election_timeout_s
     better = {
         server: progress.priority
-        for server, progress in raft.valid_progress()
+        for server, progress in raft.intact_peers()
         if server in raft.configuration
         and progress.priority > raft.config.priority
         and progress.match_index >= raft.commit_index
@@ -52,17 +52,17 @@ def transfer_to_higher_priority(raft: RaftState) -> None:
 
 def most_up_to_date(raft: RaftState) -> ServerId:
     """The voter with the longest log, and among those the last one heard from; an empty string if there is none."""
-    voters = {server: progress for server, progress in raft.valid_progress() if server in raft.configuration}
+    voters = {server: progress for server, progress in raft.intact_peers() if server in raft.configuration}
     return max(voters, key=lambda server: (voters[server].match_index, voters[server].heard_at), default="")
 
 
 def advance_transfer(raft: RaftState) -> None:
     """Tell the successor to start an election, once its log is as long as ours (§3.10)."""
     transfer = raft.transfer
-    if transfer is None or not transfer.timeout_now_due:
+    if transfer is None or not transfer.must_send_timeout_now:
         return
     if raft.progress[transfer.target].match_index == raft.log.last_index:
-        transfer.timeout_now_due = False
+        transfer.must_send_timeout_now = False
         send_timeout_now(raft, transfer.target)
 
 

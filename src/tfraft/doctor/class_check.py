@@ -1,4 +1,4 @@
-"""Finds out what a class would do to the data of its object, by trying it on a copy (see `object_copy`).
+"""Finds out what a class would do to the data of its object, by trying it on a copy (see `object_copy.py`).
 
 1. If the class has a higher schema, its migration runs on the copy, with the limits of a server.
 2. The class is compared with the data, by the same rule as on a server (see `objects/deploys/comparison.py`).

@@ -84,7 +84,7 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     voters = {**latest.old_voters, **latest.voters}
     working = working_voters(facts)
     if tolerated_failures(latest, working) < 0 <= tolerated_failures(latest, facts.available_voters):
-        return  # Enough servers are running, so the broken connections are more informative (see `leadership`).
+        return  # Enough servers are running, so the broken connections are more informative (see `leadership.py`).
     missing = [server for server in voters if server not in working]
     needed = len(latest.voters) // 2 + 1
     verb = "works" if len(working) == 1 else "work"

@@ -151,9 +151,9 @@ class Lag:
         elapsed_s = min(raft.now - self._updated_at, self._limit_s / 2)
         self._updated_at = raft.now
         waited_s = 0.0 if leader_is_busy(raft) else elapsed_s
-        if raft.fresh_at != self._fresh_at and self._goal_index is None:
-            self._fresh_at = raft.fresh_at
-            self._goal_index = None if raft.fresh_at == -inf else raft.commit_index
+        if raft.commits_known_until != self._fresh_at and self._goal_index is None:
+            self._fresh_at = raft.commits_known_until
+            self._goal_index = None if raft.commits_known_until == -inf else raft.commit_index
         if self._goal_index is not None and raft.last_applied >= self._goal_index and raft.installing is None:
             self._outdated_s = 0.0
             self.was_up_to_date = True
@@ -164,7 +164,7 @@ class Lag:
             self._outdated_s += waited_s
         self._saving_s = min(self._saving_s + elapsed_s, saving_s(raft, raft.now))
         self._check_contact(raft, waited_s)
-        is_leader_computing = leader_is_busy(raft) and raft.leader_busy_sent_at != NOT_SENT
+        is_leader_computing = leader_is_busy(raft) and raft.busy_notice_sent_at != NOT_SENT
         self._answers.update(raft, 0.0 if is_leader_computing else elapsed_s)
         self.seconds = max(self._outdated_s, self._answers.late_s(at_once=self.is_behind))
         self.is_behind = max(self.seconds, self._saving_s, self._unanswered_s or 0.0) >= self._limit_s

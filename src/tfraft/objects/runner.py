@@ -3,12 +3,12 @@
 A method changes only its `ObjectState`. The changes become writes when it has returned, and its result and all values
 have their types. The reply is the result as JSON, or an error:
 
-    RAISED json     the method raised an exception (see `raised`)
+    RAISED json     the method raised an exception (see `raised.py`)
     NOMETHOD text   this server lacks the class or the method, or has a lower schema version than the data or the caller
     TRYAGAIN text   another server may have what this one lacks, and is about to become the leader (see `needs`); or the
                     data are being migrated (see `migration`)
     SHAPE text      the caller has another version of the method: send the call again with its shape (see `shapes`)
-    UNSTORED text   a migration, the shapes of a new class, or a default that a query has read (see `defaults`) must be
+    UNSTORED text   a migration, the shapes of a new class, or a default that a query has read (see `defaults.py`) must be
                     stored first, or only the leader can answer: send the query as a command
 
 A call without the name of a method only stores the shapes of the class (see `calls_to_store_shapes`).

@@ -47,7 +47,7 @@ class BlockedClients:
         self.reports = TicketReports(gateway, loop)
         self.is_stopped = False
         self.holds_confirmations = False
-        """Whether the confirmations of popped items are delayed (see `ticket_reports`)."""
+        """Whether the confirmations of popped items are delayed (see `ticket_reports.py`)."""
         self.commands: dict[bytes, BlockingCommand] = {}
         """The commands in progress by their tickets. Those with `is_blocked` wait."""
         self._server_id = gateway.status().server_id

@@ -1,13 +1,13 @@
-"""The command of a client that may wait for members of a key, as BLPOP does (see `store.commands.serving`).
+"""The command of a client that may wait for members of a key, as BLPOP does (see `store/commands/serving.py`).
 
 The command is sent to the cluster as usual. If its reply is nil, the client waits: until it is served, or until its
 timeout, CLIENT UNBLOCK or the end of the connection. Further requests on the connection are processed afterwards,
-and never if the wait has ended without a reply (see `reply_queue`).
+and never if the wait has ended without a reply (see `reply_queue.py`).
 
 The store *calls* the command when it applies an entry that concerns it. Usually its reply is in the store then.
 Otherwise the command is sent again, which is always safe: the waiter was removed while this server did not answer, a
 snapshot has replaced the state, or the reply has to be claimed. Before cluster version 3, that is also how a client is
-served (see `store.compat.wait_queues`).
+served (see `store/compat/wait_queues.py`).
 """
 
 import asyncio

@@ -5,7 +5,7 @@ event loop are sent with one write. A client that waits for a single reply gets 
 from a client that does not read its replies or has too many requests waiting, and disconnects one with too much unread
 output. Large requests are read only as far as the server has memory for them (see `request_budget`).
 
-A request that ends without a reply ends the connection, and no later one is executed (see `reply_queue`).
+A request that ends without a reply ends the connection, and no later one is executed (see `reply_queue.py`).
 """
 
 import asyncio

@@ -103,7 +103,7 @@ def _dispatch_blocking(client: ClientState, command: Command, args: list[bytes])
 
 
 def _may_follow_run(client: ClientState, command: AnyCommand) -> bool:
-    """While a SESSION RUN is open, only the next one may follow, with its transaction (see `session_order`)."""
+    """While a SESSION RUN is open, only the next one may follow, with its transaction (see `session_order.py`)."""
     if not client.replies.open_writes:
         client.last_run = None
         return True

@@ -3,7 +3,7 @@
 A client may reach another server with each connection, or after a failure. So CONFIG SET stores the classes of events
 in the replicated state, where they replace the setting of each server.
 
-Misses are not in the log. The server that counts one (see `lookups`) publishes it to all servers, like PUBLISH.
+Misses are not in the log. The server that counts one (see `lookups.py`) publishes it to all servers, like PUBLISH.
 """
 
 import re

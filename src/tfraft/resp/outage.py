@@ -3,7 +3,7 @@
 A server is *cut off* once it has had no leader, or has not kept up with it (see `node/lag.py`), for as long as a
 request waits for one. It cannot tell whether the others have a leader, so it assumes that they do:
 
-* As a Sentinel, it names no master (see `commands.sentinel`).
+* As a Sentinel, it names no master (see `commands/sentinel.py`).
 * Clients that wait, as with BLPOP, get an error.
 * Connections that use the leader are closed. Those of stale readers, of Sentinel clients and of operators stay.
 * Subscribers are disconnected once, because they would miss the messages of the other servers without noticing.

@@ -1,6 +1,6 @@
 """Keeps the replies of one connection in the order of its requests, in whatever order the answers arrive.
 
-Each request appends a slot to the queue; a run of pipelined writes shares one (see `pipelined_writes`). Replies are
+Each request appends a slot to the queue; a run of pipelined writes shares one (see `pipelined_writes.py`). Replies are
 sent from the head of the queue, as far as its slots are filled.
 
 A client matches replies to requests only by their order. So a request that ends without a reply is the last one of its
@@ -43,7 +43,7 @@ _PLAIN_REPLY_TYPES: Final = frozenset(b"+:$")
 """First bytes of replies that are no errors and are the same in RESP2 and RESP3."""
 _ERROR: Final = ord("-")
 _SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL", "EXEC")
-"""These are sent as reads if their scripts cannot write (see `reading_scripts`), but repeated as writes."""
+"""These are sent as reads if their scripts cannot write (see `reading_scripts.py`), but repeated as writes."""
 
 OPEN_BYTES: Final = 4 * 1024 * 1024
 """A request waits if the replies to the open ones are expected to be larger than this."""

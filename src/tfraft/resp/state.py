@@ -223,7 +223,7 @@ class QueuedTransaction:
         self.is_aborted = False
         self.only_reads = True
         self.may_write = False
-        """Whether it has a script that only seems to read (see `reading_scripts`)."""
+        """Whether it has a script that only seems to read (see `reading_scripts.py`)."""
         self.changes_data = False
         """Whether CLIENT PAUSE WRITE delays it."""
         self.lookups: list[tuple[str, int, list[bytes]]] = []

@@ -1,4 +1,4 @@
-"""Reports to the cluster how the blocking commands of a server have ended (see `store.commands.serving`).
+"""Reports to the cluster how the blocking commands of a server have ended (see `store/commands/serving.py`).
 
 Celery pops a job, then stores a copy, and loses the job if that fails. So with `disconnect_on_outage`, the confirmation
 of a popped item is *held* until its client waits again, or for `HOLD_S`. In these cases the item is put back, although

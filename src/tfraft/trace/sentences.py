@@ -5,7 +5,7 @@ They are derived from the state afterwards, because the core does not log. The p
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.election import has_leader_contact, may_vote
-from tfraft.core.fast_failover import is_breaking_tie, preferred_candidate
+from tfraft.core.fast_failover import better_candidate, is_breaking_tie
 from tfraft.core.messages import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from tfraft.core.state import RaftState, Role
 
@@ -95,7 +95,7 @@ def on_pre_vote(raft: RaftState, request: PreVote, reply: PreVoteReply) -> Sente
         return f"{name} would not vote for {candidate}: its own term is already {raft.current_term}", "§3.3"
     if not raft.log.is_up_to_date(request.last_log_index, request.last_log_term):
         return on_refused_log(raft, request)
-    if rival := preferred_candidate(raft, request):
+    if rival := better_candidate(raft, request):
         return f"{name} would not vote for {candidate}: {rival} asks too, with a better log or a lower id", "§9.6"
     return f"{name} would not vote for {candidate}: it has no vote itself", "§3.8"
 

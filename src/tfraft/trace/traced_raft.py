@@ -180,7 +180,7 @@ class TracedRaft(Raft):
     def _on_commit(self, before: int) -> Sentence:
         raft = self.state
         index = raft.commit_index
-        followers = [name for name, progress in raft.valid_progress() if progress.match_index >= index]
+        followers = [name for name, progress in raft.intact_peers() if progress.match_index >= index]
         holders = sorted([raft.server_id, *followers])
         what = f"entry {index}" if index == before + 1 else f"entries {before + 1} to {index}"
         return f"{what}: committed, on the disks of {' '.join(holders)}", "§3.6.2"

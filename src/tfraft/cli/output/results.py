@@ -1,6 +1,6 @@
 """Prints the result of a command to standard output, as sentences or as one JSON object.
 
-{"ok": true, "value": {…}, "text": "…"}     the same form as for verbs (see `json_lines`)
+{"ok": true, "value": {…}, "text": "…"}     the same form as for verbs (see `json_lines.py`)
 """
 
 import json

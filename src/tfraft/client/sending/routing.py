@@ -145,7 +145,7 @@ class ClusterClient(Router):
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
     ) -> bytes:
-        """Run one command of the store. Returns its reply (RESP3 bytes, see `store.replies`).
+        """Run one command of the store. Returns its reply (RESP3 bytes, see `store/replies.py`).
 
         `consistency` and `max_staleness_s` are for reads. Raises `CommandError` if the command is invalid, and the
         errors of `apply` and `query`."""

@@ -63,7 +63,7 @@ class MemoryCluster(ManagedCluster):
     `machine` creates the state machine of a node. With a `seed` the random numbers of the nodes are reproducible. Redis
     clients reach n1 at `redis_port` and the other nodes at the following ports; 0 means any free ports, None means no
     ports for Redis clients. With `slow_motion`, nodes can be paused, time can be slowed down, and a past `moment` can
-    be continued in another cluster (see `fork`); this has a small constant cost. `objects` are the classes of
+    be continued in another cluster (see `fork.py`); this has a small constant cost. `objects` are the classes of
     replicated objects.
 
     Raises SettingError for invalid settings; entering raises a DataError if `data` cannot be used."""

@@ -240,7 +240,7 @@ def status_of(
         configuration_index=raft.configuration_index,
         snapshot_index=snapshot.base.index if snapshot else 0,
         snapshot_bytes=snapshot.size_bytes if snapshot else 0,
-        snapshot_received=raft.receiving.written if raft.receiving else 0,
+        snapshot_received=raft.incoming_snapshot.written if raft.incoming_snapshot else 0,
         repairing=raft.repairing,
         metrics=list(metrics),
         last_term=raft.log.last_term,
@@ -259,7 +259,7 @@ def status_of(
 
 def peer_status(server: ServerId, progress: Progress, now: float) -> PeerStatus:
     """The leader's view of this server at loop time `now`."""
-    sending = progress.sending
+    sending = progress.outgoing_snapshot
     answered_s = progress.heard_at - progress.acked_sent_at if progress.acked_sent_at > 0 else None
     return PeerStatus(
         server_id=server,

@@ -2,7 +2,7 @@
 
 Redis checks its limit before each command. Here that would be too late: what is in the log must be executed, by every
 server, and again after a restart. So a leader with a memory limit first executes such commands on a draft (see
-`drafts`), and measures its memory before each. If there is none left, the draft is rewound, and the request is executed
+`drafts.py`), and measures its memory before each. If there is none left, the draft is rewound, and the request is executed
 again without that *part*: the command or the transaction of one client. The other parts enter the log unchanged.
 
 On the draft, a TF.EVAL stands for each of these commands, as for a script.

@@ -1,4 +1,4 @@
-"""The writes that a leader holds while one of them waits for a draft (see `drafts`), in a `Backlog`.
+"""The writes that a leader holds while one of them waits for a draft (see `drafts.py`), in a `Backlog`.
 
 Three kinds of writes go first, because they take no time and do not depend on the others:
 

@@ -1,4 +1,4 @@
-"""Decides when to give up an unconfirmed delivery, so that its items are put back (see `store.commands.serving`).
+"""Decides when to give up an unconfirmed delivery, so that its items are put back (see `store/commands/serving.py`).
 
 Time alone cannot decide that: a reply or its confirmation may wait behind slow scripts or large values, and a healthy
 cluster would then deliver jobs twice. So a delivery is given up only in these cases:

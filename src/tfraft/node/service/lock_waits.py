@@ -1,4 +1,4 @@
-"""Holds the queries of clients that wait for the owner of a lock to change (see `store.commands.fenced_locks`).
+"""Holds the queries of clients that wait for the owner of a lock to change (see `store/commands/fenced_locks.py`).
 
     TF.OWNER lock lowest highest wait-ms
 

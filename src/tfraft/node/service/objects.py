@@ -111,9 +111,7 @@ class ServedObjects:
         raft = self._node.raft.state
         probe = self._methods.needs.found_for
         if probe and probe != self._common:
-            preferred = [
-                server for server, progress in raft.valid_progress() if progress.priority > raft.config.priority
-            ]
+            preferred = [server for server, progress in raft.intact_peers() if progress.priority > raft.config.priority]
             if preferred:
                 raft.priority_check_at = max(raft.priority_check_at, now + ANSWER_TIMEOUT_S)
                 if not self.searches:

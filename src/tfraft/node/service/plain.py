@@ -1,6 +1,6 @@
 """The seam between a node and what it replicates: the points at which `RaftNode` calls its service.
 
-For most state machines, the service has nothing to do. The key-value store has a subclass (see `store_service`).
+For most state machines, the service has nothing to do. The key-value store has a subclass (see `store_service.py`).
 """
 
 from collections.abc import Callable, Iterable, Sized

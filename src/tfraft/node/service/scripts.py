@@ -1,9 +1,9 @@
-"""Runs the scripts of clients on drafts: those in writes as the leader (see `drafts`), and those in queries anywhere.
+"""Runs the scripts of clients on drafts: those in writes as the leader (see `drafts.py`), and those in queries anywhere.
 
 `store/scripting/effects.py` explains what enters the log. A script that is stopped leaves only its error: the draft is
 rewound, and the request is executed again, with the recorded effects in place of the scripts that have already run.
 A batch of Redis clients is cut short if its scripts take long, or do not fit into one entry (see `write_session`).
-A request that has only calls of methods takes a shorter way (see `call_batch`).
+A request that has only calls of methods takes a shorter way (see `call_batch.py`).
 """
 
 import logging

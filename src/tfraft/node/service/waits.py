@@ -1,6 +1,6 @@
 """Holds the requests of Python clients that wait for their turn, as with BLPOP; for locks, see `lock_waits.py`.
 
-The client puts its command among the waiters of the store with TF.BLOCK (see `store.commands.serving`), under a ticket
+The client puts its command among the waiters of the store with TF.BLOCK (see `store/commands/serving.py`), under a ticket
 that ends with `@`, as it belongs to no server. It then sends this query to the leader:
 
     TF.AWAIT ticket wait-ms

@@ -1,6 +1,6 @@
 """Answers the polls of clients that watch keys: "the changes after this revision; wait if there are none".
 
-A poll is a held query (see `held_queries`), and needs only the permission to read.
+A poll is a held query (see `held_queries.py`), and needs only the permission to read.
 
     TF.CHANGES pattern cluster revision wait-ms position
 

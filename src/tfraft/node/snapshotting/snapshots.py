@@ -47,7 +47,7 @@ rest is for the data that its commands add, and for the growth of both during th
 LATEST_START: Final = 1.25
 LATEST_END: Final = 1.5
 """A snapshot starts before the log has reached the first of these multiples of its size limit, and ends before the
-second (see `pacing`)."""
+second (see `pacing.py`)."""
 MIN_ROOM_BYTES: Final = 4 << 20
 """The log may always grow this much during a snapshot, even if its limit is small."""
 

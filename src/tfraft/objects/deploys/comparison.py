@@ -6,7 +6,7 @@
     also has a new attribute there, whose type fits the lost one    ambiguous: it may have been renamed
     would take the same JSON for something else                     needs a migration
 
-It applies to stored data (see `stored_data`), and to the arguments and results of calls. Types are given as their
+It applies to stored data (see `stored_data.py`), and to the arguments and results of calls. Types are given as their
 shapes (see `values/shapes.py`).
 """
 

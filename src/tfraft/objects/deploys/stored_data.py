@@ -1,4 +1,4 @@
-"""Compares a class with the data of its object (see `comparison`), and explains a refusal."""
+"""Compares a class with the data of its object (see `comparison.py`), and explains a refusal."""
 
 import inspect
 import re

@@ -5,7 +5,7 @@ stored as JSON of its own, so a later change in place would reach only one of th
 Such a change is refused. Storing the object twice is not, since many are never changed again.
 
 An object that occurs more than once at the end of a call becomes a *group*. The note of each entry says where in its
-value there are members of groups (see `entries`), and one hash has the number of members of each group.
+value there are members of groups (see `entries.py`), and one hash has the number of members of each group.
 """
 
 import os

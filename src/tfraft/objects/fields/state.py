@@ -2,9 +2,9 @@
 
     tf-raft:object:Ledger                   the schema version, the fields that are single values, layouts and shapes
     tf-raft:object:Ledger:accounts          the entries of a mapping, a set or a sequence
-    tf-raft:object:Ledger:$notes:accounts   notes on those (see `entries`); without a field, on the single values
+    tf-raft:object:Ledger:$notes:accounts   notes on those (see `entries.py`); without a field, on the single values
     tf-raft:object:Ledger:$keys:accounts    an index of their keys (see `keys`)
-    tf-raft:object:Ledger:$shared           the objects that are stored in several places (see `sharing`)
+    tf-raft:object:Ledger:$shared           the objects that are stored in several places (see `sharing.py`)
 
 All are hashes, and most objects have only the first two kinds. Nothing is written until the method has ended.
 """
@@ -116,7 +116,7 @@ class ObjectState:
         return bool(fields) and any(field.member not in self._values.data for field in fields)
 
     def store_defaults(self) -> None:
-        """Assign the computed defaults (see `defaults`) to the fields that have no value yet."""
+        """Assign the computed defaults (see `objects/defaults.py`) to the fields that have no value yet."""
         for field in self._declared.with_computed_defaults:
             if field.member not in self._values.data and not self._has_entries(field):
                 self.read(field)

@@ -1,6 +1,6 @@
 """Encodes the values of fields, arguments and results as JSON, and refuses those that do not have their declared type.
 
-A value has its type if decoding it as that type gives the same value again, with the help of its form (see `forms`).
+A value has its type if decoding it as that type gives the same value again, with the help of its form (see `forms.py`).
 This also refuses what JSON would silently change, such as bytes in a field for text, or NaN.
 
 msgspec and pydantic decode most values in one step. If their result is not what was stored, `rebuilding` takes over.
@@ -125,7 +125,7 @@ def _refuse_stored_as(annotation: Any) -> None:
 class ValueCodec:
     """The values of one type. `name` says in errors what they are, as in `Ledger.accounts`.
 
-    With `is_input`, values may come from any client, and the hooks of records (see `hooks`) may refuse or change them.
+    With `is_input`, values may come from any client, and the hooks of records (see `hooks.py`) may refuse or change them.
     Otherwise, a value is decoded as it was stored. Raises SettingError if the type is not supported."""
 
     def __init__(

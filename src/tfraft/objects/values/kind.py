@@ -90,7 +90,7 @@ class RecordKind:
         return self.label(name) if self.json_names[name] == name else self.json_names[name]
 
     def meanings_of(self, name: str) -> list[str]:
-        """How JSON refers to a field, unless that is by its label. See `shapes`."""
+        """How JSON refers to a field, unless that is by its label. See `shapes.py`."""
         return []
 
     @property

@@ -1,6 +1,6 @@
 """Decodes JSON part by part, where msgspec and pydantic would not return what was stored.
 
-That is so if a hook refuses or changes a record (see `hooks`), or if a union has several records. A type is compiled
+That is so if a hook refuses or changes a record (see `hooks.py`), or if a union has several records. A type is compiled
 into a function for each of its parts, and those without records are left to the two libraries. This is several times
 slower, so `codec` tries them first.
 

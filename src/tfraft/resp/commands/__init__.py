@@ -1,4 +1,4 @@
-"""The commands that a connection answers itself, with one module per topic. See `declaration` for how to add one."""
+"""The commands that a connection answers itself, with one module per topic. See `declaration.py` for how to add one."""
 
 from tfraft.resp.commands import (
     basics,

@@ -2,7 +2,7 @@
 
 Cluster clients see the leader as the master, so that they send writes directly to it, and the other servers as
 replicas. Servers that have no port for Redis clients or do not answer are left out. A server that is cut off
-(see `resp.outage`) replies with an error instead, so that clients ask the next one.
+(see `resp/outage.py`) replies with an error instead, so that clients ask the next one.
 """
 
 import hashlib

@@ -6,7 +6,7 @@ no other name gets an answer, so that clients with the Sentinels of several clus
 that subscribe to `+switch-master` get a message when the leader changes.
 
 During an election, a server names itself, since it holds requests until there is a leader. Once it is cut off (see
-`resp.outage`), it names no master, so that clients ask the next Sentinel.
+`resp/outage.py`), it names no master, so that clients ask the next Sentinel.
 """
 
 from collections.abc import Callable, Mapping

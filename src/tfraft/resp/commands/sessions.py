@@ -66,7 +66,7 @@ def use(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _keeps_order(client: ClientState, args: list[bytes]) -> bool:
-    """Whether all open writes are RUNs with lower numbers (see `session_order`)."""
+    """Whether all open writes are RUNs with lower numbers (see `resp/session_order.py`)."""
     if not client.replies.open_writes:
         return True
     last = client.last_run

@@ -58,7 +58,7 @@ class Gateway(Protocol):
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         """Execute `request` on this node or the leader. `on_answer` is called exactly once.
 
-        The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER (certainly not executed: see `causes` for the
+        The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER (certainly not executed: see `causes.py` for the
         reason) or, for a write, TIMEOUT (it may have been executed, or may still be). Writes are executed in the order
         of the calls. Reads may overtake them and each other, which `Answer.index` shows.
 
@@ -82,7 +82,7 @@ class Gateway(Protocol):
         """Like `request`, for a `ClientQuery` with the default consistency, which is most of the load."""
 
     def query_peers(self, query: bytes, on_replies: Callable[[list[PeerReply]], None]) -> None:
-        """Ask all other servers about their clients (see `pubsub_peers`). `on_replies` gets the answers of those that
+        """Ask all other servers about their clients (see `pubsub_peers.py`). `on_replies` gets the answers of those that
         reply."""
 
     @property

@@ -13,7 +13,7 @@ class LeaderContact:
 
     @property
     def cause(self) -> str:
-        """The reason that clients get while the node is cut off (see `causes`)."""
+        """The reason that clients get while the node is cut off (see `causes.py`)."""
         status = self._gateway.status()
         return cut_off(status.server_id, status.leader_id)
 

@@ -192,7 +192,7 @@ class LeaderQueue:
         return pending
 
     def take_back(self, requests: Iterable[PendingRequest]) -> None:
-        """Forget the `requests` behind a batch that was cut short (see `write_session`). They get no answer."""
+        """Forget the `requests` behind a batch that was cut short (see `write_session.py`). They get no answer."""
         for pending in requests:
             pending.take_back()
         self._waiting = [

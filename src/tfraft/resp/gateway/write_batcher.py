@@ -10,7 +10,7 @@ sent together, like small packets in TCP (RFC 896, Nagle's algorithm). Clients t
 their next writes at about the same time. So after such a batch, the next one is sent only when an iteration of the
 event loop brings no further write. Both waits are limited to `GATHER_S`.
 
-The leader cuts a batch short if its scripts take long (see `write_session`). The rest and all later writes form new
+The leader cuts a batch short if its scripts take long (see `write_session.py`). The rest and all later writes form new
 batches, in which the clients that were just served come last. So a long pipeline delays the others only briefly.
 """
 

@@ -15,7 +15,7 @@ first may still arrive: a repetition, or an attempt that was delayed. It is refu
 
 If the scripts of a batch take long, or do not fit into one entry, the leader executes only its first parts. It pads
 the response so that the session is full. So no later write has been executed, and none will be: the node takes them all
-back, and the next request acknowledges their numbers. They are sent again as new writes (see `write_batcher`).
+back, and the next request acknowledges their numbers. They are sent again as new writes (see `write_batcher.py`).
 """
 
 from collections import OrderedDict

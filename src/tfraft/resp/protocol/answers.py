@@ -2,7 +2,7 @@
 
 A client library resends its requests after a connection has broken. So an unknown outcome is reported as a separate
 error, and the connection stays open. Client libraries do not retry any of the other errors automatically.
-With `disconnect_on_outage`, the connection is closed instead (see `reply_queue`).
+With `disconnect_on_outage`, the connection is closed instead (see `resp/reply_queue.py`).
 """
 
 import re

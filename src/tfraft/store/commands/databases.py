@@ -1,4 +1,4 @@
-"""The commands for whole databases, and for several of them (see `selection`)."""
+"""The commands for whole databases, and for several of them (see `store/selection.py`)."""
 
 from collections.abc import Iterable
 

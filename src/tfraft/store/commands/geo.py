@@ -1,4 +1,4 @@
-"""The geo commands: positions on Earth as the scores of a sorted set (see `types.geohash`)."""
+"""The geo commands: positions on Earth as the scores of a sorted set (see `store/types/geohash.py`)."""
 
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -1,6 +1,6 @@
 """The commands for the deadlines of the fields of a hash: HEXPIRE, HTTL, HGETEX, HSETEX and related ones.
 
-They follow the same log time as the deadlines of keys (see `expiry`).
+They follow the same log time as the deadlines of keys (see `expiry.py`).
 """
 
 from itertools import islice

@@ -1,4 +1,4 @@
-"""The commands for HyperLogLogs, which are strings in a special format (see `types.hyperloglog`)."""
+"""The commands for HyperLogLogs, which are strings in a special format (see `store/types/hyperloglog.py`)."""
 
 from collections.abc import Iterator
 from typing import Final

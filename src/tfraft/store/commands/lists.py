@@ -1,4 +1,4 @@
-"""The commands for lists. Those that can wait, such as BLPOP, return nil if there are no items (see `serving`)."""
+"""The commands for lists. Those that can wait, such as BLPOP, return nil if there are no items (see `serving.py`)."""
 
 from functools import partial
 from itertools import chain, islice

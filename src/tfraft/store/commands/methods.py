@@ -1,4 +1,4 @@
-"""The commands that call methods of replicated objects. Like scripts, they run on a draft (see `tfraft.objects`)."""
+"""The commands that call methods of replicated objects. Like scripts, they run on a draft (see `objects.py`)."""
 
 from tfraft.store.command import Declarations
 from tfraft.store.failures import CommandFailed

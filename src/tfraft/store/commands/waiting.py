@@ -1,7 +1,7 @@
 """The internal commands for clients that wait for members of a key, as with BLPOP, and the parts of their declarations.
 
 A command itself never waits: within a transaction or a script, its client gets the nil, as in Redis. Otherwise, the
-server sends it in a TF.BLOCK (see `serving`) or, before cluster version 3, in a TF.WAIT (see `compat`). If it
+server sends it in a TF.BLOCK (see `serving.py`) or, before cluster version 3, in a TF.WAIT (see `compat`). If it
 refers to the current moment, as XREAD does with `$`, the reply is LATER and the command to repeat instead. The commands
 that end a wait work on tickets of both kinds.
 """

@@ -1,4 +1,4 @@
-"""The queues of clients that wait for members of a key, before cluster version 3 (see `commands.serving`).
+"""The queues of clients that wait for members of a key, before cluster version 3 (see `store/commands/serving.py`).
 
 A command that may wait is sent as `TF.WAIT command ticket`. If it finds nothing, its ticket is appended to a queue for
 each of its keys. All servers apply the same log, so they all have the same queues. When a key gets members, each server

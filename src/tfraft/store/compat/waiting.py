@@ -1,4 +1,4 @@
-"""TF.WAIT, in which servers send the commands of waiting clients before cluster version 3 (see `wait_queues`).
+"""TF.WAIT, in which servers send the commands of waiting clients before cluster version 3 (see `wait_queues.py`).
 
 A server may crash after TF.WAIT has taken an item, and before its client has the reply. That would lose the item, and
 a job. So the state keeps what was taken, and puts it back unless TF.DELIVERED confirms it within

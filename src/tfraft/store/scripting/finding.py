@@ -90,7 +90,7 @@ def has_script(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
 
 
 def is_repetitive(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
-    """Whether the command, or one that it wraps, repeats too often (see `repeats`)."""
+    """Whether the command, or one that it wraps, repeats too often (see `store/repeats.py`)."""
     command = registry.resolve(args)
     if isinstance(command, bytes):
         return False

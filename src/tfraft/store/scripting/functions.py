@@ -1,6 +1,6 @@
 """The arguments of the commands that run the code of a library: FUNCTION LOAD, FUNCTION RESTORE and FCALL.
 
-They are executed like scripts (see `effects`). Loading runs the code once, to find its functions, and has the effect
+They are executed like scripts (see `effects.py`). Loading runs the code once, to find its functions, and has the effect
 TF.LIBRARIES. A server that has to call a function runs the code again if its interpreter does not have it yet.
 """
 

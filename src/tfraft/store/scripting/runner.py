@@ -1,4 +1,4 @@
-"""Runs scripts on a draft of the store, within limits, and records their effects (see `effects`)."""
+"""Runs scripts on a draft of the store, within limits, and records their effects (see `effects.py`)."""
 
 from collections.abc import Callable
 from typing import Final

@@ -67,7 +67,7 @@ class Fingerprint:
 
 
 def members_of(rows: Iterable[tuple[int, Row]]) -> Iterator[object]:
-    """The members in the rows of a snapshot (see `snapshot`), with the type, the key and its deadline.
+    """The members in the rows of a snapshot (see `snapshot.py`), with the type, the key and its deadline.
 
     Those of other databases than the first one also have its number."""
     database: tuple[int, ...] = ()

@@ -1,4 +1,4 @@
-"""The buckets that contain the keys of a database, and the state of all buckets at one moment (see `keyspace`)."""
+"""The buckets that contain the keys of a database, and the state of all buckets at one moment (see `keyspace.py`)."""
 
 from bisect import bisect_right
 from collections.abc import Iterator

@@ -53,7 +53,7 @@ class Database(Keyspace):
 
     Commands access keys only through these methods. To change a hash or a set in place, a command must get it from
     `for_change`, not from `get`, and call `put_back` after adding members. Deadlines are in milliseconds since 1970;
-    when log time reaches one, its key is removed. `event` names a change in keyspace notifications (see `changes`)."""
+    when log time reaches one, its key is removed. `event` names a change in keyspace notifications (see `changes.py`)."""
 
     __slots__ = ("draws", "executed", "expired", "free", "number", "shared", "time_ms")
 
@@ -182,7 +182,7 @@ class Database(Keyspace):
     # --- Removing values ---
 
     def remove(self, key: bytes, event: bytes = b"del") -> bool:
-        """Delete `key` and return whether it existed. Unconfirmed items of it are not put back (see `deliveries`)."""
+        """Delete `key` and return whether it existed. Unconfirmed items of it are not put back (see `deliveries.py`)."""
         if self.shared.deliveries.holders:
             self.shared.deliveries.forget_key((self.number, key))
         return self._remove(key, event)
@@ -456,7 +456,7 @@ class Shared:
         self.has_log = False
         """Whether the commands come from the log of a node. The scripts in it are old, and keep their old outcomes."""
         self.script_clock: Callable[[], float] = lambda: 0.0
-        """Without a log, measures how long a script runs (see `own_scripts`)."""
+        """Without a log, measures how long a script runs (see `store/own_scripts.py`)."""
         self.is_extended = False
         """Whether the state contains, or has contained, anything that cluster version 1 does not have: lists, sorted
         sets, streams, other databases, scripts. Must be set before adding such things. Snapshots then have another

@@ -1,4 +1,4 @@
-"""The replies to blocking commands that their clients may not have yet, as replicated state (see `commands.serving`).
+"""The replies to blocking commands that their clients may not have yet, as replicated state (see `store/commands/serving.py`).
 
 What such a command has taken may have to be put back, and that must not undo later writes. So commands that delete,
 replace, rename or expire a key, or remove members of it, do the same to its unconfirmed items, as if they were still

@@ -1,4 +1,4 @@
-"""The clients that wait for members of keys, as replicated state (see `commands.serving`).
+"""The clients that wait for members of keys, as replicated state (see `store/commands/serving.py`).
 
 A client is identified by its ticket. It is in one queue for each of its keys, in the order of the log.
 """

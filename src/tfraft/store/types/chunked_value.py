@@ -1,4 +1,4 @@
-"""The base of the types that keep their members in chunks (see `chunks`): lists, sorted sets and streams.
+"""The base of the types that keep their members in chunks (see `chunks.py`): lists, sorted sets and streams.
 
 A snapshot contains such a value as one or more parts, each of them bytes in a format of its type.
 """

@@ -22,7 +22,7 @@ _FEW: Final = 16
 
 
 class ConsumerGroup:
-    """A consumer group. A copy is cheap, even with a million pending entries (see `chunks`)."""
+    """A consumer group. A copy is cheap, even with a million pending entries (see `chunks.py`)."""
 
     __slots__ = ("_by_consumer", "consumers", "entries_read", "last_active", "last_id", "pending")
 

@@ -1,4 +1,4 @@
-"""Finds the hash whose next field expires first (see `expiring_hash`)."""
+"""Finds the hash whose next field expires first (see `expiring_hash.py`)."""
 
 from collections.abc import Callable
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""A LIST: strings in order, fast at both ends (see `chunks`)."""
+"""A LIST: strings in order, fast at both ends (see `chunks.py`)."""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, Self

@@ -1,4 +1,4 @@
-"""A ZSET: members with scores, sorted by score and then by member (see `chunks`).
+"""A ZSET: members with scores, sorted by score and then by member (see `chunks.py`).
 
 A small set is *packed*: its members are one string in MessagePack, as in a snapshot, and each command decodes it. Rate
 limiters have millions of such sets, and the tables of each would take 900 bytes, and 170 more for each member.

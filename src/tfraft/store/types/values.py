@@ -67,7 +67,7 @@ class HashValue(NamedMembers[bytes]):
     type_name: ClassVar[bytes] = b"hash"
 
     replace = dict.__setitem__
-    """Set the value of a field, which keeps its deadline (see `expiring_hash`)."""
+    """Set the value of a field, which keeps its deadline (see `expiring_hash.py`)."""
 
     def copy(self) -> "HashValue":
         """A copy with the same fields."""

@@ -6,7 +6,7 @@ that executing the operations in this order gives the recorded replies.
 The search processes the responses in order of time. A response is explained when its operation has taken effect with
 exactly the recorded reply. Other pending operations take effect only if that helps to explain a response. If it cannot
 continue, the search goes back and tries the next possibility. It never enters the same state twice (see
-`search_states`).
+`search_states.py`).
 """
 
 from collections.abc import Iterator

@@ -69,7 +69,7 @@ class PlacedCommand:
 class Transition:
     """An operation as a function of the state. Transitions of the same `kind` have the same effects and replies.
 
-    `pending_bit` and `optional_bit` are the two bits of the operation in a search state (see `search_states`)."""
+    `pending_bit` and `optional_bit` are the two bits of the operation in a search state (see `search_states.py`)."""
 
     __slots__ = (
         "can_fulfil",

@@ -71,7 +71,7 @@ def an_election(cluster: ScriptedCluster) -> None:
 # --- Bugs ---
 
 
-@exhibit(Progress, "rejected", "§3.5", CLASSIC, script=a_server_was_away)
+@exhibit(Progress, "record_rejection", "§3.5", CLASSIC, script=a_server_was_away)
 def the_next_index_never_falls(self: Progress, prev_log_index: int, next_index: int) -> None:
     """A follower reports that it lacks the entry before those in the request. The leader sends the same request
     again."""

@@ -17,7 +17,7 @@ exhibit = chapter.exhibit
 
 correct_success_reply = replication.success_reply
 correct_truncate_log = RaftState.truncate_log
-correct_accepted = Progress.accepted
+correct_accepted = Progress.record_success
 
 
 @script(servers=5, max_batch_entries=1, max_inflight=1, pre_vote=False)
@@ -239,12 +239,12 @@ def acknowledgements_of_an_older_term_are_counted(raft: RaftState, reply: Append
         progress.heard_at = raft.now
         progress.acked_round = max(progress.acked_round, reply.read_round)
         if reply.success:
-            progress.accepted(min(reply.match_index, raft.log.last_index))
+            progress.record_success(min(reply.match_index, raft.log.last_index))
         else:
-            progress.rejected(reply.prev_log_index, replication.next_index_after_rejection(raft, reply))
+            progress.record_rejection(reply.prev_log_index, replication.next_index_after_rejection(raft, reply))
 
 
-@exhibit(Progress, "accepted", "§3.5", "etcd 149, and the first tf-raft", script=an_answer_comes_twice)
+@exhibit(Progress, "record_success", "§3.5", "etcd 149, and the first tf-raft", script=an_answer_comes_twice)
 def an_answer_that_comes_twice_moves_twice(self: Progress, match_index: int) -> None:
     """For each reply, the leader adds the number of entries in its last request to the follower's match index. If a
     reply is duplicated, the leader counts entries that it has never sent."""

@@ -96,7 +96,7 @@ def a_vote_counts_whatever_its_voter_has_forgotten(raft: RaftState, reply: PreVo
         raft.votes_granted.add(reply.server_id)
 
 
-@exhibit(RaftState, "valid_progress", "§3.8", OURS, script=a_new_leader_has_only_a_lost_disk)
+@exhibit(RaftState, "intact_peers", "§3.8", OURS, script=a_new_leader_has_only_a_lost_disk)
 def who_has_lost_its_disk_is_counted_all_the_same(self: RaftState) -> Iterator[tuple[ServerId, Progress]]:
     """A leader counts a server with an empty disk as before. The server stores new entries, but has forgotten its
     earlier ones, and its term. With its help, an old leader can commit entries that conflict with those of a newer

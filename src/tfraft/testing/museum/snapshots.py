@@ -213,7 +213,7 @@ def a_snapshot_goes_backwards(raft: RaftState, snapshot: Snapshot) -> None:
     """A snapshot arrives late and replaces a newer state. The server loses entries that it has already acknowledged as
     committed."""
     raft.snapshot = snapshot
-    raft.receiving = None
+    raft.incoming_snapshot = None
     raft.replace_log(snapshot.base)
     raft.installed = snapshot
     raft.installing = snapshot
@@ -229,8 +229,8 @@ def pieces_are_taken_though_more_is_committed(raft: RaftState, request: InstallS
         return
     on_leader_contact(raft, request.term, request.leader_id)
     if request.offset == 0:
-        raft.receiving = IncomingSnapshot(request.snapshot)
-    receiving = raft.receiving
+        raft.incoming_snapshot = IncomingSnapshot(request.snapshot)
+    receiving = raft.incoming_snapshot
     if receiving is not None and receiving.snapshot == request.snapshot and request.offset == receiving.offset:
         raft.pieces.append(Piece(request.snapshot, request.offset, request.data))
         receiving.offset += len(request.data)
@@ -266,7 +266,7 @@ def a_snapshot_is_acknowledged_before_it_is_whole(raft: RaftState, request: Inst
     """After the first part of a snapshot, the follower acknowledges all of it. The leader then counts this server for
     entries that it has not received."""
     correct_on_install_snapshot(raft, request)
-    if raft.receiving is not None:
+    if raft.incoming_snapshot is not None:
         raft.replies.append((request.leader_id, core.snapshot_success_reply(raft, request.snapshot.base)))
 
 
@@ -278,10 +278,10 @@ def pieces_are_taken_in_any_order(raft: RaftState, request: InstallSnapshot) -> 
         correct_on_install_snapshot(raft, request)
         return
     on_leader_contact(raft, request.term, request.leader_id)
-    if raft.receiving is None or raft.receiving.snapshot != request.snapshot:
+    if raft.incoming_snapshot is None or raft.incoming_snapshot.snapshot != request.snapshot:
         if request.offset:
             return
-        raft.receiving = IncomingSnapshot(request.snapshot)
+        raft.incoming_snapshot = IncomingSnapshot(request.snapshot)
     raft.pieces.append(Piece(request.snapshot, request.offset, request.data))
 
 

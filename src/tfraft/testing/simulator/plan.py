@@ -192,9 +192,9 @@ class Plan:
     """The interval at which all Redis clients send their requests together; None if each has its own pace."""
     has_python_client: bool = False
     has_small_limits: bool = False
-    """Whether batches, sessions and drafts are full after a few requests (see `small_limits`)."""
+    """Whether batches, sessions and drafts are full after a few requests (see `small_limits.py`)."""
     has_drills: bool = False
-    """Whether there is one fault at a time, with bounds on time and work (see `drills`)."""
+    """Whether there is one fault at a time, with bounds on time and work (see `drills.py`)."""
     redis_programs: int = 0
     """The number of additional Redis clients that send random pipelines (see `clients/redis_programs.py`)."""
     outage: FaultKind | None = None

@@ -1,7 +1,7 @@
 """Reduces a failing run to a shorter one, with fewer faults, features, clients and servers, that breaks the same rule.
 
 First, the random faults are replaced with an explicit schedule, so that single faults can be removed. Removing random
-decisions does not affect the others (see `random_streams`). A smaller run is accepted if it breaks the same rule,
+decisions does not affect the others (see `random_streams.py`). A smaller run is accepted if it breaks the same rule,
 whatever else is different.
 """
 

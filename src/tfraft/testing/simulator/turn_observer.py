@@ -37,7 +37,7 @@ class ObservedState:
             last_term=raft.log.last_term,
             configuration_index=raft.configuration_index,
             base_index=raft.log.base_index,
-            received=raft.receiving.written if raft.receiving is not None else 0,
+            received=raft.incoming_snapshot.written if raft.incoming_snapshot is not None else 0,
             read_waits=bool(raft.reads_waiting or raft.open_rounds),
             transfers=raft.transfer is not None,
             repairing=raft.repairing,
@@ -84,7 +84,7 @@ class TurnObserver:
             coverage[RareState.CRASH_BEFORE_INSTALLED] += 1
         if host.about_to_trim:
             coverage[RareState.CRASH_BEFORE_TRIM] += 1
-        if raft.receiving is not None:
+        if raft.incoming_snapshot is not None:
             coverage[RareState.CRASH_IN_SNAPSHOT] += 1
         running = [other for other in self._hosts.values() if other.running]
         if len(running) == 1:
@@ -132,7 +132,7 @@ class TurnObserver:
         host.clock_was_behind = False
         if before.repairing and not raft.repairing:
             self._coverage[RareState.REPAIRED] += 1
-        if raft.receiving is not None and raft.receiving.written < before.received:
+        if raft.incoming_snapshot is not None and raft.incoming_snapshot.written < before.received:
             self._coverage[RareState.SNAPSHOT_BEGUN_ANEW] += 1
         if before.transfers and raft.transfer is None and raft.role is Role.LEADER:
             self._coverage[RareState.TRANSFER_GIVEN_UP] += 1

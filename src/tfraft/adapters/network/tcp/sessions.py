@@ -5,7 +5,7 @@ checks the HELLO and LOGIN, then passes messages and requests to the node. gRPC 
 `EmbeddedGrpcServer`; clients of other protocols get an error message. Until a client is authenticated,
 `HandshakeTimeout` limits its time.
 
-Large requests of clients are read only as far as the server has memory for them (see `request_budget` and
+Large requests of clients are read only as far as the server has memory for them (see `adapters/network/request_budget.py` and
 `patience`). Peers never wait: their messages share the connection, and they count the requests that they forward.
 """
 

@@ -345,7 +345,7 @@ def zscan(database: Database, args: list[bytes]) -> bytes:
     return scan_members(database, args, cursor, value.scores, words_of)
 
 
-# --- The lowest and highest scores. The commands that can wait return nil if there are no members (see `waiting`). ---
+# --- The lowest and highest scores. The commands that can wait return nil if there are no members (see `store/commands/waiting.py`). ---
 
 
 @command(

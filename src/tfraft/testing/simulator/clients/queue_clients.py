@@ -1,7 +1,7 @@
 """Redis clients that put jobs into queues, and take them with blocking commands.
 
 No job may be lost, except one whose client has disconnected at the wrong moment. A job may be taken twice only if the
-server of one client could not confirm the delivery in time (see `store.commands.serving`), and never from a queue that
+server of one client could not confirm the delivery in time (see `store/commands/serving.py`), and never from a queue that
 is delivered at most once. What was deleted stays deleted. A client that waits must not time out while there is a job.
 """
 

@@ -178,7 +178,7 @@ def _as_script(draw: Draw, operation: ClientOperation) -> ClientOperation:
     return replace(operation, scripts=(script,)) if kind < 0.8 else operation
 
 
-# --- Methods of a replicated object (see `ledger`) ---
+# --- Methods of a replicated object (see `testing/simulator/ledger.py`) ---
 
 
 def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
