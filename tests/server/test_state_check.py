@@ -82,7 +82,12 @@ def test_divergence_without_a_majority_is_only_logged_as_an_alarm(caplog: pytest
 def test_first_divergence_is_found_between_fingerprints_of_the_same_version() -> None:
     found = find_divergence(statuses(n1={8: "1:a", 16: "1:b"}, n2={8: "1:a", 16: "1:b"}, n3={16: "1:c", 24: "1:d"}))
     assert found == Divergence(16, (("n1", "n2"), ("n3",)))
-    assert (found.minority(3), found.minority(4)) == (("n3",), ())
+    assert (found.minority(["n1", "n2", "n3"]), found.minority(["n1", "n2", "n3", "n4"])) == (("n3",), ())
+
+
+def test_learners_do_not_count_towards_the_majority():
+    found = Divergence(7, (("n3", "learner1", "learner2"), ("n1", "n2")))
+    assert found.minority(["n1", "n2", "n3"]) == ("n3", "learner1", "learner2")
     assert find_divergence(statuses(n1={8: "1:a"}, n2={16: "1:b"}, n3={8: "2:c"})) is None
 
 

@@ -44,7 +44,7 @@ def diverged(facts: Facts) -> Iterator[Diagnosis]:
     if divergence is None:
         return
     latest = facts.cluster.latest
-    minority = divergence.minority(len(latest.voters)) if latest is not None else ()
+    minority = divergence.minority(latest.voters) if latest is not None else ()
     groups = " / ".join(join_names(group) for group in divergence.groups)
     if minority:
         remedy = (

@@ -1,7 +1,7 @@
 """Detects divergence: servers that have applied the same log but have different states, which must never happen."""
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from itertools import chain
 
 from tfraft.core.configuration import ServerId
@@ -18,16 +18,21 @@ class Divergence:
     index: int
     groups: tuple[tuple[ServerId, ...], ...]
 
-    def minority(self, voters: int) -> tuple[ServerId, ...]:
-        """Servers whose state differs from that of a majority of the voters; empty if there is no majority."""
-        first, *others = self.groups
-        return tuple(chain.from_iterable(others)) if len(first) > voters // 2 else ()
+    def minority(self, voters: Collection[ServerId]) -> tuple[ServerId, ...]:
+        """The servers that differ from a majority of `voters`; empty if no state has such a majority."""
+        for group in self.groups:
+            voters_in_group = [server for server in group if server in voters]
+            if 2 * len(voters_in_group) > len(voters):
+                servers = chain.from_iterable(self.groups)
+                return tuple(server for server in servers if server not in group)
+        return ()
 
 
 def find_divergence(statuses: Mapping[ServerId, NodeStatus]) -> Divergence | None:
     """The first difference that can be seen between the states of these servers; None if there is none.
 
-    Versions of tf-raft that compute fingerprints differently cannot be compared."""
+    A fingerprint is a hash of the state after one log entry, in the form `version:hash`. An index is skipped if the
+    servers report different versions for it, since their hashes cannot be compared."""
     by_index: defaultdict[int, defaultdict[str, list[ServerId]]] = defaultdict(lambda: defaultdict(list))
     for server, status in statuses.items():
         for index, fingerprint in status.fingerprints.items():

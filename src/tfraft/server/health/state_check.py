@@ -99,7 +99,7 @@ def raise_if_in_minority(server_id: ServerId, statuses: Mapping[ServerId, NodeSt
     if divergence is None:
         return
     groups = " / ".join(" ".join(group) for group in divergence.groups)
-    if server_id in divergence.minority(len(voters)):
+    if server_id in divergence.minority(voters):
         raise Outvoted(
             f"the state of {server_id} after entry {divergence.index} differs from that of the majority ({groups}). "
             "The server stops, and its data is set aside. After a restart, it recovers from the others"
