@@ -1,10 +1,19 @@
 """The replicated key-value store with the commands of Redis. It does not depend on Raft.
 
 Values are strings (including bitmaps and HyperLogLogs), hashes, sets, lists, sorted sets (including positions) and
-streams. `store` is the state machine, `sessions` executes each request only once, and `state/` holds the keys.
-`commands/` has the handlers, `command` explains their declarations, and `registry` is their table. `types/` has the
-data structures, `snapshots/` saves them, and `rdb/` has the format of DUMP. `scripting/` runs Lua, and `compat/` has
-what only old logs and old servers need.
+streams. `store.py` is the state machine, `sessions.py` executes each request only once, and `state/` holds the keys.
+`commands/` has the handlers, `command.py` explains their declarations, and `registry.py` is their table. `types/` has
+the data structures, `snapshots/` saves them, and `rdb/` has the format of DUMP. `scripting/` runs Lua, and `compat/`
+has the code that only old logs and old servers need.
+
+Terms that are used throughout the package:
+
+* Log time: the latest timestamp of any applied log entry. The store uses it instead of a clock.
+* Cluster version: a number in the log that turns on new behaviour at the same entry on all servers.
+* Draft: a temporary copy-on-write copy of the store, on which commands can be tried out (`draft.py`).
+* Internal command: a command that only servers may send. Its name starts with `TF.`.
+* Words: the name of a command and its arguments, as a list of bytes.
+* In steps: as a generator that yields after each small piece of work, so that the server stays responsive.
 """
 
 from tfraft.store.command import Command

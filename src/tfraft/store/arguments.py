@@ -1,4 +1,4 @@
-"""Conversions of arguments and values that several types need. They raise CommandFailed with the error of Redis."""
+"""Parsers and checks for arguments that several commands share. They raise CommandFailed with Redis's error text."""
 
 from collections.abc import Callable, Iterator
 from typing import Final, TypeVar
@@ -96,17 +96,17 @@ def invalid_deadline(args: list[bytes]) -> CommandFailed:
 
 
 def option_pairs(words: list[bytes], *allowed: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """Each option in upper case with its value. Raises BadSyntax when it reaches one that is unknown or has none."""
-    for place in range(0, len(words), 2):
-        option = words[place].upper()
-        if option not in allowed or place + 1 == len(words):
+    """Each option in upper case with its value. Raises BadSyntax on reaching an unknown option or a missing value."""
+    for position in range(0, len(words), 2):
+        option = words[position].upper()
+        if option not in allowed or position + 1 == len(words):
             raise BadSyntax
-        yield option, words[place + 1]
+        yield option, words[position + 1]
 
 
 @record
 class MultiPop:
-    """The arguments of LMPOP or ZMPOP: keys, whether to take from the beginning, and the number of members."""
+    """The arguments of LMPOP or ZMPOP. `from_start` is true for LEFT and MIN; `count` is the number to pop."""
 
     keys: list[bytes]
     from_start: bool

@@ -16,7 +16,7 @@ encode: Final[Callable[[list[bytes]], bytes]] = msgspec.msgpack.Encoder().encode
 """Encode a command, given as its name and arguments. `decode` is the inverse."""
 
 words_in: Final = msgspec.msgpack.Decoder(list[bytes]).decode
-"""A faster `decode` for the write path. Raises msgspec.MsgspecError, and may return an empty list."""
+"""A faster `decode`, for writes. Unlike `decode`, it raises msgspec.MsgspecError, and may return an empty list."""
 
 
 def decode(command: bytes) -> list[bytes]:

@@ -1,4 +1,4 @@
-'''The declaration of a command: all its properties that the rest of tf-raft needs.
+'''The declaration of a command: the `@command` decorator, and the properties that it records.
 
     command = Declarations("list")
 
@@ -7,9 +7,9 @@
         """Return the number of items in a list."""
         return replies.integer(len(list_at(database, args[1])))
 
-The function is the handler. It gets all words of the command, and only a valid number of them. It is deterministic, and
-either returns an encoded reply, or raises CommandFailed before it changes anything. The first paragraph of its
-docstring is the help for users.
+The function is the handler. It gets the name and the arguments, whose number has already been checked. It is
+deterministic, and either returns an encoded reply, or raises CommandFailed before it changes anything. The first
+paragraph of its docstring is the help for users.
 
 COMMAND, the help at the prompt, the reference page, and the rules for permissions, scripts, the memory limit and
 upgrades all derive from the declarations. No other file lists commands.
@@ -29,8 +29,8 @@ Group = Literal["string", "key", "hash", "set", "list", "sorted set", "stream", 
 Run = Callable[[Database, list[bytes]], bytes]
 
 _PUBLIC_FLAGS: Final = {
-    "write": "changes data: it goes through the log, and needs the rank for writing",
-    "readonly": "only reads: it is answered as a query, and needs the rank for reading",
+    "write": "changes data: it goes through the log, and needs the permission to write",
+    "readonly": "only reads: it is answered as a query, and needs the permission to read",
     "noscript": "is not allowed in scripts",
     "denyoom": "may use more memory: it is refused when memory or disk space is short",
     "fast": "takes constant or logarithmic time",
@@ -41,7 +41,7 @@ _PUBLIC_FLAGS: Final = {
 }
 """The flags that COMMAND shows. Client libraries depend on them, so they are those of Redis, in the same order."""
 _PRIVATE_FLAGS: Final = {
-    "moves": "only moves an item, so it is accepted despite `denyoom`: workers take their jobs this way",
+    "moves": "only moves an item, so it is accepted despite `denyoom`: workers need it to drain a queue",
     "expands": "may add far more than its own size, so a leader with a memory limit tries it on a draft first",
     "may_replicate": "is treated like `write`, although Redis does not show that flag for it",
     "uses_time": "has a reply that depends on log time if one of its keys has a deadline or, for streams, always",
@@ -49,12 +49,15 @@ _PRIVATE_FLAGS: Final = {
     "runs_method": "is executed on a draft like a script, but calls a method of a replicated object",
     "reads_others": "may also read keys that are not among its arguments",
 }
+"""The flags of tf-raft's own, which COMMAND does not show. For drafts, see `draft.py`."""
 _CATEGORIES: Final = {"key": "keyspace", "script": "scripting", "sorted set": "sortedset"}
+"""The ACL category of Redis for each group that has another name there."""
 
 AS_NULL_ARRAY: Final = b"TF.NULLARRAY"
 """The internal command that executes another one, and turns its null into the null array of RESP2."""
 AS_TWIN: Final = b"TF."
-"""The prefix of a twin: an internal command with the same handler, for which `is_twin` is true."""
+"""The prefix of a twin: an internal command, such as TF.ZRANGE, that shares the handler of a public command.
+The handler calls `is_twin` to find out whether to reply in the form for RESP2."""
 
 
 def is_twin(args: list[bytes]) -> bool:
@@ -79,7 +82,7 @@ class KeyPositions:
     """The positions of the keys in a command, as in Redis: the name is at 0, and -1 means the last argument.
 
     If `are_counted`, the argument before the first key is their number, and options may follow them. `last` is then the
-    last position that may be a key.
+    last position at which a key can be.
 
     `after` is a word such as STREAMS in XREAD, at `first` or later. The first half of the words after it are keys."""
 
@@ -99,10 +102,10 @@ COUNTED_AFTER_TIMEOUT = KeyPositions(first=3, last=-1, step=1, are_counted=True)
 COUNTED_KEYS = KeyPositions(first=2, last=-1, step=1, are_counted=True)
 
 
-def counted_keys(args: list[bytes], place: int, step: int = 1) -> list[bytes]:
-    """The keys that follow their number, which is at `place`; empty if it is invalid or too large."""
-    count = parse_integer(args[place])
-    words = args[place + 1 :: step]
+def counted_keys(args: list[bytes], count_at: int, step: int = 1) -> list[bytes]:
+    """The keys that follow the number of keys in `args[count_at]`; empty if that number is invalid or too large."""
+    count = parse_integer(args[count_at])
+    words = args[count_at + 1 :: step]
     if count is None or not 0 < count <= len(words):
         return []
     return words[:count]
@@ -157,7 +160,7 @@ class Command:
     grows: bool
     """Whether its writes may add data; see `adds_data`."""
     internal: bool
-    """Whether only servers may send it. Such names start with `TF.`."""
+    """Whether only servers may send the command. The names of such commands start with `TF.`."""
     min_args: int
     """Arguments are counted from the second word on, as in Redis."""
     max_args: int | None
@@ -169,7 +172,8 @@ class Command:
     """Returns the keys for COMMAND GETKEYS, if `keys` does not describe all of them."""
     access: str | Callable[[list[bytes]], str] = "RO access"
     """What happens to the keys, for COMMAND GETKEYSANDFLAGS. RO: read. RW: read and written. OW: overwritten. RM:
-    removed. access: the value is returned or used. If the first key differs from the others, a comma follows it."""
+    removed. access: the value is returned or used. Two descriptions with a comma between them apply to the first key,
+    and to all other keys."""
     is_read: Callable[[list[bytes]], bool] | None = None
     """Checks whether a command that can write only reads with the given arguments."""
     later_options: Callable[[list[bytes]], int] | None = None
@@ -178,21 +182,23 @@ class Command:
     """Returns the commands that an internal command executes."""
     in_resp2: bytes = b""
     """The internal command that creates the reply for RESP2, if the RESP3 reply is not enough to derive it. Declared as
-    AS_NULL_ARRAY or AS_TWIN. With fewer than `in_resp2_from` arguments, it is not needed."""
+    AS_NULL_ARRAY or AS_TWIN. Calls with fewer than `in_resp2_from` arguments do not need that command."""
     in_resp2_from: int = 0
     wait: Callable[[list[bytes]], Wait | None] | None = None
-    """Returns what Redis clients wait for when the reply is nil; None if they do not wait. Of commands that write, it
-    gets only arguments that were valid."""
+    """Returns what Redis clients wait for when the reply is nil; None if they do not wait. For a command that writes,
+    this function is called only with valid arguments."""
     repeat_as: Callable[[Database, list[bytes]], list[bytes]] | None = None
-    """Returns the command to send after waiting, if the arguments can refer to the current moment."""
+    """Returns the command to send after waiting, if the arguments can refer to the current moment, like `$` in
+    XREAD."""
     taken: Callable[[list[bytes], bytes], Items] | None = None
-    """Returns what a blocking command has taken, given its arguments and reply. It is put back if the client does not
-    get the reply."""
+    """Returns what a blocking command has taken, given its arguments and reply. These items are put back if the client
+    does not get the reply."""
     hand_back: Callable[[Database, list[bytes], bytes], None] | None = None
-    """Instead of `taken`: lets other clients have the entries of streams in the reply."""
+    """The equivalent of `taken` for streams: makes the entries in an undelivered reply available to other clients."""
 
     def run(self, database: Database, args: list[bytes]) -> bytes:
-        """Execute the command, which must take this number of arguments. Returns the reply, which may be an error."""
+        """Execute the command. The caller must have checked the number of arguments. Returns the reply, which may be an
+        error."""
         try:
             return self.handler(database, args)
         except CommandFailed as failure:
@@ -207,7 +213,7 @@ class Command:
         return (count - self.min_args) % self.args_step == 0
 
     def is_write(self, args: list[bytes]) -> bool:
-        """Whether this call may change data, so that it goes through the log and needs the rank for writing."""
+        """Whether this call may change data, so that it goes through the log and needs the permission to write."""
         return self.writes and not (self.is_read is not None and self.is_read(args))
 
     def adds_data(self, args: list[bytes]) -> bool:
@@ -229,18 +235,19 @@ class Command:
         return tuple(flag for flag in self.flags if flag in _PUBLIC_FLAGS)
 
     def keys_in(self, args: list[bytes]) -> list[bytes]:
-        """The keys in a call of the command. If they are counted, includes the options, too."""
+        """The keys in a call of the command. With `KeyPositions.are_counted`, the result also includes the options."""
         if self.keys is ONE_KEY:
             return args[1:2]
         if self.keys is not None and self.keys.after:
-            for place in range(self.keys.first, len(args)):
-                if args[place].upper() == self.keys.after:
-                    return args[place + 1 : (place + 1 + len(args)) // 2]
-        return [args[place] for place in self.key_positions(len(args))]
+            for position in range(self.keys.first, len(args)):
+                if args[position].upper() == self.keys.after:
+                    return args[position + 1 : (position + 1 + len(args)) // 2]
+        return [args[position] for position in self.key_positions(len(args))]
 
     def key_positions(self, length: int) -> range:
-        """The positions of the keys in a command of `length` words, including its name. If the keys are counted,
-        includes the options, too. If they follow a word, there are none; use `keys_in`."""
+        """The positions of the keys in a command of `length` words, including its name. With
+        `KeyPositions.are_counted`, the range also includes the options. With `KeyPositions.after`, it is empty; use
+        `keys_in`."""
         if self.keys is None:
             return range(0)
         last = self.keys.last
@@ -256,12 +263,12 @@ class Command:
         else:
             keys = self.keys_in(args)
         access = self.access if isinstance(self.access, str) else self.access(args)
-        accesses = access.split(", ")  # That of the first key, and that of the others if it differs.
-        return [(key, accesses[0] if place == 0 else accesses[-1]) for place, key in enumerate(keys)]
+        accesses = access.split(", ")  # For the first key and, if they differ, for the other keys.
+        return [(key, accesses[0] if position == 0 else accesses[-1]) for position, key in enumerate(keys)]
 
 
 class Declarations:
-    """The decorator that declares the commands of one module. They work on the type `group`, or on any `key`.
+    """The decorator that declares the commands of one module. `group` is their data type, or "key" for any type.
 
     Pass `categories`, here or for one command, if Redis does not derive them from the group."""
 

@@ -1,8 +1,8 @@
-"""A draft of the store: commands have the same effects on it as on the real state, which does not change.
+"""A draft of the store: a temporary copy on which commands can be tried out without changing the real state.
 
-A draft is a second set of databases that share their buckets with the real ones. To them, the real buckets are frozen,
-so the copy-on-write that protects snapshots (see `keyspace`) protects the real data, too. Creating a draft takes some
-microseconds whatever the size of the store, and to undo its changes, it is simply dropped.
+A draft is a second set of databases that share their buckets with the real ones. The draft treats the real buckets as
+frozen, so the copy-on-write that protects snapshots (see `state/keyspace.py`) protects the real data, too. Creating a
+draft takes some microseconds whatever the size of the store. To undo its changes, simply drop it.
 
 A draft is valid only until the real state changes. Once it is built, its log time may advance only as long as nothing
 expires in it or in the real state. Its change feed has no records.
@@ -21,26 +21,27 @@ from tfraft.store.types.overlay import overlay_of
 from tfraft.store.types.values import Value
 
 OVERLAID_FROM: Final = 1_000
-"""Hashes and sets with this many members get an overlay. Smaller ones are copied, which is faster."""
+"""Hashes and sets with this many members get an overlay (`types/overlay.py`). Smaller ones are copied, which is
+faster."""
 MEMBER_BYTES: Final = 64
 """The approximate memory for a member of a value, or a key, in addition to its text."""
 
 
-class _Buckets(dict[int, Bucket]):
-    """Replaces a copy of the list of buckets, which would take longer than most scripts."""
+class _LazyBuckets(dict[int, Bucket]):
+    """The buckets of a draft, fetched from the real list on first use. Copying the list would outlast most scripts."""
 
     def __init__(self, real: list[Bucket]) -> None:
         self._real = real
 
-    def __missing__(self, place: int) -> Bucket:
-        bucket = self[place] = self._real[place]
+    def __missing__(self, bucket_index: int) -> Bucket:
+        bucket = self[bucket_index] = self._real[bucket_index]
         return bucket
 
 
 class DraftDatabase(Database):
-    """A database of a draft. It counts `Shared.held_bytes`.
+    """A database of a draft. It adds the memory of the values that it stores to `Shared.held_bytes`.
 
-    Its methods name their base class, since `super()` would add a tenth to the time of a write."""
+    Its methods call `Database.method(self, …)` directly, since `super()` would add a tenth to the time of a write."""
 
     __slots__ = ()
 
@@ -50,7 +51,7 @@ class DraftDatabase(Database):
         draft = cls.__new__(cls)
         for name in Keyspace.__slots__ + Database.__slots__:
             setattr(draft, name, getattr(real, name))
-        draft._buckets = cast(list[Bucket], _Buckets(real._buckets))
+        draft._buckets = cast(list[Bucket], _LazyBuckets(real._buckets))
         draft._frozen = real._buckets
         draft._versions = real._versions[:]
         draft._sizes = real._sizes[:]
@@ -67,22 +68,22 @@ class DraftDatabase(Database):
         return draft
 
     def for_change(self, key: bytes, names: Collection[bytes] | None = None) -> Value | None:
-        place = crc32(key) % BUCKETS
-        value = self._buckets[place].values.get(key)
-        if value is not None and value is self._frozen[place].values.get(key):
+        bucket_index = crc32(key) % BUCKETS
+        value = self._buckets[bucket_index].values.get(key)
+        if value is not None and value is self._frozen[bucket_index].values.get(key):
             if isinstance(value, dict) and len(value) >= OVERLAID_FROM:
-                self._own(place).values[key] = overlay_of(value)
+                self._writable_bucket(bucket_index).values[key] = overlay_of(value)
             value = Database.for_change(self, key)
         if names is not None and isinstance(value, dict):
             value.will_change(names)
         return value
 
     def put(self, key: bytes, value: Value, deadline_ms: int | None = None, event: bytes = b"set") -> None:
-        self._count(key, value)
+        self._count_memory(key, value)
         Database.put(self, key, value, deadline_ms, event)
 
     def put_back(self, key: bytes, value: Value, event: bytes = b"") -> None:
-        self._count(key, value)
+        self._count_memory(key, value)
         Database.put_back(self, key, value, event)
 
     def take(self, key: bytes, event: bytes = b"") -> Value | None:
@@ -92,19 +93,20 @@ class DraftDatabase(Database):
         return value
 
     def note(self, key: bytes, event: bytes) -> None:
-        """The feed would discard the record."""
+        """Do nothing: the change feed of a draft would discard the record."""
 
     def _record(self, key: bytes, value: Value | None, event: bytes) -> None:
-        """The feed would discard the record."""
+        """Do nothing, like `note`."""
 
-    def _count(self, key: bytes, value: Value) -> None:
-        """Count the memory for replacing the value of `key`. That of a real value is not freed."""
-        place = crc32(key) % BUCKETS
-        before = self._buckets[place].values.get(key)
+    def _count_memory(self, key: bytes, value: Value) -> None:
+        """Update `held_bytes` for replacing the value of `key`. Replacing a value of the real database frees
+        nothing."""
+        bucket_index = crc32(key) % BUCKETS
+        before = self._buckets[bucket_index].values.get(key)
         if before is value:
             return
         self.shared.held_bytes += MEMBER_BYTES + len(value) * (1 if type(value) is bytes else MEMBER_BYTES)
-        if before is not None and before is not self._frozen[place].values.get(key):
+        if before is not None and before is not self._frozen[bucket_index].values.get(key):
             self.shared.held_bytes -= MEMBER_BYTES + len(before) * (1 if type(before) is bytes else MEMBER_BYTES)
 
 

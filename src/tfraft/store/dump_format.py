@@ -1,10 +1,10 @@
 """The format of DUMP and RESTORE: a value as in the RDB files of Redis, its version, and a checksum.
 
-    type · content · version (2 bytes) · CRC-64 (8 bytes, little-endian)
+    type (1 byte), content, version (2 bytes), CRC-64 (8 bytes, little-endian)
 
 `dump` uses the oldest format that holds all of a value, so that as many versions of Redis as possible can restore it.
-`restore` also reads the compact ones, which Redis uses for small values. It returns all that a payload holds, or raises
-an error.
+`restore` also reads the compact formats, which Redis uses for small values. It returns the whole value or raises an
+error. RDB is the file format in which Redis saves its data.
 """
 
 from collections.abc import Callable, Iterable
@@ -29,12 +29,14 @@ _FOOTER_BYTES: Final = 2 + _CHECKSUM_BYTES
 _EXPIRING_HASH: Final = 24
 _OLDEST_VERSION: Final = 8
 _VERSIONS: Final = {streams.WITH_COUNTERS: 10, streams.WITH_ACTIVE_TIMES: 11, _EXPIRING_HASH: 12}
-"""The version of the format that has introduced a type: that of Redis 7.0, 7.2 and 7.4. The oldest is of Redis 4."""
-_PLAIN = 1
-_PACKED = 2
+"""The RDB version that introduced each newer type: Redis 7.0, 7.2 and 7.4. `_OLDEST_VERSION` is that of Redis 4."""
+# The kinds of nodes in a quicklist, Redis's format for lists: a single string, or a listpack.
+_PLAIN_NODE = 1
+_PACKED_NODE = 2
 _MAX_DEADLINE_MS: Final = (1 << 53) - 1
 _LIBRARY: Final = 245
-_FIRST_WITH_LIBRARIES: Final = 10
+"""The type byte of a library of functions."""
+_FIRST_VERSION_WITH_LIBRARIES: Final = 10
 
 
 def dump(value: Value, *, is_complete: bool) -> bytes | None:
@@ -64,7 +66,8 @@ def dump(value: Value, *, is_complete: bool) -> bytes | None:
 
 
 def _fields_with_deadlines(fields: ExpiringHashValue, first_ms: int) -> bytes:
-    """Each field has the time from the first deadline to its own, plus 1; or 0 if it has none."""
+    """Encode a hash with deadlines. Each is stored as its distance from `first_ms` plus 1, so that 0 can mean
+    "none"."""
     parts = [time(first_ms), length(len(fields))]
     for name, content in fields.items():
         deadline_ms = fields.deadline_of(name)
@@ -75,12 +78,12 @@ def _fields_with_deadlines(fields: ExpiringHashValue, first_ms: int) -> bytes:
 
 def dump_libraries(codes: Iterable[bytes]) -> bytes:
     """The payload of FUNCTION DUMP for libraries with this code."""
-    content = b"".join(b"%c" % _LIBRARY + string(code) for code in codes) + pack("<H", _FIRST_WITH_LIBRARIES)
+    content = b"".join(b"%c" % _LIBRARY + string(code) for code in codes) + pack("<H", _FIRST_VERSION_WITH_LIBRARIES)
     return content + pack("<Q", checksum(content))
 
 
 def restore_libraries(payload: bytes) -> Iterable[bytes]:
-    """The code of each library in an intact payload. Raises BadFormat if it has something else."""
+    """The code of each library in an intact payload. Raises BadFormat if the payload contains anything else."""
     reader = PayloadReader(payload[:-_FOOTER_BYTES])
     while not reader.is_at_end():
         if reader.byte() != _LIBRARY:
@@ -98,9 +101,10 @@ def is_intact(payload: bytes) -> bool:
 def restore(payload: bytes, *, is_complete: bool) -> Value:
     """The value in an intact payload. Raises ValueError if it is of an unknown type, empty or damaged.
 
-    Unless `is_complete`, the rules are those before `COMPLETE_DUMPS_SINCE`, with which old entries were applied."""
+    Without `is_complete`, this uses the rules from before `COMPLETE_DUMPS_SINCE`, so that old entries keep their
+    outcomes."""
     reader = PayloadReader(payload[:-_FOOTER_BYTES], is_strict=is_complete)
-    readers = _ALL_TYPES if is_complete else _FIRST_TYPES
+    readers = _ALL_TYPES if is_complete else _ORIGINAL_TYPES
     read = readers.get(reader.byte())
     if read is None:
         raise BadFormat("unknown type")
@@ -108,7 +112,7 @@ def restore(payload: bytes, *, is_complete: bool) -> Value:
     may_be_empty = isinstance(value, bytes | StreamValue)
     if not reader.is_at_end() or not (value or may_be_empty):
         raise BadFormat("empty, or with unknown data at the end")
-    reader.check(not isinstance(value, bytes) or len(value) <= MAX_VALUE_BYTES, "too large")
+    reader.check_if_strict(not isinstance(value, bytes) or len(value) <= MAX_VALUE_BYTES, "too large")
     return value
 
 
@@ -123,22 +127,22 @@ def _quicklist(reader: PayloadReader) -> ListValue:
     items = []
     for _ in range(reader.length()):
         container = reader.length()
-        reader.check(container in (_PLAIN, _PACKED), "an unknown kind of node")
-        items += [reader.string()] if container == _PLAIN else read_listpack(reader)
+        reader.check_if_strict(container in (_PLAIN_NODE, _PACKED_NODE), "an unknown kind of node")
+        items += [reader.string()] if container == _PLAIN_NODE else read_listpack(reader)
     return ListValue(items)
 
 
 def _set(read: _Words, reader: PayloadReader) -> SetValue:
     words = read(reader)
     members = SetValue(dict.fromkeys(words))
-    reader.check(len(members) == len(words), "a member twice")
+    reader.check_if_strict(len(members) == len(words), "a member twice")
     return members
 
 
 def _hash(read: _Words, reader: PayloadReader) -> HashValue:
     words = read(reader)
     fields = HashValue(zip(words[::2], words[1::2], strict=True))
-    reader.check(2 * len(fields) == len(words), "a field twice")
+    reader.check_if_strict(2 * len(fields) == len(words), "a field twice")
     return fields
 
 
@@ -158,7 +162,7 @@ def _binary_scores(reader: PayloadReader) -> SortedSetValue:
 
 def _with_scores(reader: PayloadReader, pairs: list[tuple[bytes, float]]) -> SortedSetValue:
     scores = dict(pairs)
-    reader.check(len(scores) == len(pairs), "a member twice")
+    reader.check_if_strict(len(scores) == len(pairs), "a member twice")
     if any(isnan(score) for score in scores.values()):
         raise BadFormat("a score that is not a number")
     return SortedSetValue(scores)
@@ -187,13 +191,15 @@ def _fields_of_valkey(reader: PayloadReader) -> Iterable[_Field]:
 def _expiring_hash(read: Callable[[PayloadReader], Iterable[_Field]], reader: PayloadReader) -> ExpiringHashValue:
     rows = list(read(reader))
     fields = HashValue((name, content) for name, content, _ in rows)
-    reader.check(len(fields) == len(rows), "a field twice")
-    reader.check(all(deadline_ms <= _MAX_DEADLINE_MS for _, _, deadline_ms in rows), "a deadline out of range")
+    reader.check_if_strict(len(fields) == len(rows), "a field twice")
+    reader.check_if_strict(
+        all(deadline_ms <= _MAX_DEADLINE_MS for _, _, deadline_ms in rows), "a deadline out of range"
+    )
     deadlines = {name: float(deadline_ms) for name, _, deadline_ms in rows if deadline_ms > 0}
     return ExpiringHashValue(fields, DeadlinesByField(deadlines))
 
 
-_FIRST_TYPES: Final[dict[int, Callable[[PayloadReader], Value]]] = {
+_ORIGINAL_TYPES: Final[dict[int, Callable[[PayloadReader], Value]]] = {
     0: PayloadReader.string,
     1: lambda reader: ListValue(reader.strings()),
     2: partial(_set, PayloadReader.strings),
@@ -209,8 +215,10 @@ _FIRST_TYPES: Final[dict[int, Callable[[PayloadReader], Value]]] = {
     18: _quicklist,
     20: partial(_set, read_listpack),
 }
+"""The reader for each type byte that RESTORE accepted before `COMPLETE_DUMPS_SINCE`. The numbers are RDB_TYPE_* in
+Redis."""
 _ALL_TYPES: Final[dict[int, Callable[[PayloadReader], Value]]] = {
-    **_FIRST_TYPES,
+    **_ORIGINAL_TYPES,
     **{kind: partial(streams.read_stream, kind) for kind in streams.KINDS},
     22: partial(_expiring_hash, _fields_of_valkey),
     _EXPIRING_HASH: partial(_expiring_hash, _fields_of_redis),

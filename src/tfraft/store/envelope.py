@@ -5,7 +5,8 @@
     registration        2 · time · session timeout · limit on sessions
     command in order    3 · the same as in a session
 
-The first number is one byte, the others are 8 bytes, little-endian. Each value has exactly one encoding.
+The dots separate the fields. The first field has one byte, and the other numbers have 8 bytes, little-endian.
+`sessions.py` explains sessions. Each value has exactly one encoding.
 """
 
 from struct import Struct
@@ -34,8 +35,9 @@ class EnvelopeError(TfRaftError):
 class CommandEnvelope:
     """A client command with a timestamp (milliseconds since 1970) from the server that proposed it.
 
-    If `client_id` is 0, the command has no session, and the two numbers after it are not stored. All numbers are
-    between 0 and 2**64 - 1. A command `in_order` is refused once its session has executed a higher number."""
+    If `client_id` is 0, the command has no session, and `sequence_num` and `lowest_unanswered` are not stored. All
+    numbers are between 0 and 2**64 - 1. If `in_order` is true, the command is refused once its session has executed a
+    higher sequence number."""
 
     time_ms: int
     command: bytes

@@ -12,9 +12,9 @@ class Glob:
     """A pattern, split at its stars. In each part, every element matches exactly one byte.
 
     `head` must match at the start, and `tail`, which has `tail_length` bytes, at the end. Without a star, there is no
-    tail, and `head` must match the whole key. The parts in `middle` must match between them, in this order. Each one
-    takes the first possible position, which leaves the most room for the others, so no backtracking is needed: the time
-    is at most proportional to the length of the key times that of the pattern.
+    tail, and `head` must match the whole key. The parts in `middle` must match between them, in this order. Each part
+    matches as early as possible, which leaves the most bytes for the later parts, so no backtracking is needed: the
+    time is at most proportional to the length of the key times the length of the pattern.
 
     The empty key matches the empty pattern and a single star, but, as in Redis, no other pattern, not even two
     stars."""
@@ -31,13 +31,17 @@ class Glob:
             return self.matches_empty_key
         if self.tail is None:
             return self.head.fullmatch(key) is not None
-        found = self.head.match(key)
+        previous_match = self.head.match(key)
         for piece in self.middle:
-            if found is None:
+            if previous_match is None:
                 return False
-            found = piece.search(key, found.end())
+            previous_match = piece.search(key, previous_match.end())
         tail_start = len(key) - self.tail_length
-        return found is not None and found.end() <= tail_start and self.tail.match(key, tail_start) is not None
+        return (
+            previous_match is not None
+            and previous_match.end() <= tail_start
+            and self.tail.match(key, tail_start) is not None
+        )
 
 
 def compile_glob(pattern: bytes) -> Glob:
@@ -75,49 +79,49 @@ def _compile(piece: list[bytes]) -> re.Pattern[bytes]:
 def _pieces(pattern: bytes) -> list[list[bytes]]:
     """The parts between the stars, each as a list of regular expressions for one byte."""
     pieces: list[list[bytes]] = [[]]
-    at = 0
-    while at < len(pattern):
-        match pattern[at : at + 1]:
+    offset = 0
+    while offset < len(pattern):
+        match pattern[offset : offset + 1]:
             case b"*":
                 pieces.append([])
             case b"?":
                 pieces[-1].append(b".")
             case b"[":
-                one_byte, at = _bracket(pattern, at + 1)
+                one_byte, offset = _bracket(pattern, offset + 1)
                 pieces[-1].append(one_byte)
             case _:
-                if _is_escape(pattern, at):
-                    at += 1
-                pieces[-1].append(_literal(pattern[at]))
-        at += 1
+                if _is_escape(pattern, offset):
+                    offset += 1
+                pieces[-1].append(_literal(pattern[offset]))
+        offset += 1
     return pieces
 
 
-def _bracket(pattern: bytes, at: int) -> tuple[bytes, int]:
-    """The regular expression for the bracket whose contents start at `at`, and the position of its end."""
-    negated = pattern[at : at + 1] == b"^"
+def _bracket(pattern: bytes, offset: int) -> tuple[bytes, int]:
+    """The regular expression for the bracket whose contents start at `offset`, and the position of its end."""
+    negated = pattern[offset : offset + 1] == b"^"
     if negated:
-        at += 1
+        offset += 1
     inside = b""
-    while at < len(pattern) and pattern[at] != ord("]"):
-        if _is_escape(pattern, at):
-            inside += _literal(pattern[at + 1])
-            at += 2
-        elif pattern[at + 1 : at + 2] == b"-" and at + 2 < len(pattern):
-            low, high = sorted((pattern[at], pattern[at + 2]))
+    while offset < len(pattern) and pattern[offset] != ord("]"):
+        if _is_escape(pattern, offset):
+            inside += _literal(pattern[offset + 1])
+            offset += 2
+        elif pattern[offset + 1 : offset + 2] == b"-" and offset + 2 < len(pattern):
+            low, high = sorted((pattern[offset], pattern[offset + 2]))
             inside += _literal(low) + b"-" + _literal(high)
-            at += 3
+            offset += 3
         else:
-            inside += _literal(pattern[at])
-            at += 1
+            inside += _literal(pattern[offset])
+            offset += 1
     if not inside:
-        return (b"." if negated else b"(?!)"), at  # `[^]` matches any byte, and `[]` none.
-    return b"[%b%b]" % (b"^" if negated else b"", inside), at
+        return (b"." if negated else b"(?!)"), offset  # `[^]` matches any byte, and `[]` none.
+    return b"[%b%b]" % (b"^" if negated else b"", inside), offset
 
 
-def _is_escape(pattern: bytes, at: int) -> bool:
-    """Whether the byte at `at` is a backslash that escapes another byte."""
-    return pattern[at] == ord("\\") and at + 1 < len(pattern)
+def _is_escape(pattern: bytes, offset: int) -> bool:
+    """Whether the byte at `offset` is a backslash that escapes another byte."""
+    return pattern[offset] == ord("\\") and offset + 1 < len(pattern)
 
 
 def _literal(byte: int) -> bytes:

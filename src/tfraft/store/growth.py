@@ -1,7 +1,7 @@
 """Which commands add data, so that a leader refuses them when memory or disk space is short.
 
-The rule is that of Redis: a command adds data if it has the flag `denyoom`, and a transaction if any of its commands
-has. All others pass, including the internal ones that advance log time or confirm deliveries.
+The rule is that of Redis: a command adds data if it has the flag `denyoom`, and a transaction adds data if any of its
+commands does. All other commands are accepted, including the internal ones that advance log time or confirm deliveries.
 
 Commands with the flag `expands` may add far more than their own size (see `node/service/expansions.py`).
 """
@@ -23,8 +23,8 @@ _SCRIPTS: Final = ("EVAL", "EVALSHA")
 def adds_data(command: bytes, version: int) -> bool:
     """Whether an encoded command, or one that it wraps, may add data in a cluster of this version.
 
-    Since version 3, the leader runs scripts and checks each of their commands. Before, every server runs them from the
-    log, and cannot refuse a part: any script then counts as adding data."""
+    Since version 3, the leader runs scripts and checks each of their commands. In earlier versions, every server runs
+    scripts from the log, and cannot refuse single commands, so every script counts as adding data."""
     try:
         return _adds_data(codec.decode(command), version, registry.MAX_DEPTH)
     except CommandError:
@@ -44,7 +44,8 @@ def _adds_data(args: list[bytes], version: int, depth_left: int) -> bool:
 
 @cache
 def compact_start() -> re.Pattern[bytes]:
-    """Matches the first five bytes of most encoded commands, but never of those that expand, or of TF.…"""
+    """A fast filter for `contains_expanding`. It matches the first five bytes of most encoded commands, but never those
+    of an expanding or internal command."""
     names = [name for name, command in registry.COMMANDS.items() if "expands" in command.flags]
     starts = b"|".join(re.escape(bytes([len(name)]) + name[:2]) for name in names)
     # In MessagePack: a short array, then a short binary string, whose length and first two letters are checked.

@@ -4,6 +4,8 @@ from collections.abc import Iterable, Iterator
 
 
 def interruptible(members: Iterable[bytes]) -> Iterator[bytes]:
-    """The same members, from Python code. A loop that runs entirely in C holds the global interpreter lock to its end:
-    0.5 s for the intersection of a million members, too long to send the first busy notice (see `node/busy.py`)."""
+    """The same members, yielded by Python code, during which the interpreter can switch threads.
+
+    A loop that runs entirely in C holds the global interpreter lock until it ends: 0.5 s for the intersection of a
+    million members. Another thread could then not report in time that the server is busy (see `node/busy.py`)."""
     return (member for member in members)

@@ -93,7 +93,7 @@ def format_float(number: LongDouble) -> bytes:
 
 
 def _magnitude(found: re.Match[bytes]) -> int | None:
-    """The absolute value, in units; None if it is too large, or would be rounded to zero."""
+    """The absolute value, in the unit of `LongDouble`; None if it is too large, or would be rounded to zero."""
     if found["infinity"] is not None:
         return _INFINITY
     numerator, denominator = _decimal(found) if found["hex"] is None else _hexadecimal(found)
@@ -103,19 +103,21 @@ def _magnitude(found: re.Match[bytes]) -> int | None:
 
 
 def _decimal(found: re.Match[bytes]) -> tuple[int, int]:
+    """The absolute value of a decimal number, as a numerator and a denominator."""
     fraction = found["fraction"] or b""
     digits = int(Decimal((found["whole"] + fraction).decode()))  # See `format_float`.
-    power = _limited(found["power_of_10"], _MAX_POWER_OF_10) - len(fraction)
+    power = _clamped_exponent(found["power_of_10"], _MAX_POWER_OF_10) - len(fraction)
     return digits * 10 ** max(power, 0), 10 ** max(-power, 0)
 
 
 def _hexadecimal(found: re.Match[bytes]) -> tuple[int, int]:
+    """Like `_decimal`, for a hexadecimal number."""
     fraction = found["hex_fraction"] or b""
-    power = _limited(found["power_of_2"], _MAX_POWER_OF_2) - 4 * len(fraction)
+    power = _clamped_exponent(found["power_of_2"], _MAX_POWER_OF_2) - 4 * len(fraction)
     return int(found["hex"] + fraction, 16) << max(power, 0), 1 << max(-power, 0)
 
 
-def _limited(power: bytes | None, limit: int) -> int:
+def _clamped_exponent(power: bytes | None, limit: int) -> int:
     """The exponent, 0 if it is missing, restricted to the range from -`limit` to `limit`."""
     if not power:
         return 0
@@ -141,22 +143,25 @@ def _nearest(numerator: int, denominator: int) -> int:
 # --- Doubles. All operations on them are exact or correctly rounded (IEEE 754), so all servers agree. ---
 
 # Numbers in this form are never out of range, so `float` is enough. Most scores have it.
-_PLAIN: Final = re.compile(rb"-?[0-9]{1,300}(?:\.[0-9]{1,300})?")
+_PLAIN_DECIMAL: Final = re.compile(rb"-?[0-9]{1,300}(?:\.[0-9]{1,300})?")
 _MAX_WHOLE: Final = 1 << 62
+"""Whole numbers up to this size are written without an exponent."""
 _EXACT: Final = Context(prec=17)
+"""17 significant digits are enough for any double."""
 
 
 def format_double(number: float) -> bytes:
     """The text of a double in replies: the shortest that is parsed as the same number, but whole numbers in full."""
     if number.is_integer() and -_MAX_WHOLE <= number <= _MAX_WHOLE:
-        return b"%d" % number if number else b"%.0f" % number  # Zero has a sign.
+        return b"%d" % number if number else b"%.0f" % number  # "%d" would lose the sign of -0.0.
     return shortest_double(number)
 
 
 def shortest_double(number: float) -> bytes:
     """The shortest digits of a double, with an exponent where Redis has one.
 
-    Redis searches them with Grisu2, which has other last digits for 1 in 1,000 numbers. Both mean the same double."""
+    Redis finds the digits with the Grisu2 algorithm, whose last digits differ from ours for 1 in 1,000 numbers. Both
+    texts mean the same double."""
     text = repr(number)
     has_few_decimals = "." in text[-7:] and "e" not in text and not text.endswith(".0")
     if has_few_decimals or 0.001 <= abs(number) < 10_000 or not isfinite(number):  # Python has the same form for these.
@@ -170,7 +175,7 @@ def shortest_double(number: float) -> bytes:
 
 def parse_double(text: bytes) -> float | None:
     """The nearest double; None if `text` is not a number, or is out of range."""
-    if (text.isdigit() and len(text) < 19) or _PLAIN.fullmatch(text):
+    if (text.isdigit() and len(text) < 19) or _PLAIN_DECIMAL.fullmatch(text):
         return float(text)
     found = _FLOAT.fullmatch(text)
     if found is None:

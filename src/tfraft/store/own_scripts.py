@@ -1,11 +1,12 @@
 """Runs the scripts of a store that is used without a node, as in `tf-raft learn run`.
 
-As on a leader, a script runs on a draft, and then its effects are applied, so one that is stopped changes nothing. But
-here each replica runs the script itself, and all must come to the same result. So each script gets a new interpreter,
-sees no time, cannot traverse a table whose order depends on addresses, and is stopped after a number of steps.
+As on a leader, a script runs on a draft, and then its effects are applied, so a script that is stopped changes nothing.
+But here each replica runs the script itself, and all must come to the same result. So each script gets a new
+interpreter, sees no time, cannot traverse a table whose order depends on addresses, and is stopped after a number of
+steps.
 
-A step in C can take long, so there is also a time limit, if the store was given a clock. Replicas may differ after a
-script that ends close to that limit.
+A single call of a C function can take long, so there is also a time limit, if the store was given a clock. Replicas may
+differ after a script that ends close to that limit.
 """
 
 from collections.abc import Callable
@@ -23,11 +24,12 @@ from tfraft.store.state.database import Database
 MAX_STEPS: Final = 200_000
 """A step is a command, or about 100 instructions."""
 _STEPS_PER_CHECK: Final = 10
-"""Lua reads the clock after 1,000 instructions."""
+"""Lua reads the clock every 1,000 instructions, which are this many steps."""
 MAX_TIME_S: Final = 10.0
 MEMORY_BYTES: Final = 256 * 1024 * 1024
-"""This includes garbage, unless the script collects it."""
+"""The memory limit of a script. Garbage counts, too, unless the script collects it."""
 EFFECT_BYTES: Final = 64 * 1024 * 1024
+"""The limit for the total size of a script's writes."""
 
 
 class _RepeatableRuntime(Runtime):
@@ -39,16 +41,16 @@ class _CountingRunner(ScriptRunner):
 
     _RUNTIME = _RepeatableRuntime
     _RESERVED_REPLIES = ()
-    """These scripts may come from a log, and must have the same replies in every release."""
+    """Empty, because these scripts may come from a log, and must have the same replies in every release."""
 
     def __init__(self, seconds: Callable[[], float]) -> None:
-        super().__init__(ScriptLimits(MAX_STEPS, MEMORY_BYTES, EFFECT_BYTES), self._step)
+        super().__init__(ScriptLimits(MAX_STEPS, MEMORY_BYTES, EFFECT_BYTES), self._count_steps)
         self.on_command = self._count_command
         self.steps = 0
         self._seconds = seconds
         self._ends_at = seconds() + MAX_TIME_S
 
-    def _step(self) -> float:
+    def _count_steps(self) -> float:
         self.steps += _STEPS_PER_CHECK if self._seconds() < self._ends_at else 2 * MAX_STEPS
         return self.steps
 

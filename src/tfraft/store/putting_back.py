@@ -1,4 +1,4 @@
-"""Puts back what was taken from lists and sorted sets for clients that have not received it (see `deliveries`)."""
+"""Undoes blocking pops whose reply has not reached the client (see `state/deliveries.py`)."""
 
 from bisect import bisect_right
 from itertools import islice
@@ -10,8 +10,8 @@ from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 
 
-class _Gap:
-    """The place in a list where items were inserted last. The search for the next place continues from there."""
+class _InsertionPoint:
+    """The position in a list where items were last inserted. The search for the next position continues from there."""
 
     def __init__(self) -> None:
         self._last: Items | None = None
@@ -19,12 +19,12 @@ class _Gap:
         self._skipped = 0
 
     def insert(self, value: ListValue, items: Items) -> None:
-        """Insert items at their end of a list, behind those that were taken before them and are back already."""
+        """Insert items at their end of a list, behind any items that were taken earlier and are already back."""
         last = self._last
         self._last = items
         is_rotated = items.moved_to is not None and items.moved_to[0] == items.key
-        is_same_gap = last is not None and last.behind is items.behind and last.from_start == items.from_start
-        if is_rotated or not is_same_gap:
+        is_same_point = last is not None and last.behind is items.behind and last.from_start == items.from_start
+        if is_rotated or not is_same_point:
             self._behind = set(items.behind)
             self._skipped = 0
         from_that_end = value.items if items.from_start else reversed(value.items)
@@ -39,12 +39,12 @@ class _Gap:
 
 def put_back(database: Database, key: bytes, taken: list[Items]) -> None:
     """Put items back into the key from which they were taken, in their former order."""
-    gap = _Gap()
+    insertion_point = _InsertionPoint()
     latest_first = sorted(taken, key=_age)
     returned = []
     for items in latest_first:
-        is_back = _put_back(database, items, gap)
-        if is_back:
+        was_put_back = _put_back(database, items, insertion_point)
+        if was_put_back:
             returned.append(items)
     _note_returned(database, key, returned)
 
@@ -56,23 +56,26 @@ def _note_returned(database: Database, key: bytes, returned: list[Items]) -> Non
     last_cause = None
     behind: tuple[int, ...] = ()
     for ticket, later in deliveries.items_at((database.number, key)):
-        back = by_end[later.from_start]
-        first = bisect_right(back, _age(later), key=_age)
-        if first < len(back) and later.scores is None:
+        returned_at_end = by_end[later.from_start]
+        first = bisect_right(returned_at_end, _age(later), key=_age)
+        if first < len(returned_at_end) and later.scores is None:
             cause = later.from_start, first, later.behind
             if cause != last_cause:  # Thousands of deliveries in a row may be behind the same items.
-                checksums = [crc32(member) for items in back[first:] for member in items.members]
+                checksums = [crc32(member) for items in returned_at_end[first:] for member in items.members]
                 behind = later.behind + tuple(checksums)
             last_cause = cause
             deliveries.set_items(ticket, later._replace(behind=behind))
 
 
 def _age(items: Items) -> int:
+    """A sort key that puts the most recently taken items first."""
     return -items.order
 
 
-def _put_back(database: Database, items: Items, gap: _Gap) -> bool:
-    """Returns False, without any effect, if the key has expired or has another type, or if the item has moved on."""
+def _put_back(database: Database, items: Items, insertion_point: _InsertionPoint) -> bool:
+    """Put the items back, and return whether that was possible.
+
+    Nothing changes if the key has expired or has another type, or if BLMOVE's item has left its destination list."""
     kind = ListValue if items.scores is None else SortedSetValue
     has_expired = items.expires_ms is not None and items.expires_ms <= database.time_ms
     if has_expired or not isinstance(database.get(items.key), kind | None):
@@ -82,7 +85,7 @@ def _put_back(database: Database, items: Items, gap: _Gap) -> bool:
     present = database.for_change(items.key)
     value = present if isinstance(present, kind) else kind()
     if isinstance(value, ListValue):
-        gap.insert(value, items)
+        insertion_point.insert(value, items)
     else:
         assert items.scores is not None
         for member in items.members:

@@ -1,11 +1,12 @@
 """Keeps scripts that cannot write out of the log, although they are called with EVAL, EVALSHA or FCALL.
 
 A script cannot write if it has the flag `no-writes`, or if its text shows that it calls only commands that read. The
-store answers a query with such calls, also in a transaction. If one of them may write, or an EVAL has to store its
-script, it refuses the query like any other with a write, and the sender repeats it as a write.
+store accepts calls of such scripts in a query, also within a transaction. It refuses the query if one of the scripts
+may write, or if an EVAL has to store its script. The sender then repeats the request as a write.
 
-So the sender chooses first (`resp/reading_scripts.py`, `client/sending/reading_scripts.py`). A write that the leader
-answered without an entry would be unknown to its session, and a delayed copy of it could be executed again.
+So it is the sender that chooses between a query and a write (`resp/reading_scripts.py`,
+`client/sending/reading_scripts.py`). The leader cannot turn a write into a query: without a log entry, the session
+would have no record of the request, and a delayed copy could be executed again.
 """
 
 import re
@@ -18,7 +19,7 @@ from tfraft.store.scripting.shebang import parse_shebang
 from tfraft.store.scripting.stored import MAX_UNLOADED, sha_of
 from tfraft.store.state.database import Shared
 
-_WAY_TO_COMMANDS: Final = re.compile(
+_ACCESS_TO_REDIS: Final = re.compile(
     rb"""\bredis\.p?call\s*\(\s*(['"])(?P<name>\w+)\1\s*[,)]"""
     rb"|\bredis\.(?P<harmless>status_reply|error_reply|sha1hex|setresp|log|LOG_\w+)\b"
     rb"|\b(redis|_G|getfenv|load|loadstring)\b"
@@ -27,21 +28,22 @@ _WAY_TO_COMMANDS: Final = re.compile(
 _ALIAS: Final = re.compile(rb"\blocal\s+(\w+)\s*=\s*redis\.p?call\b(?=\s*[\w;])")
 """Matches `local rcall = redis.call` at the end of a statement."""
 
-_known: Final[dict[bytes, bool]] = {}
+_cached_results: Final[dict[bytes, bool]] = {}
 """The results of `cannot_write`, by SHA-1."""
 
 
 def cannot_write(text: bytes, sha: bytes = b"") -> bool:
-    """Whether the script with this text only reads, whatever its arguments and the data. Its `sha` saves time."""
+    """Whether the script with this text only reads, whatever its arguments and the data. Passing its `sha` saves
+    hashing it."""
     sha = sha or sha_of(text)
-    if (is_read := _known.get(sha)) is None:
-        if len(_known) >= 2 * MAX_UNLOADED:
-            _known.clear()
-        is_read = _known[sha] = _names_only_reads(text)
+    if (is_read := _cached_results.get(sha)) is None:
+        if len(_cached_results) >= 2 * MAX_UNLOADED:
+            _cached_results.clear()
+        is_read = _cached_results[sha] = _calls_only_reads(text)
     return is_read
 
 
-def _names_only_reads(text: bytes) -> bool:
+def _calls_only_reads(text: bytes) -> bool:
     try:
         flags, code = parse_shebang(text)
     except CommandFailed:
@@ -51,11 +53,11 @@ def _names_only_reads(text: bytes) -> bool:
     if aliases := set(_ALIAS.findall(code)):
         code = _ALIAS.sub(b"", code)
         code = re.sub(rb"\w+", lambda word: b"redis.call" if word[0] in aliases else word[0], code)
-    return all(_is_harmless(use) for use in _WAY_TO_COMMANDS.finditer(code))
+    return all(_is_harmless(use) for use in _ACCESS_TO_REDIS.finditer(code))
 
 
 def _is_harmless(use: re.Match[bytes]) -> bool:
-    """Whether a match of `_WAY_TO_COMMANDS` cannot write."""
+    """Whether a match of `_ACCESS_TO_REDIS` cannot write."""
     if use["name"]:
         return _is_read(use["name"])
     return use["harmless"] is not None
@@ -83,7 +85,7 @@ def may_write(shared: Shared, args: list[bytes]) -> bool:
 
 
 def with_reading_calls(shared: Shared, command: bytes) -> bytes:
-    """An encoded command with the `_RO` form of each call that would change nothing."""
+    """The encoded command, with each script call that would change nothing replaced by its `_RO` form."""
 
     def as_read(args: list[bytes]) -> list[bytes]:
         if len(args) < 2 or may_write(shared, args):

@@ -1,4 +1,4 @@
-"""The table of all commands, and what is derived from it for a request: its command, its version and its size limits.
+"""The table of all commands, and lookups in it: a request's command, the cluster version it needs, and its size limits.
 
 The package `commands` fills the table. `tfraft.store` imports it, so the table is complete for all code outside.
 """
@@ -21,14 +21,16 @@ SHORT_BYTES = min(MAX_KEY_BYTES, MAX_VALUE_BYTES)
 
 _ANY_VERSION: Final = 1 << 29
 MAX_DEPTH: Final = 8
-"""Servers nest at most four wrappers."""
+"""The limit for nested wrappers, which are internal commands that execute other commands, such as TF.IN. Servers nest
+at most four."""
 
 COMMANDS: Final[dict[bytes, Command]] = {}
 """All commands that clients may send, by name, in the order of the help."""
 ALL_COMMANDS: Final[dict[bytes, Command]] = {}
-"""The same, and the internal ones."""
+"""All commands by name, including the internal ones."""
 _ONE_WORD: Final[dict[bytes, Command]] = {}
 _TWO_WORDS: Final[dict[bytes, dict[bytes, Command]]] = {}
+"""Commands such as OBJECT ENCODING, by their first word and then by their second word."""
 
 
 def register(declarations: Declarations) -> None:
@@ -88,7 +90,8 @@ def run(database: Database, args: list[bytes]) -> bytes:
 
 @lru_cache(1024)
 def handler_for(name: bytes, length: int, version: int) -> Run:
-    """What executes a command of `length` words that starts with `name`. Unlike `run`, it may raise CommandFailed."""
+    """The function that executes a command of `length` words that starts with `name`. Unlike `run`, that function may
+    raise CommandFailed."""
     command = _ONE_WORD.get(name)
     if command is not None and command.since <= version and command.takes(length - 1):
         return command.handler
@@ -121,7 +124,7 @@ def _version_needed(args: list[bytes], depth_left: int) -> tuple[int, str]:
         return 1, ""
     needed = [(command.version_for(args), command.name)]
     if command.wraps is not None and command.takes(len(args) - 1):
-        if not depth_left:  # Searching on would take quadratic time.
+        if not depth_left:  # Searching deeper would take quadratic time.
             return newest_version(), command.name
         needed += (_version_needed(inner, depth_left - 1) for inner in command.wraps(args))
     return max(needed, key=itemgetter(0))

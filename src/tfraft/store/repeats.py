@@ -1,6 +1,6 @@
 """Finds commands that repeat a stream, an entry or the option GET so often that their reply could exhaust the memory.
 
-They are refused in queries, in scripts, and before they enter the log. Their handlers cannot do that: sessions store
+They are refused in queries, in scripts, and before they enter the log. The handlers cannot refuse them: sessions store
 replies, so an entry must have the same reply on servers of every release.
 """
 
@@ -12,7 +12,9 @@ from tfraft.store.command import Command
 from tfraft.store.types.stream_ids import parse_id
 
 MAX_REPEATS: Final = 10
+"""How often a command may name the same stream or entry ID."""
 MAX_PATTERNS: Final = 100
+"""How many GET options a SORT may have."""
 FEW_WORDS: Final = 15
 """A command with no more words than this never repeats too often."""
 REASON: Final = b"ERR a command may repeat a stream or an ID %d times, and GET %d times" % (MAX_REPEATS, MAX_PATTERNS)

@@ -97,19 +97,19 @@ def strings(values: Sequence[bytes | None]) -> bytes:
         return TOO_LARGE
     if size_bytes < LARGE_BYTES:
         return array([NIL if value is None else bulk(value) for value in values])
-    parts = [b"*%d\r\n" % len(values)]  # Copies each value only once: 64 MiB would take 0.2 s.
+    parts = [b"*%d\r\n" % len(values)]  # Copy each value only once, unlike `bulk` and `array`.
     for value in values:
         parts += (NIL,) if value is None else (b"$%d\r\n" % len(value), value, b"\r\n")
     return b"".join(parts)
 
 
 def together(answers: Iterable[bytes]) -> bytes:
-    """An array of replies. Those that would exceed the size limit are replaced with an error."""
+    """An array of replies. Replies that would exceed `MAX_TOGETHER_BYTES` are replaced with an error."""
     members: list[bytes] = []
-    left = MAX_TOGETHER_BYTES
+    remaining_bytes = MAX_TOGETHER_BYTES
     for answer in answers:
-        members.append(answer if len(answer) <= left else TOO_LARGE)
-        left -= len(members[-1])
+        members.append(answer if len(answer) <= remaining_bytes else TOO_LARGE)
+        remaining_bytes -= len(members[-1])
     return array(members)
 
 
@@ -145,17 +145,18 @@ def wrong_arity(name: str) -> bytes:
 
 
 def with_lines(reply: bytes, change: Callable[[bytes], bytes]) -> bytes:
-    """The reply with the result of `change` in place of each line that does not belong to a string."""
+    """The reply with `change` applied to each line, except for the headers and contents of bulk and verbatim
+    strings."""
     parts = []
-    at = 0
-    while at < len(reply):
-        end = reply.index(b"\n", at) + 1
-        if reply[at] in b"$=":
-            end += int(reply[at + 1 : end]) + 2
-            parts.append(reply[at:end])
+    offset = 0
+    while offset < len(reply):
+        end = reply.index(b"\n", offset) + 1
+        if reply[offset] in b"$=":
+            end += int(reply[offset + 1 : end]) + 2
+            parts.append(reply[offset:end])
         else:
-            parts.append(change(reply[at:end]))
-        at = end
+            parts.append(change(reply[offset:end]))
+        offset = end
     return b"".join(parts)
 
 

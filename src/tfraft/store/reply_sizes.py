@@ -1,8 +1,9 @@
-"""Bounds the reply to a command before it is executed.
+"""Computes an upper bound for the size of a reply, before the command is executed.
 
-The replies to a TF.EACH and to a transaction have a limit, beyond which they are replaced by errors. That would lose
-what a pop has removed. The store cannot prevent it, since an entry must have the same reply in every release. So such
-entries are not created: see `resp/gateway/write_batcher.py` and `node/service/large_transactions.py`.
+The replies within a batch (TF.EACH) or a transaction have a total size limit. Replies beyond it are replaced by errors,
+which would lose the items that a pop has removed. The store cannot prevent that, since an entry must have the same
+reply in every release. So such entries are not created: see `resp/gateway/write_batcher.py` and
+`node/service/large_transactions.py`.
 """
 
 from collections.abc import Callable, Iterator
@@ -20,11 +21,14 @@ from tfraft.store.transactions import commands_in
 from tfraft.store.types.values import Value
 
 ANY_NUMBER: Final = 1 << 30
+"""Stands for a count or a size that has no known bound."""
 IN_TRANSACTION: Final = 8
-"""This many of the longest values exceed `replies.MAX_TOGETHER_BYTES`."""
+"""Counting stops at this many values in a transaction: at maximum size, they exceed `replies.MAX_TOGETHER_BYTES`."""
 _MEASURED_MEMBERS: Final = 128
-_GET: Final = codec.encode([b"GET", b""])[:6]
-_PLAIN_SET: Final = codec.encode([b"SET", b"", b""])[:6]
+"""Values with more members are not measured, and count as `ANY_NUMBER`."""
+# The first six bytes of an encoded command give its number of words and a three-letter name.
+_GET_PREFIX: Final = codec.encode([b"GET", b""])[:6]
+_PLAIN_SET_PREFIX: Final = codec.encode([b"SET", b"", b""])[:6]
 
 
 def _one(args: list[bytes]) -> int:
@@ -46,7 +50,7 @@ def _with_get(args: list[bytes]) -> int:
 
 
 def _entries_of_one_stream(args: list[bytes]) -> int:
-    """An entry may have the size of two values."""
+    """The bound for XREADGROUP. Each entry counts twice, as it may have the size of two values."""
     words = [word.upper() for word in args[4:]]
     if words[0] != b"COUNT" or b"COUNT" in words[1:] or b"STREAMS" in words[:-3]:
         return ANY_NUMBER
@@ -92,9 +96,9 @@ def values_returned(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> 
 
 def values_in_reply_to(command: bytes, depth_left: int = registry.MAX_DEPTH) -> int:
     """Like `values_returned`, for an encoded command."""
-    if command.startswith(_GET):
+    if command.startswith(_GET_PREFIX):
         return 1
-    if command.startswith(_PLAIN_SET):
+    if command.startswith(_PLAIN_SET_PREFIX):
         return 0
     name_length = int.from_bytes(command[2:3])
     encoded_name = command[1 : 3 + name_length]
@@ -107,8 +111,8 @@ def values_in_reply_to(command: bytes, depth_left: int = registry.MAX_DEPTH) -> 
 
 
 def _counter_of(command: Command) -> Callable[[list[bytes]], int] | None:
-    has_none = command.writes or command.needs_draft or "fast" in command.flags
-    return COUNTERS.get(command.name.removeprefix("TF."), None if has_none else _any_number)
+    returns_no_values = command.writes or command.needs_draft or "fast" in command.flags
+    return COUNTERS.get(command.name.removeprefix("TF."), None if returns_no_values else _any_number)
 
 
 @cache
@@ -120,7 +124,7 @@ def _names_without_values() -> set[bytes]:
 def sizes_of_keys(database: Database, transaction: bytes) -> Iterator[int]:
     """The size of each value that an encoded transaction may return or move; `ANY_NUMBER` if it is unknown."""
     for part in commands_in(codec.decode(transaction)):
-        if part.startswith(_PLAIN_SET):
+        if part.startswith(_PLAIN_SET_PREFIX):
             continue
         try:
             args = codec.decode(part)

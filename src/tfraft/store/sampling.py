@@ -34,7 +34,8 @@ def parse_sample(words: list[bytes], option: bytes = b"") -> int:
 
 
 def index_of(database: Database, names: Collection[bytes]) -> MemberIndex | None:
-    """The index of a large hash or set. Before cluster version 4, choices and scans followed the order of its dict."""
+    """The index of a large hash or set. Before cluster version 4, random choices and scans followed the order of the
+    dict, so the result is then None."""
     if isinstance(names, NamedMembers) and database.shared.version >= INDEXED_SAMPLING_SINCE:
         return names.indexed()
     return None
@@ -59,17 +60,17 @@ def several_of(database: Database, names: Collection[bytes], count: int) -> list
     """`count` different names, or all of them if there are fewer."""
     if count >= len(names):
         return list(names)
-    return _names_at(database, names, distinct_places(database, len(names), count))
+    return _names_at(database, names, distinct_ranks(database, len(names), count))
 
 
-def distinct_places(database: Database, size: int, count: int) -> list[int]:
+def distinct_ranks(database: Database, size: int, count: int) -> list[int]:
     """`count` different numbers below `size`, in ascending order."""
-    places: set[int] = set()
+    ranks: set[int] = set()
     for last in range(size - count, size):
-        # Floyd's sampling: one random number per place, and all combinations have the same probability.
-        place = database.chance(last + 1)
-        places.add(last if place in places else place)
-    return sorted(places)
+        # Floyd's sampling: one random number per result, and all combinations have the same probability.
+        rank = database.chance(last + 1)
+        ranks.add(last if rank in ranks else rank)
+    return sorted(ranks)
 
 
 def repeatedly_of(database: Database, names: Collection[bytes], count: int) -> list[bytes]:
@@ -78,7 +79,8 @@ def repeatedly_of(database: Database, names: Collection[bytes], count: int) -> l
 
 
 def sample_of(database: Database, names: Collection[bytes], count: int, size_of: Callable[[bytes], int]) -> list[bytes]:
-    """`count` different names or, if it is negative, names with repetition. `size_of` returns that of a member."""
+    """`count` different names or, if it is negative, names with repetition. `size_of` returns the size of a member in
+    bytes."""
     if count >= 0:
         return several_of(database, names, count)
     if names and -count > MAX_REPEATED:

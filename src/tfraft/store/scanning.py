@@ -26,11 +26,11 @@ from tfraft.store.types.score_table import ScoreTable
 SMALL: Final = 128
 """Up to this many members are returned at once. Redis does the same for values in a compact encoding."""
 _MAX_CALLS: Final = 64
-"""Maximum number of calls for a scan without an index. Each checks all members, at 0.1 µs each, and so returns at least
-about 1/64 of them, even if COUNT is lower."""
+"""Maximum number of calls for a scan without an index. Each call checks all members, at 0.1 µs per member, so it
+returns at least about 1/64 of them, even if COUNT is lower."""
 _CHECKSUMS: Final = 1 << 32
 _CURSORS: Final = 1 << 64
-_USUAL_COUNT: Final = 10
+_DEFAULT_COUNT: Final = 10
 # The syntax of C's strtoul, except leading spaces, which Redis rejects. Redis ignores what follows a zero byte.
 _CURSOR: Final = re.compile(rb"(?P<sign>[+-]?)(?=[0-9])0*+(?P<digits>(?:[1-9][0-9]{0,19})?)")
 
@@ -42,7 +42,7 @@ Members = Mapping[bytes, object]
 class ScanOptions:
     """The approximate number of names to examine, and the pattern and type of those to return."""
 
-    count: int = _USUAL_COUNT
+    count: int = _DEFAULT_COUNT
     glob: Glob | None = None
     type_name: bytes | None = None
     only_names: bool = False
@@ -68,7 +68,7 @@ def parse_cursor(database: Database, text: bytes) -> int:
 
 def parse_scan_options(words: list[bytes], takes_type: bool = False, takes_novalues: bool = False) -> ScanOptions:
     """The options MATCH, COUNT and, if allowed, TYPE and NOVALUES. If one is repeated, its last value counts."""
-    count = _USUAL_COUNT
+    count = _DEFAULT_COUNT
     pattern: bytes | None = None
     type_name: bytes | None = None
     only_names = False
@@ -105,8 +105,8 @@ def scan_members(
     """The part of `members` at `cursor`, and the cursor for the next call, 0 at the end.
 
     `words_of` returns the reply for the names that were found, by default only the names. `takes_novalues` allows the
-    option NOVALUES, with which it is not called."""
-    # As in Redis, the options are not parsed without members.
+    option NOVALUES, which bypasses `words_of`."""
+    # As in Redis, the options are not even parsed if the value is empty.
     options = parse_scan_options(args[3:], takes_novalues=takes_novalues) if members else ScanOptions()
     if isinstance(members, ScoreTable):
         next_cursor, names = _next_indexed_part(members, cursor, options.count)

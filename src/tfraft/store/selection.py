@@ -1,6 +1,6 @@
 """How commands refer to one of several databases.
 
-Clients choose a database with SELECT. Their server sends commands for another database than the first one as
+Clients choose a database with SELECT. Their server sends commands for any database other than 0 as
 
     TF.IN <number> <command> [argument …]
 
@@ -37,7 +37,8 @@ def in_database(number: int, args: list[bytes]) -> list[bytes]:
 
 
 def selected(database: Database, args: list[bytes]) -> tuple[Database, list[bytes]]:
-    """The database and the command that `args` refers to, if it is a valid TF.IN; otherwise both as given."""
+    """The database and the command that `args` refers to, if it is a valid TF.IN; otherwise `database` and `args`
+    unchanged."""
     if args[0] != IN or len(args) < 3 or args[2].upper() in NOT_INSIDE:
         return database, args
     try:

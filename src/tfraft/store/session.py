@@ -26,7 +26,7 @@ class OutcomeKind(IntEnum):
 
 
 RAISED: Final = "the state machine raised "
-"""The prefix of the reason for FAILED. Snapshots store this kind as REFUSED, which all versions can read."""
+"""The prefix of the reason for FAILED. Snapshots store FAILED as REFUSED, which all versions can read."""
 
 
 @record
@@ -43,10 +43,11 @@ SessionRow = tuple[int, int, int, int, list[tuple[int, OutcomeKind, bytes, str]]
 
 
 class Session:
-    """The session of one client. It stores the outcomes from `lowest_unanswered` on. Times are log time."""
+    """The session of one client. It stores the outcomes from `lowest_unanswered` on. Times are log time (see
+    `sessions.py`)."""
 
     __slots__ = (
-        "_highest",
+        "_highest_executed",
         "_outcomes",
         "_stored_bytes",
         "generation",
@@ -59,8 +60,11 @@ class Session:
         self.timeout_ms = timeout_ms
         self.last_used_ms = last_used_ms
         self.lowest_unanswered = 0
-        self._highest = 0
+        """The client has received the responses to all requests below this sequence number."""
+        self._highest_executed = 0
+        """The highest sequence number that has been executed."""
         self.generation = generation
+        """The value of `Sessions._generation` when this object was created, for copy-on-write."""
         self._outcomes: dict[int, Outcome] = {}
         self._stored_bytes = 0
 
@@ -68,7 +72,7 @@ class Session:
         """A copy that can be changed independently."""
         copy = Session(self.timeout_ms, self.last_used_ms, generation)
         copy.lowest_unanswered = self.lowest_unanswered
-        copy._highest = self._highest
+        copy._highest_executed = self._highest_executed
         copy._outcomes = self._outcomes.copy()
         copy._stored_bytes = self._stored_bytes
         return copy
@@ -95,12 +99,12 @@ class Session:
 
     def is_past(self, sequence_num: int) -> bool:
         """Whether a request with a higher number has been executed. Valid only from `lowest_unanswered` on."""
-        return self._highest > sequence_num
+        return self._highest_executed > sequence_num
 
     def store(self, sequence_num: int, outcome: Outcome) -> None:
         """Store the outcome of a request, for when it is repeated."""
         self._outcomes[sequence_num] = outcome
-        self._highest = max(self._highest, sequence_num)
+        self._highest_executed = max(self._highest_executed, sequence_num)
         self._stored_bytes += _size(outcome)
 
     def forget_below(self, lowest_unanswered: int) -> None:

@@ -9,7 +9,8 @@ The sessions are part of the replicated state, so they depend only on the log. L
 entry applied so far; no replica reads its own clock.
 
 Start reading at `Sessions.apply`, which gets each committed command. `_apply_in_session` detects repeated requests, and
-`_execute` calls the state machine. The protocols at the end of this file describe its optional abilities.
+`_execute` calls the state machine. The protocols at the end of this file describe the optional methods of a state
+machine.
 
 The cluster version is kept here, too (see `node/service/cluster_version.py`). It comes first in a snapshot, so that a
 server that does not support it refuses the snapshot before it reads anything else.
@@ -37,8 +38,9 @@ _FORMAT_WITHOUT_VERSION: Final = 1
 
 _HEAD = msgspec.msgpack.Decoder(int | tuple[int, int])
 _ROWS = msgspec.msgpack.Decoder(list[SessionRow] | int)
+"""Decodes a frame of a snapshot: a list of rows or, at the end, their total number."""
 _ENCODER = msgspec.msgpack.Encoder()
-_SHOWN_CHARACTERS: Final = 1000  # Maximum length of an error message.
+_MAX_ERROR_CHARACTERS: Final = 1000  # Maximum length of an error message.
 
 FATAL: Final = (MemoryError, PackageMissing, KeyboardInterrupt, SystemExit)
 """Exceptions that may occur on one server but not on the others. If the state machine raises one, the server stops."""
@@ -63,8 +65,8 @@ class Machine(Protocol):
 class Sessions:
     """Wraps a state machine, and adds client sessions. `apply` and `register` accept any bytes and never raise.
 
-    Both first advance log time to the timestamp of the entry. If too many keys expire for one step, they return None.
-    Call them again with the same entry, before anything else uses the state machine."""
+    Both first advance log time to the timestamp of the entry. If more keys expire than one step can remove, they return
+    None. Call the method again with the same entry, before anything else uses the state machine."""
 
     __slots__ = (
         "_advance_machine",
@@ -126,7 +128,7 @@ class Sessions:
             self._machine_with_versions.version = version or LAST_UNLOGGED_VERSION
 
     def check_version(self, version: int) -> None:
-        """Raise ForeignData if the state machine has versions, but not this one."""
+        """Raise ForeignData if the state machine has versions, but does not support `version`."""
         if 0 < self.newest_version < version:
             raise ForeignData(
                 f"the cluster has version {version}, but this server supports only up to {self.newest_version}: "
@@ -258,7 +260,8 @@ class Sessions:
         self.is_advancing = False
 
     def fingerprint(self) -> Generator[None, None, str | None]:
-        """Compute a checksum of the sessions and the state, in small steps. It shows the moment of the first step.
+        """Compute a checksum of the sessions and the state, in small steps. The checksum describes the state at the
+        first step.
 
         The result is None if the state machine has no fingerprint, or if a snapshot is in progress."""
         if not isinstance(self._machine, HasFingerprint):
@@ -464,6 +467,6 @@ def as_bytes(result: object, machine: object, method: str) -> bytes:
 def text_of(error: BaseException) -> str:
     """A short description of any exception, in valid UTF-8, so that it can be stored in a snapshot."""
     try:
-        return repr(error)[:_SHOWN_CHARACTERS].encode(errors="backslashreplace").decode()
+        return repr(error)[:_MAX_ERROR_CHARACTERS].encode(errors="backslashreplace").decode()
     except Exception:
         return type(error).__name__

@@ -53,7 +53,7 @@ from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SER
 _ASK_FOR_IDLE_TIME: Final = [
     name for name, command in COMMANDS.items() if command.group == "stream" and "uses_time" in command.flags
 ]
-# Decoding every query would take longer. The name can follow that of an internal command.
+# Searching the bytes is faster than decoding every query. The first 24 bytes may belong to a wrapper such as TF.IN.
 _may_ask_for_idle_time: Final = re.compile(
     rb".{0,24}(?:%b)" % b"|".join(name.split()[0] for name in _ASK_FOR_IDLE_TIME), re.DOTALL | re.IGNORECASE
 ).match
@@ -79,7 +79,8 @@ class Store:
         self._shared.script_clock = script_clock or self._shared.script_clock
         self._shared.version = self.newest_version
         self.query_script: Callable[[bytes, int], bytes | None] | None = None
-        """Replaces `query_at` for queries with scripts, since cluster version 3. Their time limit needs a clock."""
+        """Answers queries that contain scripts, since cluster version 3. The node sets it: the time limit of a script
+        needs a clock."""
 
     @property
     def newest_version(self) -> int:
@@ -89,7 +90,8 @@ class Store:
     @property
     def version(self) -> int:
         """The cluster version that determines the behaviour. `Sessions` sets it from the log, and keeps it in
-        snapshots; without them, it is the newest. Until it is set, the store runs its own scripts (`own_scripts`)."""
+        snapshots; without `Sessions`, it is the newest version. Until it is set, the store runs its own scripts
+        (`store/own_scripts.py`)."""
         return self._shared.version
 
     @version.setter
@@ -181,7 +183,8 @@ class Store:
 
     def query_locally(self, query: bytes, now_ms: int) -> bytes:
         """Like `query`, for a server that cannot advance log time. Times to live and idle times are those at `now_ms`,
-        or just before the next deadline: only the log lets anything expire. Scripts see log time."""
+        or just before the next deadline if that is earlier, because only a log entry may expire a key. Scripts see log
+        time."""
         if self.needs_time(query, now_ms) and not has_script(codec.decode(query)):
             deadline_ms = self.next_deadline_ms()
             until_ms = now_ms if deadline_ms is None else min(now_ms, deadline_ms - 1)
@@ -192,7 +195,7 @@ class Store:
     def query_ahead(self, query: bytes, now_ms: int) -> bytes | None:
         """The reply to `query` as of `now_ms`, which is after log time, without removing any keys.
 
-        None if so many have expired that it would take long. A later entry may contradict the reply."""
+        None if so many keys have expired that it would take long. A later entry may contradict the reply."""
         draft = copy(self)
         draft._shared = draft_of(self._shared, now_ms)
         reply = None if draft.advance_some(now_ms) else draft.query(query)
@@ -200,8 +203,9 @@ class Store:
         return reply
 
     def draft(self, time_ms: int) -> Self:
-        """A store with the same state at log time `time_ms`, or the current one if that is later. Changes to it do not
-        affect this one. It is valid until this one changes, and nothing may expire later (see `draft`)."""
+        """A store with the same state at log time `time_ms`, or the current one if that is later. Changes to the draft
+        do not affect this store. The draft is valid until this store changes, and its log time must not advance past
+        another deadline (see `draft.py`)."""
         draft = copy(self)
         time_ms = max(time_ms, self._shared.first.time_ms)
         draft._shared = draft_of(self._shared, time_ms)
@@ -270,7 +274,7 @@ class Store:
     def observe(self, on_change: OnChange | None) -> None:
         """Call `on_change` with each key that changes in any database, or with None if any key may have changed.
 
-        It is called while a command is executed, and must not use the store. With None, there are no more calls."""
+        It is called while a command is executed, and must not use the store. `observe(None)` stops the calls."""
         self.feed.observe(on_change)
 
     @property
@@ -298,7 +302,8 @@ class Store:
 
     @property
     def wait_listener(self) -> WaitListener:
-        """For the server of clients that wait for members of keys. The same object for the life of the store."""
+        """The callbacks that notify this server about its blocked clients. The same object for the life of the
+        store."""
         return self._shared.wait_listener
 
     @property
@@ -308,7 +313,8 @@ class Store:
 
     @property
     def waiting_tickets(self) -> Collection[bytes]:
-        """The tickets of the waiters of all servers."""
+        """The tickets of the blocked clients of all servers. A ticket identifies a blocked command
+        (`commands/serving.py`)."""
         return self._shared.waiters.by_ticket
 
     @property
@@ -317,7 +323,8 @@ class Store:
         return self._shared.deliveries.by_ticket.keys()
 
     def is_claimed(self, ticket: bytes) -> bool:
-        """Whether the client of one of the `served_tickets` may have its reply, so that only it can give that back."""
+        """Whether the reply for one of the `served_tickets` is claimed: its client may have it, so only TF.RETURN puts
+        its items back (see `commands/serving.py`)."""
         return self._shared.deliveries.by_ticket[ticket].is_claimed
 
     def reply_for(self, ticket: bytes, attempt: bytes) -> bytes | None:
@@ -353,8 +360,8 @@ class Store:
         return False
 
     def next_deadline_ms(self) -> int | None:
-        """When the next key or field expires, or what was taken for a client is put back, in milliseconds since 1970;
-        None if nothing will."""
+        """The earliest time at which a key or a field expires, or unconfirmed items are put back, in milliseconds since
+        1970; None if there is no such time."""
         shared = self._shared
         databases = shared.databases
         taken = shared.old_taken
@@ -457,7 +464,7 @@ class Store:
     def fingerprint(self, fingerprint: Fingerprint) -> Iterator[None]:
         """Add the state as of the first step to `fingerprint`, in steps. Commands may be applied between the steps.
 
-        Snapshots take precedence: raises SnapshotGivenUp if one is in progress, or starts before the end."""
+        Snapshots take precedence: raises SnapshotGivenUp if a snapshot is in progress, or starts before the end."""
         shared = self._shared
         if any(database.is_in_use for database in shared.databases.values()):
             raise SnapshotGivenUp("a snapshot is in progress")

@@ -4,9 +4,9 @@
     TF.EACH command …                                              commands of several clients, combined for speed
 
 These commands are sent by servers on behalf of clients. The commands in them are encoded by `codec`. A transaction
-replies with an array of all replies, including errors. If the version of a watched key differs from the one returned by
-TF.VERSIONS, it executes nothing and replies with nil. The reply to TF.EACH is not in RESP; use `replies_in` to split
-it.
+replies with an array of all replies, including errors. If the version of a watched key differs from the version that
+TF.VERSIONS returned, the transaction executes nothing and replies with nil. The reply to TF.EACH is not in RESP; use
+`replies_in` to split it.
 """
 
 from collections.abc import Iterable
@@ -23,7 +23,7 @@ LEFT_OUT: Final = b"-BUSY too much is read at a time\r\n"
 DISCARDED: Final = b"EXECABORT Transaction discarded because of: its replies would exceed 64 MiB"
 _CUT_OFF: Final = b"BUSY it was not executed, because the scripts before it have filled the log entry"
 _NAME_WITHIN = 16
-"""The name of a command is within its first bytes. The rest may have megabytes."""
+"""The name of a command is within this many bytes of its start. Searching further could mean searching megabytes."""
 
 
 def transaction(watched: Iterable[tuple[bytes, int | bytes]], commands: list[bytes]) -> list[bytes]:
@@ -38,7 +38,8 @@ def transaction(watched: Iterable[tuple[bytes, int | bytes]], commands: list[byt
 
 
 def may_have_transaction(command: bytes) -> bool:
-    """False for most encoded commands that neither are nor combine a TF.EXEC. The leader calls this for every write."""
+    """A fast filter, which the leader calls for every write. True for every TF.EXEC, also within a TF.EACH, and for few
+    other commands."""
     return command.find(b"TF.E", 0, _NAME_WITHIN) >= 0 and command.find(EXEC) >= 0
 
 
@@ -67,20 +68,20 @@ def together(commands: list[bytes]) -> bytes:
 
 
 def replies_in(reply: bytes) -> list[bytes]:
-    """The reply to each command of `together`, given the reply to it. Raises CommandError if that is an error."""
+    """Split the reply to a TF.EACH into the replies to its commands. Raises CommandError if `reply` is an error."""
     return codec.decode(reply)
 
 
 def is_marked_command(parts: list[bytes]) -> bool:
-    """Whether the parts of a TF.EACH are a lone command with its TF.CLIENT."""
+    """Whether the parts of a TF.EACH are a single command, preceded by the TF.CLIENT that names its client."""
     return len(parts) == 2 and b"TF.CLIENT" in parts[0][:12]
 
 
 def cut_short(parts: list[bytes], count: int, reply_bytes: int) -> bytes:
     """A TF.EACH that executes only the first `count` of `parts`, and whose reply has at least `reply_bytes`.
 
-    Each other part gets an error, and adds one more reply at the end. So the number of replies shows where the cut is,
-    even if some are `LEFT_OUT`."""
+    Each remaining part is replaced by two commands that only return an error. So the number of replies shows where the
+    cut is, even if some replies are `LEFT_OUT`."""
     cut_count = len(parts) - count
     refusal = codec.encode([b"TF.REFUSE", _CUT_OFF])
     padding = codec.encode([b"TF.REFUSE", bytes(reply_bytes)])

@@ -1,8 +1,9 @@
-"""What a watch gets from the change feed: the changes of the matching keys in the first database, after a revision.
+"""Answers watches: finds the changes of matching keys in database 0 after a revision (see `state/changes.py`).
 
 The changes of one command, transaction or script form a group, which has only the last change of each key. A client
-that is too far behind reads the current contents in pages. Each page comes with the changes since the one before, so
-that together they are the state at the revision of the last page. `node/service/watches.py` describes the request.
+that is too far behind reads the current contents in pages. Each page comes with the changes since the previous page, so
+that all pages together give the state at the revision of the last page. `node/service/watches.py` describes the
+request.
 """
 
 import re
@@ -24,9 +25,10 @@ SEARCHED_AT_ONCE: Final = 5_000
 ANSWER_BYTES: Final = 1024 * 1024
 """An answer ends with the group that exceeds this size."""
 
-_LITERAL: Final = re.compile(rb"(?:[^*?[\\]|\\.)*", re.DOTALL)
+_LITERAL_PREFIX: Final = re.compile(rb"(?:[^*?[\\]|\\.)*", re.DOTALL)
 _ESCAPED: Final = re.compile(rb"\\(.)", re.DOTALL)
 _ONLY_DEADLINES: Final = (b"hexpire", b"hpersist")
+"""Events that change only the deadlines of fields. Watches do not report them."""
 # The positions of fields in a `ChangeRecord`, which is a plain tuple because each write creates one.
 _CHANGES: Final = 0
 _GROUP: Final = 1
@@ -47,7 +49,7 @@ class KeyPattern:
     @classmethod
     def of(cls, text: bytes) -> "KeyPattern":
         """Parse a pattern as KEYS does. Raises CommandFailed if it is too long."""
-        literal = _LITERAL.match(text, endpos=MAX_KEY_BYTES)
+        literal = _LITERAL_PREFIX.match(text, endpos=MAX_KEY_BYTES)
         assert literal is not None, "the literal part may be empty"
         prefix = _ESCAPED.sub(rb"\1", literal[0])
         rest = text[literal.end() :]
@@ -76,6 +78,7 @@ def changes_after(database: Database, pattern: KeyPattern, revision: int) -> Fou
     records = feed.after(revision, SEARCHED_AT_ONCE)
     end = feed.revision_at(records) if len(records) >= SEARCHED_AT_ONCE else database.revision
     keys = records.keys()
+    # Events of the whole database, such as a flush, have an empty key.
     wanted = {b"", *filter(pattern.matches, keys)}
     if wanted.isdisjoint(keys):
         return Found([], end)
@@ -144,10 +147,10 @@ def page_of_contents(database: Database, pattern: KeyPattern, start: int) -> tup
     rows: list[bytes] = []
     searched = 0
     size_bytes = 0
-    for place in database.places(start):
+    for bucket_index in database.bucket_indexes(start):
         if searched >= SEARCHED_AT_ONCE or size_bytes >= ANSWER_BYTES:
-            return replies.array(rows), place
-        keys = database.keys_at(place)
+            return replies.array(rows), bucket_index
+        keys = database.keys_at(bucket_index)
         searched += len(keys)
         for key in filter(pattern.matches, keys):
             rows.append(_current(database, key))

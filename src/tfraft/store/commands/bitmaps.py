@@ -26,7 +26,7 @@ _BAD_OFFSET: Final = b"ERR bit offset is not an integer or out of range"
 _OPERATIONS: Final = {b"AND": and_, b"OR": or_, b"XOR": xor}
 _NEW_OPERATIONS: Final = frozenset((b"DIFF", b"DIFF1", b"ANDOR", b"ONE"))
 """The operations of Redis 8.2."""
-_UNITS: Final = {b"BYTE": 8, b"BIT": 1}
+_BITS_PER_UNIT: Final = {b"BYTE": 8, b"BIT": 1}
 
 
 def _parse_offset(text: bytes, width: int = 1, unit: int = 1) -> int:
@@ -51,14 +51,14 @@ def setbit(database: Database, args: list[bytes]) -> bytes:
     if args[3] not in (b"0", b"1"):
         raise CommandFailed(b"ERR bit is not an integer or out of range")
     value = string_at(database, args[1]) or b""
-    place = offset // 8
-    mask = 0x80 >> offset % 8
-    changed = bytearray(value.ljust(place + 1, b"\0"))
-    before = bool(changed[place] & mask)
+    byte_index = offset // 8
+    mask = 0x80 >> (offset % 8)
+    changed = bytearray(value.ljust(byte_index + 1, b"\0"))
+    before = bool(changed[byte_index] & mask)
     if args[3] == b"1":
-        changed[place] |= mask
+        changed[byte_index] |= mask
     else:
-        changed[place] &= ~mask
+        changed[byte_index] &= ~mask
     if changed != value:
         database.put_back(args[1], bytes(changed), b"setbit")
     return replies.integer(before)
@@ -69,10 +69,10 @@ def getbit(database: Database, args: list[bytes]) -> bytes:
     """Return a bit of a string."""
     offset = _parse_offset(args[2])
     value = string_at(database, args[1]) or b""
-    place, bit = divmod(offset, 8)
-    if place >= len(value):
+    byte_index, bit = divmod(offset, 8)
+    if byte_index >= len(value):
         return replies.integer(0)
-    return replies.integer((value[place] >> (7 - bit)) & 1)
+    return replies.integer((value[byte_index] >> (7 - bit)) & 1)
 
 
 @command("BITCOUNT key [start end [BYTE | BIT]]", since=1, arity=-2, flags="readonly", example="seen")
@@ -86,7 +86,7 @@ def bitcount(database: Database, args: list[bytes]) -> bytes:
         raise BadSyntax
     if start is None or last is None:
         raise NotAnInteger
-    is_empty = last < start < 0  # Both would be moved to the first byte, and include it.
+    is_empty = last < start < 0  # Without this check, clamping could turn such a range into the first byte.
     if unit is None and not (is_old and is_empty):
         raise BadSyntax
     value = string_at(database, args[1])
@@ -131,7 +131,7 @@ def _parse_range(words: list[bytes]) -> tuple[int | None, int | None, int | None
     """Parse [start [end [BYTE | BIT]]]: two positions and the number of bits per unit. Invalid values are None."""
     start = parse_integer(words[0]) if words else 0
     last = parse_integer(words[1]) if len(words) > 1 else -1
-    unit = _UNITS.get(words[2].upper()) if len(words) > 2 else 8
+    unit = _BITS_PER_UNIT.get(words[2].upper()) if len(words) > 2 else 8
     return start, last, unit
 
 
@@ -194,7 +194,8 @@ def bitop(database: Database, args: list[bytes]) -> bytes:
 
 
 def _other_operands(values: list[bytes]) -> list[int]:
-    """The values as integers. Short ones come first, which is cheapest, and each occurs at most three times."""
+    """The values as integers. Short values come first, which makes combining them cheapest. Each value occurs at most
+    three times."""
     counts = Counter(values)
     operands = []
     for value in sorted(counts, key=len):
@@ -221,8 +222,8 @@ def _combine(operation: bytes, first: int, others: list[int]) -> int:
 # --- BITFIELD: integers of any width ---
 
 Overflow = Literal[b"WRAP", b"SAT", b"FAIL"]
-_ARGUMENTS: Final = {b"OVERFLOW": 1, b"GET": 2, b"SET": 3, b"INCRBY": 3}
-_MOST_BITS: Final = {b"i": 64, b"u": 63}
+_ARGUMENT_COUNTS: Final = {b"OVERFLOW": 1, b"GET": 2, b"SET": 3, b"INCRBY": 3}
+_MAX_WIDTHS: Final = {b"i": 64, b"u": 63}
 _OVERFLOWS: Final[dict[bytes, Overflow]] = {word: word for word in get_args(Overflow)}
 
 
@@ -252,14 +253,14 @@ class Field:
 
     def fitted(self, number: int, overflow: Overflow) -> int | None:
         """The value to write for `number`: adjusted if it does not fit, or None if the operation must fail."""
-        least = -(1 << (self.width - 1)) if self.is_signed else 0
-        most = least + self._mask
-        if least <= number <= most:
+        minimum = -(1 << (self.width - 1)) if self.is_signed else 0
+        maximum = minimum + self._mask
+        if minimum <= number <= maximum:
             return number
         if overflow == b"WRAP":
-            return ((number - least) & self._mask) + least
+            return ((number - minimum) & self._mask) + minimum
         if overflow == b"SAT":
-            return most if number > most else least
+            return maximum if number > maximum else minimum
         return None
 
     @property
@@ -349,27 +350,27 @@ def _parse_operations(args: list[bytes]) -> list[_Operation]:
     words = iter(args[2:])
     for word in words:
         name = word.upper()
-        arguments = list(islice(words, _ARGUMENTS.get(name, 0)))
+        arguments = list(islice(words, _ARGUMENT_COUNTS.get(name, 0)))
         match name, arguments:
             case b"OVERFLOW", [kind]:
                 if kind.upper() not in _OVERFLOWS:
                     raise CommandFailed(b"ERR Invalid OVERFLOW type specified")
                 overflow = _OVERFLOWS[kind.upper()]
-            case b"GET", [kind, place]:
-                operations.append(_Operation(b"GET", _field(kind, place)))
-            case ((b"SET" | b"INCRBY"), [kind, place, number]):
-                operations.append(_Operation(name, _field(kind, place), to_integer(number), overflow))
+            case b"GET", [kind, offset_text]:
+                operations.append(_Operation(b"GET", _field(kind, offset_text)))
+            case ((b"SET" | b"INCRBY"), [kind, offset_text, number]):
+                operations.append(_Operation(name, _field(kind, offset_text), to_integer(number), overflow))
             case _:
                 raise BadSyntax
     return operations
 
 
-def _field(kind: bytes, place: bytes) -> Field:
+def _field(kind: bytes, offset_text: bytes) -> Field:
     """The field for a type such as u8 and an offset. An offset with # is multiplied by the width."""
     width = parse_integer(kind[1:])
-    if width is None or not 1 <= width <= _MOST_BITS.get(kind[:1], 0):
+    if width is None or not 1 <= width <= _MAX_WIDTHS.get(kind[:1], 0):
         raise CommandFailed(
             b"ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is."
         )
-    offset = _parse_offset(place.removeprefix(b"#"), width, unit=width if place.startswith(b"#") else 1)
+    offset = _parse_offset(offset_text.removeprefix(b"#"), width, unit=width if offset_text.startswith(b"#") else 1)
     return Field(offset, width, is_signed=kind[:1] == b"i")

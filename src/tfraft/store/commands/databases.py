@@ -78,6 +78,7 @@ def swapdb(database: Database, args: list[bytes]) -> bytes:
 
 
 def _reads_inside(args: list[bytes]) -> bool:
+    """Whether a TF.IN changes nothing: its inner command only reads, or is not allowed."""
     return args[2].upper() in NOT_INSIDE or registry.is_read(args[2:])
 
 

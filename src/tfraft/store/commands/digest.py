@@ -28,7 +28,7 @@ command = Declarations("key")
 MOST_MEMBERS: Final = 50_000
 """A digest of this many keys and members takes about 0.1 s, during which the server does nothing else."""
 
-_BYTES: Final = 20
+_SHA1_BYTES: Final = 20
 # The numbers of the types in Redis.
 _STRING: Final = (0).to_bytes(4, "big")
 _LIST: Final = (1).to_bytes(4, "big")
@@ -46,8 +46,8 @@ def tf_digest(database: Database, args: list[bytes]) -> bytes:
     if len(args) > 1:
         named = [(key, database.get(key)) for key in args[1:]]
         _check_size(sum(_size(value) for _, value in named))
-        return replies.array([_shown(_with_value(database, key, value, 0)) for key, value in named])
-    return _shown(_digest_of_all(database.shared.in_order()))
+        return replies.array([_digest_reply(_with_value(database, key, value, 0)) for key, value in named])
+    return _digest_reply(_digest_of_all(database.shared.in_order()))
 
 
 def _digest_of_all(databases: list[tuple[int, Database]]) -> int:
@@ -125,8 +125,8 @@ def _hash(data: bytes) -> int:
 
 
 def _bytes_of(number: int) -> bytes:
-    return number.to_bytes(_BYTES, "big")
+    return number.to_bytes(_SHA1_BYTES, "big")
 
 
-def _shown(number: int) -> bytes:
+def _digest_reply(number: int) -> bytes:
     return replies.simple(b"%040x" % number)

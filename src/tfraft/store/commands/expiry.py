@@ -139,6 +139,7 @@ def pexpiretime(database: Database, args: list[bytes]) -> bytes:
 
 
 def _in_units(database: Database, key: bytes, from_ms: int, unit_ms: int) -> bytes:
+    """The reply of TTL and its relatives: the time from `from_ms` to the key's deadline, in units of `unit_ms`."""
     deadline_ms = database.deadline_of(key)
     if deadline_ms is None:
         return replies.integer(_NO_KEY if database.get(key) is None else _NO_DEADLINE)

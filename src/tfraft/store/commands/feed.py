@@ -1,9 +1,10 @@
 """The internal commands for client tracking and keyspace notifications, which read the change feed.
 
 A write is executed on every server, and a script only on the leader. So the server of a client cannot tell which
-changes are the client's own, nor which keys its script has read. If it needs that, it sends TF.CLIENT directly
-before the client's command, in the same TF.EACH. The leader then adds a TF.READ to the effects for each read.
-A command that may wait is executed later, so it has the name of such a client in its ticket.
+changes are the client's own, nor which keys its script has read. If the server needs this information, it sends
+TF.CLIENT directly before the client's command, in the same TF.EACH. The leader then adds a TF.READ to the effects for
+each read. A command that may wait is executed later, so the client's name is put into its ticket (see `serving.py`)
+instead.
 """
 
 from typing import Final
@@ -29,7 +30,8 @@ def name_next_client(database: Database, ticket: bytes) -> None:
 
 @command("TF.CLIENT name [READS]", since=FEED_SINCE, arity=-2, flags="write", keys=None)
 def tf_client(database: Database, args: list[bytes]) -> bytes:
-    """Name the client of the next command. The reply is empty, so that the joined replies are that of the command."""
+    """Name the client of the next command. The reply is empty, so that joining the replies gives only the reply to that
+    command."""
     feed = database.shared.feed
     feed.group_with_reads = feed.group + 1 if len(args) > 2 else -1
     database.note(args[1], NEXT_CLIENT)

@@ -1,12 +1,12 @@
 """The locks and elections of the Python client (`client/locking/contender.py`).
 
 A lock is a hash with one expiring field for each *contender*, which holds it or waits for it. The name of the field is
-chosen by the client. Its value is a *token* in 20 digits, followed by a value of the client's. The contender with the
+chosen by the client. Its value is a *token* in 20 digits, followed by data from the client. The contender with the
 lowest token owns the lock. HDEL releases it, or leaves the queue.
 
 Each token is higher than all earlier ones, so contenders become owners in the order in which they came, and never a
-second time. A transaction that is *fenced* by a token is executed only while that one owns the lock. Clocks decide
-when a lock ends, but only the order of the log decides whether a write comes before that.
+second time. A transaction that is *fenced* by a token is executed only while that token owns the lock. Clocks decide
+when a lock ends, but only the order of the log decides whether a write comes before the end.
 """
 
 from typing import Final
@@ -67,8 +67,10 @@ def check_fence(database: Database, key: bytes, fence: bytes) -> None:
 
 
 def next_token(database: Database) -> int:
-    """A token above all earlier ones. Neither part ever decreases, not even with FLUSHALL. The revision makes tokens
-    differ; the time keeps them growing when a backup is restored, which turns the revision back."""
+    """A token above all earlier tokens: the sum of log time in microseconds and the revision.
+
+    Neither part ever decreases, not even with FLUSHALL. The revision makes tokens differ. The time keeps them growing
+    when a backup is restored, which turns the revision back."""
     return 1000 * database.time_ms + database.revision + 1
 
 

@@ -1,7 +1,7 @@
 """FUNCTION and FCALL: named functions in Lua, which are loaded as libraries.
 
-The commands with the flag `runs_lua` are executed on a draft (see `scripting/functions.py`); on a node, not by their
-handlers.
+The commands with the flag `runs_lua` run Lua code. A node runs them on a draft (`store/draft.py`) and logs only their
+effects (see `scripting/functions.py`). Their handlers here run that code only in a store without a node.
 """
 
 from typing import Final

@@ -30,7 +30,7 @@ command = Declarations("geo")
 
 _UNITS_M: Final = {b"M": 1.0, b"KM": 1000.0, b"FT": 0.3048, b"MI": 1609.34}
 _ADD_OPTIONS: Final = frozenset((b"NX", b"XX", b"CH"))
-_SHOWN: Final = frozenset((b"WITHDIST", b"WITHHASH", b"WITHCOORD"))
+_WITH_OPTIONS: Final = frozenset((b"WITHDIST", b"WITHHASH", b"WITHCOORD"))
 _FROM_AND_BY: Final = frozenset((b"FROMMEMBER", b"FROMLONLAT", b"BYRADIUS", b"BYBOX"))
 _STORING: Final = frozenset((b"STORE", b"STOREDIST"))
 
@@ -227,6 +227,7 @@ def georadiusbymember_ro(database: Database, args: list[bytes]) -> bytes:
 
 
 def _around_position(database: Database, args: list[bytes], accepts: frozenset[bytes]) -> bytes:
+    """GEORADIUS and GEORADIUS_RO. `accepts` has the options for storing the result, if they are allowed."""
     search = _Search(sorted_set_at(database, args[1]), accepts)
     search.centre = _parse_position(args[2], args[3])
     search.set_radius(args[4], args[5])
@@ -264,7 +265,7 @@ class _Search:
         self.centre: Position | None = None
         self.area_around: Callable[[Position], Area] | None = None
         self.seen: set[bytes] = set()
-        """The options without a value, FROMMEMBER and so on."""
+        """The names of the options that were given: flags such as WITHDIST, and FROM… and BY…."""
         self.order = b""
         self.count = 0
         self.destination: bytes | None = None
@@ -272,13 +273,13 @@ class _Search:
 
     def run(self, database: Database, name: bytes, options: list[bytes]) -> bytes:
         """Search with the options of the command `name`, and return the reply, or store the result."""
-        place = 0
-        while place < len(options):
-            place += 1 + self._parse_option(options[place].upper(), options[place + 1 :])
+        index = 0
+        while index < len(options):
+            index += 1 + self._parse_option(options[index].upper(), options[index + 1 :])
         self._check(name)
         unit_m, found = self._find()
         if self.destination is None:
-            return replies.array([self._shown(hit, unit_m) for hit in found])
+            return replies.array([self._member_reply(hit, unit_m) for hit in found])
         if self.stores_distances:
             scores = {hit.member: hit.distance_m / unit_m for hit in found}
         else:
@@ -352,7 +353,7 @@ class _Search:
 
     def _check(self, name: bytes) -> None:
         """Fail if options are missing, or exclude each other."""
-        if self.destination is not None and self.seen & _SHOWN:
+        if self.destination is not None and self.seen & _WITH_OPTIONS:
             subject = b"GEOSEARCHSTORE" if self.is_new_form else b"STORE option in GEORADIUS"
             raise CommandFailed(b"ERR %b is not compatible with WITHDIST, WITHHASH and WITHCOORD options" % subject)
         if self.is_new_form and not self.seen & {b"FROMMEMBER", b"FROMLONLAT"}:
@@ -370,13 +371,13 @@ class _Search:
         is_any = b"ANY" in self.seen
         found: list[_Found] = []
         for first, end in score_ranges(area):
-            left = self.count - len(found) if is_any else None
-            found += islice(_members_in(self.value, area, first, end), left)
+            remaining = self.count - len(found) if is_any else None
+            found += islice(_members_in(self.value, area, first, end), remaining)
         if self.order or (self.count and not is_any):
             found.sort(key=lambda hit: hit.distance_m, reverse=self.order == b"DESC")
         return area.unit_m, found[: self.count or None]
 
-    def _shown(self, found: _Found, unit_m: float) -> bytes:
+    def _member_reply(self, found: _Found, unit_m: float) -> bytes:
         words = [replies.bulk(found.member)]
         if b"WITHDIST" in self.seen:
             words.append(_distance_reply(found.distance_m / unit_m))

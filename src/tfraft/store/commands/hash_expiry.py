@@ -23,6 +23,7 @@ command = Declarations("hash")
 MAX_DEADLINE_MS: Final = (1 << 46) - 1
 """The latest deadline of a field, in the year 4199, as in Redis."""
 
+# The numbers that these commands return for each field, as in Redis.
 _NO_FIELD: Final = -2
 _NO_DEADLINE: Final = -1
 _REFUSED: Final = 0
@@ -230,8 +231,8 @@ def _persist(fields: ExpiringHashValue, name: bytes) -> int:
 # --- HGETEX and HSETEX ---
 
 _ONE_EXPIRY: Final = b"ERR Only one of EX, PX, EXAT, PXAT or %b arguments can be specified"
-_OF_HGETEX: Final = dict.fromkeys((*TIME_OPTIONS, b"PERSIST"), _ONE_EXPIRY % b"PERSIST")
-_OF_HSETEX: Final = {
+_HGETEX_OPTIONS: Final = dict.fromkeys((*TIME_OPTIONS, b"PERSIST"), _ONE_EXPIRY % b"PERSIST")
+_HSETEX_OPTIONS: Final = {
     **dict.fromkeys((*TIME_OPTIONS, b"KEEPTTL"), _ONE_EXPIRY % b"KEEPTTL"),
     **dict.fromkeys((b"FNX", b"FXX"), b"ERR Only one of FXX or FNX arguments can be specified"),
 }
@@ -283,7 +284,7 @@ def _deadline_in(request: _Request, database: Database, args: list[bytes]) -> in
 def _changes_nothing(args: list[bytes]) -> bool:
     """Whether HGETEX is invalid, or has no options and is therefore the same as HMGET."""
     try:
-        return not _parse(args, _OF_HGETEX, words_per_field=1).options
+        return not _parse(args, _HGETEX_OPTIONS, words_per_field=1).options
     except CommandFailed:
         return True
 
@@ -301,7 +302,7 @@ def _changes_nothing(args: list[bytes]) -> bool:
 def hgetex(database: Database, args: list[bytes]) -> bytes:
     """Return the values of fields of a hash, and set or remove their time to live."""
     fields = hash_at(database, args[1])
-    request = _parse(args, _OF_HGETEX, words_per_field=1)
+    request = _parse(args, _HGETEX_OPTIONS, words_per_field=1)
     deadline_ms = _deadline_in(request, database, args)
     reply = replies.strings([fields.get(name) for name in request.words])
     names = [name for name in request.words if name in fields]
@@ -332,7 +333,7 @@ def hgetex(database: Database, args: list[bytes]) -> bytes:
 )
 def hsetex(database: Database, args: list[bytes]) -> bytes:
     """Set fields of a hash with a time to live. Returns 0 if a condition is not met, else 1."""
-    request = _parse(args, _OF_HSETEX, words_per_field=2)
+    request = _parse(args, _HSETEX_OPTIONS, words_per_field=2)
     deadline_ms = _deadline_in(request, database, args)
     names = request.words[::2]
     values = request.words[1::2]

@@ -1,4 +1,4 @@
-"""The commands for hashes. Those for the deadlines of fields are in `hash_expiry`."""
+"""The commands for hashes. The commands for the deadlines of fields are in `hash_expiry.py`."""
 
 from collections.abc import Collection, Iterable, Iterator
 from functools import partial
@@ -45,7 +45,7 @@ def colon_pairs(args: list[bytes]) -> list[bytes]:
     """Rewrite `HSET hash field:value …` as `HSET hash field value …`. Other commands are returned unchanged.
 
     The colon form is recognised if every argument has a colon. It is split at the first one, so that values can contain
-    colons. Raises CommandError, showing both forms, if an HSET has neither."""
+    colons. Raises CommandError, showing both forms, if an HSET has neither form."""
     if args[0].upper() != b"HSET":
         return args
     pairs = args[2:]
@@ -74,8 +74,8 @@ def hset(database: Database, args: list[bytes]) -> bytes:
     """Set fields of a hash, at the prompt also as field:value. Returns the number of new fields."""
     fields = hash_for_change(database, args[1], args[2::2])
     size_before = len(fields)
-    for place in range(2, len(args), 2):
-        fields[args[place]] = args[place + 1]
+    for position in range(2, len(args), 2):
+        fields[args[position]] = args[position + 1]
     database.put_back(args[1], fields, b"hset")
     return replies.integer(len(fields) - size_before)
 

@@ -146,7 +146,8 @@ def copy(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(0)
     if target is not database:
         database.shared.is_extended = True
-    # A shared string would not count against the memory limit, but be loaded from a snapshot once for each key.
+    # Really copy the bytes. A shared string would not count against the memory limit, although a snapshot loads it once
+    # for each key.
     copied = bytes(memoryview(value)) if isinstance(value, bytes) else value.copy()
     target.put_existing(destination, copied, database.deadline_of(source), b"copy_to")
     return replies.integer(1)
@@ -221,9 +222,9 @@ def _restore_expiring(database: Database, key: bytes, fields: ExpiringHashValue,
 def _parse_restore_options(words: list[bytes]) -> set[bytes]:
     """The options REPLACE and ABSTTL. IDLETIME and FREQ are only checked, since they are not stored."""
     options: set[bytes] = set()
-    place = 0
-    while place < len(words):
-        match words[place].upper(), words[place + 1 : place + 2]:
+    position = 0
+    while position < len(words):
+        match words[position].upper(), words[position + 1 : position + 2]:
             case (b"REPLACE" | b"ABSTTL") as option, _:
                 options.add(option)
             case (b"IDLETIME" | b"FREQ") as option, [text]:
@@ -236,10 +237,10 @@ def _parse_restore_options(words: list[bytes]) -> set[bytes]:
                 if option == b"FREQ" and not 0 <= number <= 255:
                     raise CommandFailed(b"ERR Invalid FREQ value, must be >= 0 and <= 255")
                 options.add(option)
-                place += 1
+                position += 1
             case _:
                 raise BadSyntax
-        place += 1
+        position += 1
     return options
 
 
@@ -276,10 +277,10 @@ def scan(database: Database, args: list[bytes]) -> bytes:
     options = parse_scan_options(args[2:], takes_type=True)
     seen: list[bytes] = []
     next_cursor = 0
-    for place in database.places(cursor):
-        seen += database.keys_at(place)
+    for bucket_index in database.bucket_indexes(cursor):
+        seen += database.keys_at(bucket_index)
         if len(seen) >= options.count:
-            next_cursor = (place + 1) % BUCKETS
+            next_cursor = (bucket_index + 1) % BUCKETS
             break
     found = [key for key in options.matching(seen) if _has_type(database, key, options)]
     return replies.array([replies.bulk(b"%d" % next_cursor), replies.bulks(found)])

@@ -2,8 +2,8 @@
 
 There may be several subsequences of maximum length, and the result must be the same as in Redis. Redis walks backwards
 through the textbook's table of lengths: where the bytes are equal, it takes them; otherwise it skips a byte of `a` if
-only that keeps the length, and a byte of `b` if not. This implementation stores each row of the table as an integer
-with one bit per byte of `b`, and computes the next row with four integer operations (Hyyrö, 2004).
+that is the only way to keep the length, and else a byte of `b`. This implementation stores each row of the table as an
+integer with one bit per byte of `b`, and computes the next row with four integer operations (Hyyrö, 2004).
 """
 
 from collections.abc import Iterator
@@ -135,12 +135,12 @@ def common_runs(a: bytes, b: bytes) -> Iterator[CommonRun]:
 
 
 def _stops(a: bytes, b: bytes) -> list[int]:
-    """For each byte of `a`, the positions in `b`, as bits, at which the way back does not just skip that byte.
+    """For each byte of `a`, the positions in `b`, as bits, at which the backward walk stops skipping bytes of `b`.
 
-    It stops where both bytes are equal, and where this byte of `b` adds to the length: as the bytes differ there,
+    The walk stops where both bytes are equal, and where this byte of `b` adds to the length: as the bytes differ there,
     skipping the byte of `a` keeps the length, and skipping the byte of `b` reduces it."""
     all_bits = (1 << len(b)) - 1
-    alike_at = {byte: _places_of(byte, b) for byte in dict.fromkeys(a)}
+    alike_at = {byte: _positions_of(byte, b) for byte in dict.fromkeys(a)}
     adds_nothing = all_bits
     stops = []
     for byte in a:
@@ -151,7 +151,7 @@ def _stops(a: bytes, b: bytes) -> list[int]:
     return stops
 
 
-def _places_of(byte: int, text: bytes) -> int:
+def _positions_of(byte: int, text: bytes) -> int:
     """The positions of `byte` in `text`, as bits. The lowest bit is the first position."""
     digits = text.translate(bytes(ord("1" if other == byte else "0") for other in range(256)))
     return int(digits[::-1] or b"0", 2)

@@ -1,4 +1,4 @@
-"""The commands for lists. Those that can wait, such as BLPOP, return nil if there are no items (see `serving.py`)."""
+"""The commands for lists. Blocking commands, such as BLPOP, return nil if there are no items (see `serving.py`)."""
 
 from functools import partial
 from itertools import chain, islice
@@ -27,8 +27,8 @@ from tfraft.store.types.list_value import ListValue
 
 command = Declarations("list")
 
-_SIDES: Final = {b"LEFT": True, b"RIGHT": False}
-_AFTER: Final = {b"BEFORE": 0, b"AFTER": 1}
+_IS_LEFT: Final = {b"LEFT": True, b"RIGHT": False}
+_INSERT_OFFSETS: Final = {b"BEFORE": 0, b"AFTER": 1}
 _FREED_AT_ONCE: Final = 5_000
 _LIST_OR_NONE: Final = (ListValue, type(None))
 
@@ -54,9 +54,9 @@ def _put_back(database: Database, key: bytes, value: ListValue, event: bytes) ->
 
 
 def _is_left(side: bytes) -> bool:
-    if side.upper() not in _SIDES:
+    if side.upper() not in _IS_LEFT:
         raise BadSyntax
-    return _SIDES[side.upper()]
+    return _IS_LEFT[side.upper()]
 
 
 # --- The ends ---
@@ -320,16 +320,17 @@ def ltrim(database: Database, args: list[bytes]) -> bytes:
 
 
 def _trim_unconfirmed(database: Database, key: bytes, start: int, stop: int, length: int) -> None:
-    """Forget the unconfirmed items that LTRIM would remove if they were still in the list (see `deliveries`)."""
+    """Forget the unconfirmed items that LTRIM would remove if they were still in the list (see
+    `store/state/deliveries.py`)."""
     deliveries = database.shared.deliveries
-    place = (database.number, key)
-    if place in deliveries.holders:
-        taken = [items for _, items in deliveries.items_at(place)]
+    database_key = (database.number, key)
+    if database_key in deliveries.holders:
+        taken = [items for _, items in deliveries.items_at(database_key)]
         left = [member for items in taken if items.from_start for member in items.members]
         right = [member for items in taken if not items.from_start for member in items.members]
         kept = range(*_limits(start, stop, len(left) + length + len(right)))
         indexed = chain(enumerate(left), enumerate(reversed(right), len(left) + length))
-        deliveries.forget_members(place, [item for index, item in indexed if index not in kept])
+        deliveries.forget_members(database_key, [item for index, item in indexed if index not in kept])
 
 
 def _limits(start: int, stop: int, length: int) -> tuple[int, int]:
@@ -361,7 +362,7 @@ def _delete(database: Database, value: ListValue, start: int, end: int) -> None:
 def linsert(database: Database, args: list[bytes]) -> bytes:
     """Insert an item before or after another one. Returns the new length, or -1 if there is no pivot."""
     _, key, where, pivot, item = args
-    after = _AFTER.get(where.upper())
+    after = _INSERT_OFFSETS.get(where.upper())
     if after is None:
         raise BadSyntax
     present = _list_at(database, key)
@@ -381,12 +382,12 @@ def lrem(database: Database, args: list[bytes]) -> bytes:
     _, key, number, item = args
     count = _to_count_from_either_end(database, number)
     value = _list_for_change(database, key)
-    most = abs(count) or MAX_INTEGER
-    removed = value.items.remove(item, most, from_end=count < 0)
+    max_count = abs(count) or MAX_INTEGER
+    removed = value.items.remove(item, max_count, from_end=count < 0)
     if removed:
         _put_back(database, key, value, b"lrem")
     if database.shared.deliveries.holders:
-        database.shared.deliveries.forget_members((database.number, key), {item: most - removed})
+        database.shared.deliveries.forget_members((database.number, key), {item: max_count - removed})
     return replies.integer(removed)
 
 

@@ -1,4 +1,8 @@
-"""The commands that call methods of replicated objects. Like scripts, they run on a draft (see `objects.py`)."""
+"""The commands that call methods of replicated objects. Like scripts, they run on a draft.
+
+For drafts, see `store/draft.py`; for replicated objects, the package `tfraft.objects`. The node executes these
+commands, so the handlers here only return an error.
+"""
 
 from tfraft.store.command import Declarations
 from tfraft.store.failures import CommandFailed

@@ -21,13 +21,14 @@ from tfraft.store.types.values import HashValue, SetValue, Value
 
 command = Declarations("key")
 
+# The limits up to which Redis uses its compact encodings (embstr, listpack and intset).
 _MAX_EMBEDDED_BYTES: Final = 44
-_MAX_LISTED: Final = 512
-_MAX_LISTED_BYTES: Final = 64
-_MAX_LISTED_IN_SET: Final = 128
+_MAX_COMPACT_MEMBERS: Final = 512
+_MAX_LISTPACK_MEMBER_BYTES: Final = 64
+_MAX_LISTPACK_SET_MEMBERS: Final = 128
 _MAX_LIST_BYTES: Final = 8 * 1024
 
-_USUAL_SAMPLES: Final = 5
+_DEFAULT_SAMPLES: Final = 5
 _KEY_BYTES: Final = 150
 _MEMBER_BYTES: Final = 120
 """Approximate memory per key or member, in addition to its bytes: two Python objects and a dict entry."""
@@ -40,14 +41,14 @@ def object_encoding(database: Database, args: list[bytes]) -> bytes:
     if value is None:
         return replies.NIL
     encoding = _encoding_of(value)
-    is_listed = encoding != b"intset" and _fits_listpack(value) and not redis70.applies(database)
-    return replies.bulk(b"listpack" if is_listed else encoding)
+    is_listpack = encoding != b"intset" and _fits_listpack(value) and not redis70.applies(database)
+    return replies.bulk(b"listpack" if is_listpack else encoding)
 
 
 def _fits_listpack(value: Value) -> bool:
     """Whether the value is a list or a set that is small enough for the compact encoding."""
     if isinstance(value, SetValue):
-        return len(value) <= _MAX_LISTED_IN_SET and max(map(len, value)) <= _MAX_LISTED_BYTES
+        return len(value) <= _MAX_LISTPACK_SET_MEMBERS and max(map(len, value)) <= _MAX_LISTPACK_MEMBER_BYTES
     # Each item takes at least two more bytes.
     if not isinstance(value, ListValue) or 2 * len(value) > _MAX_LIST_BYTES:
         return False
@@ -61,15 +62,15 @@ def _encoding_of(value: Value) -> bytes:
                 return b"int"
             return b"embstr" if len(value) <= _MAX_EMBEDDED_BYTES else b"raw"
         case HashValue():
-            is_small = len(value) <= _MAX_LISTED and all(
-                len(word) <= _MAX_LISTED_BYTES for field in value.items() for word in field
+            is_small = len(value) <= _MAX_COMPACT_MEMBERS and all(
+                len(word) <= _MAX_LISTPACK_MEMBER_BYTES for field in value.items() for word in field
             )
             if not is_small:
                 return b"hashtable"
             has_deadlines = isinstance(value, ExpiringHashValue) and len(value.deadlines) > 0
             return b"listpackex" if has_deadlines else b"listpack"
         case SetValue():
-            is_small = len(value) <= _MAX_LISTED and all(parse_integer(member) is not None for member in value)
+            is_small = len(value) <= _MAX_COMPACT_MEMBERS and all(parse_integer(member) is not None for member in value)
             return b"intset" if is_small else b"hashtable"
         case ChunkedValue():
             return value.encoding()
@@ -129,7 +130,7 @@ def object_help(database: Database, args: list[bytes]) -> bytes:
 )
 def memory_usage(database: Database, args: list[bytes]) -> bytes:
     """Return the approximate memory usage of a key and its value in bytes."""
-    samples = _USUAL_SAMPLES  # The number of members to examine; 0 means all.
+    samples = _DEFAULT_SAMPLES  # The number of members to examine; 0 means all.
     for _, text in option_pairs(args[3:], b"SAMPLES"):
         samples = to_integer(text)
         if samples < 0:
@@ -143,8 +144,8 @@ def value_bytes(value: Value, samples: int) -> int:
     if isinstance(value, bytes):
         return len(value)
     sizes = value.sizes() if isinstance(value, ChunkedValue) else map(_member_bytes, value.items())
-    looked_at = list(islice(sizes, samples or None))
-    return len(value) * (_MEMBER_BYTES + sum(looked_at) // max(len(looked_at), 1))
+    sampled_sizes = list(islice(sizes, samples or None))
+    return len(value) * (_MEMBER_BYTES + sum(sampled_sizes) // max(len(sampled_sizes), 1))
 
 
 def _member_bytes(member: tuple[bytes, bytes | None]) -> int:

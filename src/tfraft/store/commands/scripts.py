@@ -1,11 +1,14 @@
 """EVAL, EVALSHA and SCRIPT, and the internal commands that take their place in the log.
 
-The leader runs scripts on a draft, and logs their effects (see `scripting/effects.py`). So the handlers of the commands
-with the flag `runs_lua` serve only logs from before cluster version 3, and a store without a node.
+The leader runs a script on a draft, which is a temporary copy of the store, and logs only the script's writes (see
+`scripting/effects.py`). So the handlers of the commands with the flag `runs_lua` run in only two cases: when a log from
+before cluster version 3 is replayed, and when the store is used without a Raft node.
+
+`store/command.py` explains the arguments of `@command`. In short: `since` is a cluster version of tf-raft, a negative
+`arity` is a minimum, and `keys=None` means that the command may access any key.
 """
 
 from contextlib import suppress
-from typing import Final
 
 from tfraft.errors import CommandError
 from tfraft.store import replies
@@ -21,13 +24,15 @@ from tfraft.store.transactions import replies_in
 
 command = Declarations("script")
 
-_NOT_RESP: Final = b"\x80"
-"""Replies start with a lower byte, except that to a TF.EACH."""
+
+def _is_batch_reply(reply: bytes) -> bool:
+    """Whether this is the reply to a batch of commands (TF.EACH), which is in MessagePack instead of RESP."""
+    return reply[:1] >= b"\x80"  # A RESP reply starts with an ASCII character.
 
 
 def declared_keys(args: list[bytes]) -> list[bytes]:
     """The keys in a call of a script or a function."""
-    return counted_keys(args, 2)
+    return counted_keys(args, count_at=2)
 
 
 @command(
@@ -89,6 +94,7 @@ def evalsha_ro(database: Database, args: list[bytes]) -> bytes:
 
 
 def _run(database: Database, args: list[bytes]) -> bytes:
+    """Run a script from an old log entry, or a script of a store that is used without a node."""
     if database.shared.has_log:
         return run_logged_script(database, args)
     return run_own_script(database, args)
@@ -132,6 +138,7 @@ def script_flush(database: Database, args: list[bytes]) -> bytes:
 @command("SCRIPT KILL", since=2, arity=2, flags="noscript allow_busy", keys=None)
 def script_kill(database: Database, args: list[bytes]) -> bytes:
     """Return an error: a script that runs for too long is stopped anyway."""
+    # Scripts are stopped automatically at their time limit, so there is never a script to kill.
     raise CommandFailed(b"NOTBUSY No scripts in execution right now.")
 
 
@@ -171,22 +178,30 @@ def script_help(database: Database, args: list[bytes]) -> bytes:
 
 @command("TF.EVAL number", since=3, arity=2, flags="write", keys=None)
 def tf_eval(database: Database, args: list[bytes]) -> bytes:
-    """On a draft, run one of the scripts of the request. In the log, it stands for a script that was not executed."""
+    """Stand in for the script with this number in a request, while the leader tries the request on a draft.
+
+    If the script runs, the leader logs a TF.EFFECTS instead. If it does not, as after a failed WATCH, the TF.EVAL stays
+    in the logged request."""
     return database.shared.run_script(database, args[1]) or b"-ERR the script was not executed\r\n"
 
 
 @command("TF.EFFECTS sha1 reply checksum [command …]", since=3, arity=-4, flags="write", keys=None)
 def tf_effects(database: Database, args: list[bytes]) -> bytes:
     """Execute the writes of a script that the leader has run, and return its reply."""
-    if args[2] >= _NOT_RESP:  # It stands for a TF.EACH of calls (see `node/service/call_batch.py`).
+    reply = args[2]
+    if _is_batch_reply(reply):
+        # These are the effects of a batch of method calls (see `node/service/call_batch.py`). For the statistics, count
+        # each call; this TF.EFFECTS was already counted as one.
         with suppress(CommandError):
-            database.executed += len(replies_in(args[2])) - 1
+            database.executed += len(replies_in(reply)) - 1
     return apply_effects(database, args)
 
 
 @command("TF.KEEP sha1 [script USED|LOADED]", since=3, arity=-2, max_args=3, args_step=2, flags="write", keys=None)
 def tf_keep(database: Database, args: list[bytes]) -> bytes:
-    """Store a script, or make a stored one the most recently used."""
+    """Store a script, or make a stored one the most recently used.
+
+    LOADED marks a script from SCRIPT LOAD, which is never evicted. USED marks a script that EVAL has cached."""
     script = database.shared.scripts.get(args[1])
     if len(args) > 2:
         script = Script(text=args[2], is_loaded=args[3] == b"LOADED")

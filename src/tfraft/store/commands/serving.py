@@ -1,12 +1,14 @@
 """Serves the clients that wait for members of a key, as with BLPOP, in the log entry that adds the members.
 
-A server sends such a command in a TF.BLOCK. If it finds nothing, it becomes a *waiter* in the state. After each command
-of a client, which may be a whole transaction or script, `serve` executes the waiters of the keys that have changed, in
-order. So no later command can overtake them. The reply stays in the state as a *delivery*, where the server of the
-client finds it when it applies the entry. TF.DELIVERED confirms the delivery, and TF.RETURN puts its items back.
+A server sends such a command in a TF.BLOCK, with a *ticket* that identifies it. If the command finds nothing, it
+becomes a *waiter* in the state. After each command of a client, which may be a whole transaction or script, `serve`
+executes the waiters of the keys that have changed, in order. So no later command can overtake them. The reply stays in
+the state as a *delivery*, where the server of the client finds it when it applies the entry. TF.DELIVERED confirms the
+delivery, and TF.RETURN puts its items back.
 
-A server may fail in between, and the others cannot find out whether it has replied. TF.ABANDON then puts its deliveries
-back (see `node/service/late_deliveries.py`). What such a failure can cost depends on the waiter:
+A server may fail in between, and the others cannot find out whether it has replied to its client. TF.ABANDON then puts
+the items of its deliveries back (see `node/service/late_deliveries.py`). What such a failure can cost depends on the
+waiter:
 
 * At least once: the server replies at once. If it fails before it confirms, another client gets the items, too.
 * At most once: the server *claims* the reply through the log first, by sending the TF.BLOCK again. Claimed items are
@@ -40,9 +42,10 @@ AT_MOST_ONCE: Final = b"<=1"
 AT_LEAST_ONCE: Final = b">=1"
 
 CONFIRM_MS: Final = 5_000
-"""Before cluster version 5, a delivery is given up after two such periods. The second one starts with an entry."""
+"""Before cluster version 5, a delivery is given up after two such periods. The second period starts with the first log
+entry after the first period."""
 
-_NOTHING: Final = (replies.NIL, replies.NULL_ARRAY)
+_EMPTY_REPLIES: Final = (replies.NIL, replies.NULL_ARRAY)
 
 
 @command(
@@ -56,11 +59,11 @@ _NOTHING: Final = (replies.NIL, replies.NULL_ARRAY)
 def tf_block(database: Database, args: list[bytes]) -> bytes:
     """Execute a command, or let it wait and return nil.
 
-    If the ticket waits already, it keeps its place. If it was served, this returns its reply."""
+    A ticket that is already waiting keeps its position. If the ticket was served, this returns its reply."""
     *words, ticket, attempt, mode = args[1:]
     shared = database.shared
     if ticket in shared.deliveries.by_ticket:
-        return _hand_out(shared, ticket)
+        return _claim_reply(shared, ticket)
     inner = registry.resolve(words, shared.version)
     if isinstance(inner, bytes):
         return inner
@@ -80,12 +83,12 @@ def tf_block(database: Database, args: list[bytes]) -> bytes:
     wait = inner.wait(words)
     if wait is None:
         return replies.NIL
-    later = words if inner.repeat_as is None else inner.repeat_as(database, words)
+    command_to_repeat = words if inner.repeat_as is None else inner.repeat_as(database, words)
     keys = list(dict.fromkeys(wait.keys))
     shared.is_extended = True
     waiter = Waiter(
         database=database.number,
-        words=later,
+        words=command_to_repeat,
         attempt=attempt,
         at_most_once=at_most_once,
         keys=keys,
@@ -93,7 +96,7 @@ def tf_block(database: Database, args: list[bytes]) -> bytes:
     )
     shared.waiters.add(ticket, waiter)
     shared.wait_listener.on_added()
-    return replies.NIL if later == words else LATER + codec.encode(later)
+    return replies.NIL if command_to_repeat == words else LATER + codec.encode(command_to_repeat)
 
 
 @command("TF.UNBLOCK ticket", since=SERVED_WAITERS_SINCE, arity=2, flags="write", keys=None)
@@ -102,7 +105,7 @@ def tf_unblock(database: Database, args: list[bytes]) -> bytes:
     shared = database.shared
     ticket = args[1]
     shared.waiters.remove(ticket)
-    return _hand_out(shared, ticket) if ticket in shared.deliveries.by_ticket else replies.NIL
+    return _claim_reply(shared, ticket) if ticket in shared.deliveries.by_ticket else replies.NIL
 
 
 def needs_confirmation(blocking: Command, words: list[bytes], reply: bytes) -> bool:
@@ -114,7 +117,8 @@ def needs_confirmation(blocking: Command, words: list[bytes], reply: bytes) -> b
     return blocking.hand_back is not None and blocking.wait(words) is not None
 
 
-def _hand_out(shared: Shared, ticket: bytes) -> bytes:
+def _claim_reply(shared: Shared, ticket: bytes) -> bytes:
+    """Return the reply of a delivery. In the mode "at most once", this also claims it."""
     delivery = shared.deliveries.by_ticket[ticket]
     shared.deliveries.put(ticket, delivery._replace(is_claimed=delivery.at_most_once))
     return delivery.reply
@@ -126,7 +130,7 @@ def _execute(
     """Execute a command that may wait; None if it finds nothing."""
     deadlines = {key: database.deadline_of(key) for key in inner.keys_in(words)} if database.expiring else {}
     reply = inner.run(database, words)
-    if reply in _NOTHING:
+    if reply in _EMPTY_REPLIES:
         return None
     items = None
     if inner.taken is not None and not reply.startswith(b"-"):
@@ -152,21 +156,24 @@ def serve(shared: Shared) -> None:
     served: list[bytes] = []
     known_replies: dict[int, bytes] = {}
     while waiters.ready:  # BLMOVE makes further keys ready.
-        place, _ = waiters.ready.popitem(last=False)
-        for awaited in sorted(waiters.queues.get(place, ())):
-            served += _serve_queue(shared, place, awaited, known_replies)
+        database_key, _ = waiters.ready.popitem(last=False)
+        for awaited in sorted(waiters.queues.get(database_key, ())):
+            served += _serve_queue(shared, database_key, awaited, known_replies)
     if served:
         shared.wait_listener.on_called(served)
 
 
-def _serve_queue(shared: Shared, place: Place, awaited: bytes, known_replies: dict[int, bytes]) -> Iterable[bytes]:
+def _serve_queue(
+    shared: Shared, database_key: Place, awaited: bytes, known_replies: dict[int, bytes]
+) -> Iterable[bytes]:
     """Serve the waiters in one queue, in order, and yield their tickets.
 
-    `known_replies` has an earlier reply of each length. With it, the many readers of a stream share one reply."""
-    number, key = place
+    `known_replies` has an earlier reply of each length. It lets the many readers of a stream share one copy of an equal
+    reply."""
+    number, key = database_key
     database = shared.database(number)
-    is_of_group = awaited.startswith(awaited_in(b""))  # The readers of a group get an error if it is gone.
-    for ticket in shared.waiters.tickets_at(place, awaited):
+    is_of_group = awaited.startswith(awaited_in(b""))  # The readers of a group get an error if the stream is gone.
+    for ticket in shared.waiters.tickets_at(database_key, awaited):
         value = database.get(key)
         has_awaited_type = isinstance(value, ChunkedValue) and value.type_name == awaited
         if not is_of_group and not has_awaited_type:

@@ -400,7 +400,7 @@ def increx(database: Database, args: list[bytes]) -> bytes:
 
 
 def _add_within_bounds(before: bytes, options: Options) -> tuple[bytes | None, bytes]:
-    """The new value, None if nothing changes, and the reply."""
+    """The new value and the reply. The value is None if nothing changes."""
     is_float = b"BYFLOAT" in options
     parse: Callable[[bytes], int] = to_long_double if is_float else to_integer
     lowest = b"-inf" if is_float else b"%d" % MIN_INTEGER
@@ -481,7 +481,7 @@ def getrange(database: Database, args: list[bytes]) -> bytes:
     last = to_integer(args[3])
     value = string_at(database, args[1]) or b""
     if last < start < 0:
-        return replies.bulk(b"")  # Both would be moved to the first byte, and include it.
+        return replies.bulk(b"")  # Otherwise, clamping could turn this empty range into the first byte.
     if start < 0:
         start = max(start + len(value), 0)
     if last < 0:

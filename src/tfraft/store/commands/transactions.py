@@ -1,4 +1,4 @@
-"""The internal commands that execute others. `tfraft.store.transactions` describes TF.EXEC and TF.EACH."""
+"""The internal commands that execute other commands. `store/transactions.py` describes TF.EXEC and TF.EACH."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -24,8 +24,8 @@ command = Declarations("key")
 
 MAX_EACH_BYTES = 256 * 1024 * 1024
 """Maximum total size of the replies to a TF.EACH. Without it, a thousand short commands could request gigabytes."""
-_MANY: Final = 8
-"""Fewer SETs are faster one by one."""
+_MIN_BATCHED_SETS: Final = 8
+"""`_execute_as_sets` needs this many SETs. Fewer are faster one by one."""
 _NESTED: Final = b"-ERR commands that are executed together cannot hold others that are\r\n"
 
 
@@ -115,7 +115,7 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
 
     Nearly all writes of a busy cluster pass through here, on every server. Common commands avoid all other calls."""
     answers = []
-    left = MAX_EACH_BYTES
+    remaining_bytes = MAX_EACH_BYTES
     version = database.shared.version
     ready = database.shared.waiters.ready
     # These two local variables save 2 % of a pipelined write.
@@ -143,9 +143,9 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
             answer = _execute_one(database, encoded, words)
         if ready:
             serve(database.shared)
-        left -= len(answer)
-        if left < 0:
-            left += len(answer)  # It is not sent, so later answers may use its room.
+        remaining_bytes -= len(answer)
+        if remaining_bytes < 0:
+            remaining_bytes += len(answer)  # This answer is not sent, so it does not count against the limit.
             answer = LEFT_OUT
         answers.append(answer)
     return codec.encode(answers)
@@ -167,10 +167,11 @@ def _decode_or_empty(encoded: bytes) -> list[bytes]:
 
 
 def _execute_as_sets(database: Database, encoded: list[bytes], commands: list[list[bytes]]) -> bool:
-    """If all commands are SETs of small strings without options, execute them together. Returns whether it did."""
+    """If all commands are SETs of small strings without options, execute them together. Returns whether they were
+    executed."""
     shared = database.shared
     # A waiter must be served directly after the command that replaces its stream.
-    if len(commands) < _MANY or database.number or shared.waiters.queues or not shared.feed.takes_sets:
+    if len(commands) < _MIN_BATCHED_SETS or database.number or shared.waiters.queues or not shared.feed.takes_sets:
         return False
     if set(map(len, commands)) != {3}:
         return False

@@ -1,9 +1,9 @@
-"""The internal commands for clients that wait for members of a key, as with BLPOP, and the parts of their declarations.
+"""The internal commands for clients that wait for members of a key, as with BLPOP, and helpers for blocking commands.
 
 A command itself never waits: within a transaction or a script, its client gets the nil, as in Redis. Otherwise, the
-server sends it in a TF.BLOCK (see `serving.py`) or, before cluster version 3, in a TF.WAIT (see `compat`). If it
-refers to the current moment, as XREAD does with `$`, the reply is LATER and the command to repeat instead. The commands
-that end a wait work on tickets of both kinds.
+server sends it in a TF.BLOCK (see `serving.py`) or, before cluster version 3, in a TF.WAIT (see `compat/waiting.py`).
+If the command refers to the current moment, as XREAD does with `$`, the reply is the byte `LATER`, followed by the
+command to send next time. The commands that end a wait work on the tickets of both TF.BLOCK and TF.WAIT.
 """
 
 from collections.abc import Callable, Iterator

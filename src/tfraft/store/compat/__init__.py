@@ -1,1 +1,1 @@
-"""What only old log entries and old servers need."""
+"""Code that is needed only to replay old log entries, and to work with servers of older releases."""

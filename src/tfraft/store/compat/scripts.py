@@ -1,16 +1,16 @@
 """Runs the scripts that are in the log itself, with the same result on every server.
 
-These are the scripts of cluster version 2. Their outcomes must never change, including the bugs that new scripts do not
-have (see `scripting/effects.py`).
+These are the scripts of cluster version 2. Their outcomes must never change, even where they are caused by bugs that
+are fixed for new scripts (see `scripting/effects.py`).
 
 Time and memory are not measured: a script is stopped after a fixed number of instructions, and may allocate a fixed
 amount of memory. What it has written remains. Garbage counts, too: the collector runs only between scripts, because its
 timing would depend on earlier scripts, and can change the order of the keys in a table.
 
-A server runs scripts in an interpreter that it keeps, with all that earlier ones have left in memory. So it cannot tell
-exactly whether a script needs too much memory. If a script uses up the memory of this interpreter, it is run again in a
-new one, which is the same on all servers and has much more. Its commands are not executed twice: the second run gets
-the results of the first one.
+A server runs scripts in one long-lived interpreter, whose memory still holds the garbage of earlier scripts. So the
+server cannot tell exactly whether a script needs too much memory. If a script uses up the memory of this interpreter,
+it is run again in a new interpreter, which is the same on all servers and has much more memory. Its commands are not
+executed twice: the second run gets the results of the first run.
 
 Lua crashes if `unpack` gets a range whose length overflows an integer. A check would add instructions, and so change
 where other scripts are stopped. Therefore, a script that may pass a range is first tried on a draft, with the check.
@@ -36,7 +36,7 @@ from tfraft.store.state.libraries import Script
 MEMORY_BYTES: Final = 128 * 1024 * 1024
 """All that a script may allocate, including garbage."""
 _KEPT_MEMORY_BYTES: Final = MEMORY_BYTES // 4
-"""The memory of the interpreter that is kept. Scripts that fit into the rest of it also fit into a new interpreter."""
+"""The memory of the long-lived interpreter. A script that fits into its free part also fits into a new interpreter."""
 _GARBAGE_BYTES: Final = 1024 * 1024
 """How much garbage is collected at a time. This takes 0.3 ms, and memory that is used again soon is in a cache."""
 
@@ -71,13 +71,13 @@ class _CountingRuntime(Runtime):
     _ADDITIONS = ()
     _change_calls = staticmethod(in_all_functions)
 
-    most_bytes = _GARBAGE_BYTES
+    collect_above_bytes = _GARBAGE_BYTES
     """How much memory may be in use before the garbage is collected."""
 
     def collect_garbage(self) -> None:
         super().collect_garbage()
         self._collect(b"stop")  # The collection has started the collector.
-        self.most_bytes = self.used_bytes() + _GARBAGE_BYTES
+        self.collect_above_bytes = self.used_bytes() + _GARBAGE_BYTES
 
 
 class _TrialRuntime(_CountingRuntime):
@@ -103,7 +103,7 @@ class _RepeatableCalls(ScriptCalls):
     def repeat(self, runtime: Runtime) -> None:
         """Prepare for running the same script again, in `runtime`.
 
-        It gets the same results, and new ones after the last of them."""
+        Its calls get the recorded results. When those run out, commands are executed again."""
         results = self._results
         # The database is the one that the script had selected when it was interrupted.
         self.begin(self._database, self._may_write)
@@ -124,7 +124,7 @@ class _RepeatableCalls(ScriptCalls):
         super()._check_size(size_bytes)
 
     def _result(self, compute: Callable[..., Any], *args: Any) -> Any:
-        """The result of the first run or, if there is none, a new one."""
+        """The next recorded result of the first run. If none is left, calls `compute` and records its result."""
         for result in self._repeated:
             return result
         result = compute(*args)
@@ -163,7 +163,7 @@ class Interpreter:
                 script = CompiledScript(name, text, flags, runtime.compile(code), may_unpack)
                 self.scripts[name] = script
             except OutOfMemory:
-                self._forget_all()
+                self._discard_runtime()
                 runtime = self._new_runtime(MEMORY_BYTES)
                 runtime.compile(code)
                 runtime.close()
@@ -192,12 +192,12 @@ class Interpreter:
             if script.function is None:
                 raise OutOfMemory
             result = runtime.run(script.function, key_count, arguments)
-            if runtime.used_bytes() > runtime.most_bytes:
+            if runtime.used_bytes() > runtime.collect_above_bytes:
                 runtime.collect_garbage()
                 if runtime.used_bytes() > _KEPT_MEMORY_BYTES // 8:
-                    self._forget_all()
+                    self._discard_runtime()
         except OutOfMemory:
-            self._forget_all()
+            self._discard_runtime()
             result = None if calls.failure else self._run_again(script, key_count, arguments)
         if calls.failure is not None:
             failure = calls.failure
@@ -223,7 +223,7 @@ class Interpreter:
     def _new_runtime(self, memory_bytes: int) -> _CountingRuntime:
         return _CountingRuntime(memory_bytes, self._calls.functions())
 
-    def _forget_all(self) -> None:
+    def _discard_runtime(self) -> None:
         self.scripts.clear()
         assert self._runtime is not None, "it has just been used"
         self._runtime.close()
@@ -231,7 +231,7 @@ class Interpreter:
 
 
 class _Trial(Interpreter):
-    """Finds out whether a script would crash Lua."""
+    """Runs a script on a draft (`store/draft.py`), to find out whether it would crash Lua."""
 
     _has_overflowed = False
 

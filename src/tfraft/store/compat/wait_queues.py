@@ -1,10 +1,11 @@
 """The queues of clients that wait for members of a key, before cluster version 3 (see `store/commands/serving.py`).
 
-A command that may wait is sent as `TF.WAIT command ticket`. If it finds nothing, its ticket is appended to a queue for
-each of its keys. All servers apply the same log, so they all have the same queues. When a key gets members, each server
-calls the tickets that are first in its queue, and the server of such a client sends the command again. So clients are
-served in the order in which they began to wait, even at different servers, and a member stays in the database until a
-server takes it for a connected client. Waiting takes no log entries.
+A command that may wait is sent as `TF.WAIT command ticket`. The ticket identifies the waiting command. If the command
+finds nothing, its ticket is appended to a queue for each of its keys. All servers apply the same log, so they all have
+the same queues. When a key gets members, each server *calls* (wakes) the tickets that are first in the key's queue, and
+the server of such a client sends the command again. So clients are served in the order in which they began to wait,
+even at different servers, and a member stays in the database until a server takes it for a connected client. Waiting
+takes no log entries.
 
 The queues are only a hint. No reply depends on them, and snapshots do not contain them: if they are incomplete, clients
 are served in another order, or a command is sent in vain.
@@ -33,7 +34,8 @@ AwaitedKey = tuple[QueueKeyspace, bytes, bytes]
 
 
 class WaitQueues:
-    """The tickets of waiting commands, in the order of the log. `listener` gets those whose turn it is."""
+    """The tickets of waiting commands, in the order of the log. `listener` is notified of the tickets that are
+    called."""
 
     __slots__ = ("_called", "_keys", "_listener", "queues")
 
@@ -50,7 +52,8 @@ class WaitQueues:
         return ticket in self._keys
 
     def add(self, ticket: bytes, keys: list[AwaitedKey]) -> None:
-        """Append a ticket to the queues of these keys, which must differ. If it waits already, it keeps its place."""
+        """Append a ticket to the queues of these keys, which must differ. A ticket that is already waiting keeps its
+        position."""
         present = self._keys.setdefault(ticket, keys)
         for key in present:
             if present is keys:
@@ -104,7 +107,7 @@ class WaitQueues:
     def skip(self, tickets: Iterable[bytes]) -> None:
         """Note that these tickets were called some time ago. They will be called again for new members.
 
-        If one still waits although there are members for it, its server seems to be down: all tickets of that server
+        If a ticket still waits although its key has members, its server seems to be down: all tickets of that server
         are removed, and the next ones are called."""
         down = set()
         for ticket in tickets:
@@ -117,7 +120,7 @@ class WaitQueues:
             self.remove([ticket for ticket in self._keys if ticket[:SERVER_BYTES] in down])
 
     def reset(self) -> None:
-        """Forget all tickets, as there are other databases now. Any client may find something in them."""
+        """Forget all tickets, because the databases were replaced. Every waiting client must try again."""
         self.queues.clear()
         self._called.clear()
         self._keys.clear()

@@ -20,7 +20,8 @@ command = Declarations("key")
 WAIT: Final = b"TF.WAIT"
 
 CONFIRMED_WITHIN_MS: Final = 10_000
-"""Longer than a server waits for the answer to a write: after that, it tells the client that the outcome is unknown."""
+"""Longer than a server waits for the answer to a write: after that time, the server tells the client that the outcome
+is unknown."""
 
 
 @command(
@@ -44,12 +45,12 @@ def tf_wait(database: Database, args: list[bytes]) -> bytes:
         waiting.remove([ticket])
         return replies.NIL
     waiting.add(ticket, [(database, key, wait.type_name) for key in dict.fromkeys(wait.keys)])
-    later = words if inner.repeat_as is None else inner.repeat_as(database, words)
-    return replies.NIL if later == words else LATER + codec.encode(later)
+    command_to_repeat = words if inner.repeat_as is None else inner.repeat_as(database, words)
+    return replies.NIL if command_to_repeat == words else LATER + codec.encode(command_to_repeat)
 
 
 def is_pop(blocking: Command) -> bool:
-    """Whether TF.WAIT keeps what this command takes. It does not if the command moves it to another list."""
+    """Whether TF.WAIT records the items that this command takes. Items that move to another list are not recorded."""
     return blocking.taken is not None and blocking.keys != TWO_KEYS
 
 

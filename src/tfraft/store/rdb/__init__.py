@@ -1,1 +1,2 @@
-"""The parts of the format in which Redis stores values, for DUMP and RESTORE (see `store/dump_format.py`)."""
+"""The building blocks of RDB, the format in which Redis saves values, for DUMP and RESTORE (see
+`store/dump_format.py`)."""

@@ -1,4 +1,8 @@
-"""Lengths, times and strings, of which all values consist."""
+"""Writes and reads the basic elements of Redis's RDB format: lengths, times and length-prefixed strings.
+
+The top two bits of a length's first byte select its form: 00 for 6 bits, 01 for 14 bits, and 10 for a 4-byte or 8-byte
+number that follows. In place of a string's length, 11 announces an integer or a compressed string.
+"""
 
 from collections.abc import Iterable
 from struct import pack
@@ -7,8 +11,10 @@ from typing import Final
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 _MAX_EXPANDED_BYTES: Final = 64 * 1024 * 1024
-"""Compressed strings can be 88 times as long as their data. This limits the memory for all of them together."""
+"""Compressed strings can be 88 times as long as their data. This limits the total size of all decompressed strings in a
+payload."""
 _SHORT: Final = 64
+"""Lengths below this number are stored in one byte."""
 _SHORT_LENGTHS: Final = [bytes((number,)) for number in range(_SHORT)]
 
 
@@ -46,16 +52,17 @@ class PayloadReader:
 
     def __init__(self, data: bytes, *, is_strict: bool = True) -> None:
         self.is_strict = is_strict
-        """False for the rules before cluster version 4, which accept some damaged values and misread a few others."""
+        """False for the rules before cluster version 4, which accept some damaged values and misread a few others. Old
+        log entries must be replayed with those rules."""
         self._data = data
-        self._place = 0
+        self._offset = 0
         self._left_to_expand = _MAX_EXPANDED_BYTES
 
     def is_at_end(self) -> bool:
-        return self._place == len(self._data)
+        return self._offset == len(self._data)
 
-    def check(self, condition: bool, problem: str) -> None:
-        """Raise BadFormat unless the condition holds, or the reader is not strict."""
+    def check_if_strict(self, condition: bool, problem: str) -> None:
+        """Raise BadFormat if the condition is false. A reader that is not strict ignores the problem."""
         if self.is_strict and not condition:
             raise BadFormat(problem)
 
@@ -66,11 +73,11 @@ class PayloadReader:
             raise BadFormat("too large")
 
     def take(self, count: int) -> bytes:
-        start = self._place
-        self._place += count
-        if self._place > len(self._data):
+        start = self._offset
+        self._offset += count
+        if self._offset > len(self._data):
             raise BadFormat("incomplete")
-        return self._data[start : self._place]
+        return self._data[start : self._offset]
 
     def byte(self) -> int:
         return self.take(1)[0]
@@ -95,8 +102,8 @@ class PayloadReader:
                 raise BadFormat("not a length")
 
     def string(self) -> bytes:
-        first = self._data[self._place : self._place + 1]
-        if first < b"\x40":
+        first = self._data[self._offset : self._offset + 1]
+        if first < b"\x40":  # A length of 6 bits.
             return self.take(self.byte())
         match first:
             case b"\xc0" | b"\xc1" | b"\xc2":
@@ -109,48 +116,49 @@ class PayloadReader:
                 self.expand_by(expanded_bytes)
                 if expanded_bytes > MAX_VALUE_BYTES:
                     raise BadFormat("too large")
-                return _expanded(self.take(compressed_bytes), expanded_bytes)
+                return _decompress_lzf(self.take(compressed_bytes), expanded_bytes)
             case _:
                 return self.take(self.length())
 
     def strings(self, per_item: int = 1) -> list[bytes]:
-        """Strings after the number of items."""
+        """Read a number of items, and then `per_item` strings for each item."""
         count = self.length() * per_item
         texts = []
         data = self._data
-        place = self._place
+        offset = self._offset
         end = len(self._data)
         for _ in range(count):
-            if place < end and (size := data[place]) < _SHORT:  # Without calls, this is four times faster.
-                start = place + 1
-                place = start + size
-                texts.append(data[start:place])
+            if offset < end and (size := data[offset]) < _SHORT:  # Without calls, this is four times faster.
+                start = offset + 1
+                offset = start + size
+                texts.append(data[start:offset])
             else:
-                self._place = place
+                self._offset = offset
                 texts.append(self.string())
-                place = self._place
-        self.take(place - self._place)
+                offset = self._offset
+        self.take(offset - self._offset)  # Advances the reader, and raises if the last string was incomplete.
         return texts
 
 
-def _expanded(data: bytes, size: int) -> bytes:
-    """Data in the format of LZF: literal bytes, and references to what came before."""
+def _decompress_lzf(data: bytes, size: int) -> bytes:
+    """Decompress LZF data to `size` bytes. The data consist of literal bytes, and of references to earlier output."""
     text = bytearray()
-    place = 0
+    offset = 0
     end = len(data)
-    while place < end and len(text) <= size:
-        code = data[place]
-        if code < 32:
-            text += data[place + 1 : place + code + 2]
-            place += code + 2
+    while offset < end and len(text) <= size:
+        code = data[offset]
+        if code < 32:  # `code + 1` literal bytes follow.
+            text += data[offset + 1 : offset + code + 2]
+            offset += code + 2
             continue
+        # A reference. The top 3 bits are its length minus 2; if all are set, an extra byte adds to the length.
         count = (code >> 5) + 2
-        place += 3 if count == 9 else 2
-        if place > end:
+        offset += 3 if count == 9 else 2
+        if offset > end:
             break
         if count == 9:
-            count += data[place - 2]
-        distance = ((code & 31) << 8) | data[place - 1]
+            count += data[offset - 2]
+        distance = ((code & 31) << 8) | data[offset - 1]
         start = len(text) - distance - 1
         if start < 0:
             raise BadFormat("a reference to before the beginning")
@@ -159,6 +167,6 @@ def _expanded(data: bytes, size: int) -> bytes:
             times = count // len(repeated) + 1
             repeated = (repeated * times)[:count]
         text += repeated
-    if place > end or len(text) != size:
+    if offset > end or len(text) != size:
         raise BadFormat("another size than announced")
     return bytes(text)

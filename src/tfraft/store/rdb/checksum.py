@@ -11,11 +11,12 @@ from operator import itemgetter, xor
 from typing import Final
 
 _POLYNOMIAL: Final = 0x95AC9329AC4BC9B5
-"""The highest bit is x⁰, and x⁶⁴ is left out."""
+"""The coefficients of P(x) in reversed bit order: the highest bit is x⁰, and x⁶⁴ is left out."""
 _DEGREE: Final = 64
 _DISTANCES: Final = [bit + 1 for bit in range(_DEGREE) if _POLYNOMIAL >> bit & 1]
-"""The long division adds each digit to those that are this much later."""
+"""The long division adds each digit of the quotient to the digits that are this many positions later."""
 _BLOCK_BYTES: Final = (4096, 512, 64)
+"""The block sizes of successive reductions."""
 
 
 def checksum(data: bytes) -> int:
@@ -26,7 +27,7 @@ def checksum(data: bytes) -> int:
     table = _table()
     number = 0
     for byte in data:
-        number = table[(number ^ byte) & 255] ^ number >> 8
+        number = table[(number ^ byte) & 0xFF] ^ (number >> 8)
     return number
 
 
@@ -37,9 +38,9 @@ def _remainder(data: bytes, block_bytes: int) -> bytes:
     earlier = itemgetter(*(-distance for distance in _DISTANCES))
     quotient = [0] * _DEGREE
     remainder = []
-    for place, start in enumerate(starts):
+    for position, start in enumerate(starts):
         digit = reduce(xor, earlier(quotient), int.from_bytes(data[max(start, 0) : start + block_bytes]))
-        if place >= len(starts) - _DEGREE:
+        if position >= len(starts) - _DEGREE:
             remainder.append(digit.to_bytes(block_bytes))
             digit = 0
         quotient = [*quotient[1:], digit]
@@ -50,5 +51,5 @@ def _remainder(data: bytes, block_bytes: int) -> bytes:
 def _table() -> list[int]:
     table = list(range(256))
     for _ in range(8):
-        table = [number >> 1 ^ (_POLYNOMIAL if number & 1 else 0) for number in table]
+        table = [(number >> 1) ^ (_POLYNOMIAL if number & 1 else 0) for number in table]
     return table

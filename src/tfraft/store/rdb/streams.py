@@ -1,8 +1,9 @@
-"""Streams: nodes with entries, the counters, and the consumer groups.
+"""Writes and reads streams in Redis's RDB format: the entries, the counters, and the consumer groups.
 
-A node has an ID and a listpack. That starts with the numbers of its entries and of deleted ones, and the names of the
-fields that most entries have. Each entry has flags, its ID as the difference to that of the node, its fields (or only
-their values), and the number of its items.
+Entries are stored in nodes (of Redis's radix tree, not of a cluster). A node has an ID and a listpack (`blocks.py`).
+The listpack starts with the number of live entries, the number of deleted entries, and the field names that most
+entries have. Each entry then has flags, its ID relative to the node's ID, its fields (or only their values), and the
+number of listpack items that it takes.
 """
 
 from collections.abc import Iterator
@@ -23,8 +24,9 @@ WITH_ACTIVE_TIMES: Final = 21
 WITH_PRODUCERS: Final = 26
 WITH_RELEASED: Final = 27
 KINDS: Final = (OF_REDIS_5, WITH_COUNTERS, WITH_ACTIVE_TIMES, WITH_PRODUCERS, WITH_RELEASED)
-"""The numbers of the formats, of Redis 5, 7.0, 7.2, 8.6 and 8.8. Each has all that the earlier ones have."""
+"""The type bytes of the stream formats of Redis 5, 7.0, 7.2, 8.6 and 8.8. Each format extends the previous one."""
 
+# The flags of an entry.
 _DELETED: Final = 1
 _SAME_FIELDS: Final = 2
 _ID_BYTES: Final = 16
@@ -64,6 +66,8 @@ def _node(entries: list[Entry]) -> list[bytes | int]:
     items: list[bytes | int] = [len(entries), 0, len(names), *names, 0]
     for (entry_id, _), words in zip(entries, fields, strict=True):
         difference = _signed(time_of(entry_id) - time_of(node_id)), _signed(entry_id - node_id)
+        # The last item counts the others: the flags and the two parts of the ID, and in the second case the field
+        # count.
         if words[::2] == names:
             items += _SAME_FIELDS, *difference, *words[1::2], len(names) + 3
         else:
@@ -87,28 +91,28 @@ def read_stream(kind: int, reader: PayloadReader) -> StreamValue:
     value = StreamValue()
     for _ in range(reader.length()):
         for entry_id, words in _read_node(reader):
-            reader.check(entry_id > value.last_id, "entries in the wrong order")
+            reader.check_if_strict(entry_id > value.last_id, "entries in the wrong order")
             value.append(entry_id, replies.bulks(words))
     count = reader.length()
     last_id = _read_id(reader)
-    reader.check(count == len(value.entries) and last_id >= value.last_id, "the wrong length or last ID")
+    reader.check_if_strict(count == len(value.entries) and last_id >= value.last_id, "the wrong length or last ID")
     value.last_id = last_id
     if kind >= WITH_COUNTERS:
         _read_id(reader)  # The first ID, which follows from the entries.
         value.max_deleted_id = _read_id(reader)
         value.entries_added = reader.length()
-        reader.check(count <= value.entries_added <= MAX_INTEGER, "the wrong number of added entries")
+        reader.check_if_strict(count <= value.entries_added <= MAX_INTEGER, "the wrong number of added entries")
     for _ in range(reader.length()):
         name = reader.string()
         last_id = _read_id(reader)
         entries_read = _signed(reader.length()) if kind >= WITH_COUNTERS else value.entries_read_up_to(last_id)
-        reader.check(name not in value.groups and entries_read >= UNKNOWN, "an invalid group")
+        reader.check_if_strict(name not in value.groups and entries_read >= UNKNOWN, "an invalid group")
         value.add_group(name, ConsumerGroup(last_id, entries_read))
         _read_consumers(kind, reader, value.groups[name])
     if kind >= WITH_PRODUCERS:
         numbers = [reader.length() for _ in range(5)]
         _duration, _most, producers, _added, _duplicates = numbers
-        reader.check(not producers, "idempotent producers")
+        reader.check_if_strict(not producers, "idempotent producers")
     return value
 
 
@@ -128,10 +132,10 @@ def _read_node(reader: PayloadReader) -> Iterator[tuple[int, list[bytes]]]:
         return taken
 
     node_id = int.from_bytes(packed_id)
-    left, deleted, name_count = map(int, take(3))
+    live_count, deleted, name_count = map(int, take(3))
     names = take(name_count)
-    reader.check(len(packed_id) == _ID_BYTES and take(1) == [b"0"], "an invalid node")
-    for _ in range(left + deleted):
+    reader.check_if_strict(len(packed_id) == _ID_BYTES and take(1) == [b"0"], "an invalid node")
+    for _ in range(live_count + deleted):
         flags, time_difference, sequence_difference = map(int, take(3))
         if flags & _SAME_FIELDS:
             reader.expand_by(sum(map(len, names)))
@@ -139,13 +143,13 @@ def _read_node(reader: PayloadReader) -> Iterator[tuple[int, list[bytes]]]:
         else:
             words = take(2 * int(take(1)[0]))
         item_count = name_count + 3 if flags & _SAME_FIELDS else len(words) + 4
-        reader.check(int(take(1)[0]) == item_count and bool(words), "an invalid entry")
+        reader.check_if_strict(int(take(1)[0]) == item_count and bool(words), "an invalid entry")
         if not flags & _DELETED:
-            left -= 1
+            live_count -= 1
             time_ms = (time_of(node_id) + time_difference) & MAX_SEQUENCE
             sequence = (node_id + sequence_difference) & MAX_SEQUENCE
             yield id_at(time_ms, sequence), words
-    reader.check(not left and next(items, None) is None, "the wrong number of entries in a node")
+    reader.check_if_strict(not live_count and next(items, None) is None, "the wrong number of entries in a node")
 
 
 def _read_consumers(kind: int, reader: PayloadReader, group: ConsumerGroup) -> None:
@@ -155,17 +159,19 @@ def _read_consumers(kind: int, reader: PayloadReader, group: ConsumerGroup) -> N
     for _ in range(reader.length()):
         name = reader.string()
         seen_ms = reader.time()
-        reader.check(name not in group.consumers, "a consumer twice")
+        reader.check_if_strict(name not in group.consumers, "a consumer twice")
         group.consumers[name] = seen_ms
         if kind >= WITH_ACTIVE_TIMES and (active_ms := reader.time()) != seen_ms:
             group.last_active[name] = active_ms
         owners += ((reader.take(_ID_BYTES), name) for _ in range(reader.length()))
     if kind >= WITH_RELEASED:
-        reader.check(not reader.length(), "entries that XNACK has released")
+        reader.check_if_strict(not reader.length(), "entries that XNACK has released")
     owner_of = dict(owners)
     pending_ids = [packed_id for packed_id, _, _ in deliveries]
     is_complete = len(owners) == len(owner_of) and sorted(owner_of) == pending_ids
-    reader.check(is_complete and all(count <= MAX_INTEGER for _, _, count in deliveries), "invalid pending entries")
+    reader.check_if_strict(
+        is_complete and all(count <= MAX_INTEGER for _, _, count in deliveries), "invalid pending entries"
+    )
     pending = [
         (int.from_bytes(packed_id), owner_of[packed_id], delivered_ms, count)
         for packed_id, delivered_ms, count in deliveries

@@ -1,8 +1,8 @@
-"""Changes to compiled Lua 5.1 functions.
+"""Rewrites compiled Lua 5.1 functions, so that their errors have the same line numbers as in Redis.
 
-Lua replaces the frame of a function that ends with `return f(…)` with that of `f` if `f` is written in Lua, as our
-libraries are. Errors in `return redis.call(…)` would then have no line number. So scripts are changed to make ordinary
-calls, which use the same operands. Their inner functions keep other tail calls, because they may recurse without limit.
+`return f(…)` is a tail call: if `f` is written in Lua, as our libraries are, its stack frame replaces the caller's.
+Errors in `return redis.call(…)` would then have no line number. So scripts are changed to make ordinary calls, which
+use the same operands. The inner functions of a script keep other tail calls, because they may recurse without limit.
 Our libraries have no line numbers, so that Lua does not add theirs to errors.
 """
 
@@ -14,14 +14,16 @@ _HEADER: Final = b"\x1bLuaQ\x00\x01\x04\x08\x04\x08\x00"
 """Lua 5.1 on a little-endian machine with 64-bit pointers."""
 _INT: Final = Struct("<i")
 _SIZE: Final = Struct("<Q")
-_OPCODES: Final = 0x3F
+_OPCODE_MASK: Final = 0x3F
+"""The mask for the opcode of an instruction. The next four constants are opcodes."""
 _GET_GLOBAL: Final = 5
 _GET_TABLE: Final = 6
 _CALL: Final = 28
 _TAIL_CALL: Final = 29
 _SET_LIST: Final = 34
-_OPERAND_C: Final = 0x1FF << 14
+_OPERAND_C_MASK: Final = 0x1FF << 14
 _CONSTANT_BYTES: Final = {0: 0, 1: 1, 3: 8}  # nil, boolean, number
+"""The size of a constant by its type. All other constants are strings."""
 
 Change = Callable[[Sequence[int], bool], Iterator[int]]
 """Returns the new instructions of a function, given the old ones, and whether it is the outermost function."""
@@ -34,8 +36,8 @@ class _Reader:
         self._bytecode = bytecode
         self._change = change
         self._has_lines = has_lines
-        self._at = len(_HEADER)
-        self.parts = [bytecode[: self._at]]
+        self._offset = len(_HEADER)
+        self.parts = [bytecode[: self._offset]]
 
     def function(self, is_outermost: bool = False) -> None:
         self._string()  # The name of the source.
@@ -53,27 +55,27 @@ class _Reader:
             self._string()
 
     def _copy(self, size: int) -> None:
-        self.parts.append(self._bytecode[self._at : self._at + size])
-        self._at += size
+        self.parts.append(self._bytecode[self._offset : self._offset + size])
+        self._offset += size
 
     def _int(self) -> int:
-        (number,) = _INT.unpack_from(self._bytecode, self._at)
+        (number,) = _INT.unpack_from(self._bytecode, self._offset)
         self._copy(_INT.size)
         return int(number)
 
     def _string(self) -> None:
-        (size,) = _SIZE.unpack_from(self._bytecode, self._at)
+        (size,) = _SIZE.unpack_from(self._bytecode, self._offset)
         self._copy(_SIZE.size + size)
 
     def _instructions(self, is_outermost: bool) -> None:
         count = self._int()
         layout = Struct(f"<{count}I")
-        instructions = layout.unpack_from(self._bytecode, self._at)
+        instructions = layout.unpack_from(self._bytecode, self._offset)
         self.parts.append(layout.pack(*self._change(instructions, is_outermost)))
-        self._at += layout.size
+        self._offset += layout.size
 
     def _constant(self) -> None:
-        kind = self._bytecode[self._at]
+        kind = self._bytecode[self._offset]
         self._copy(1)
         if kind in _CONSTANT_BYTES:
             self._copy(_CONSTANT_BYTES[kind])
@@ -81,16 +83,16 @@ class _Reader:
             self._string()
 
     def _lines(self) -> None:
-        (count,) = _INT.unpack_from(self._bytecode, self._at)
+        (count,) = _INT.unpack_from(self._bytecode, self._offset)
         if self._has_lines:
             self._copy(_INT.size * (1 + count))
         else:
             self.parts.append(_INT.pack(0))
-            self._at += _INT.size * (1 + count)
+            self._offset += _INT.size * (1 + count)
 
 
 def _without_tail_call(instruction: int) -> int:
-    return instruction - _TAIL_CALL + _CALL if instruction & _OPCODES == _TAIL_CALL else instruction
+    return instruction - _TAIL_CALL + _CALL if instruction & _OPCODE_MASK == _TAIL_CALL else instruction
 
 
 def in_all_functions(instructions: Sequence[int], is_outermost: bool) -> Iterator[int]:
@@ -99,20 +101,21 @@ def in_all_functions(instructions: Sequence[int], is_outermost: bool) -> Iterato
 
 
 def in_outermost_function(instructions: Sequence[int], is_outermost: bool) -> Iterator[int]:
-    """Replace the tail calls of a script itself, and in its functions those of global ones, such as redis.call."""
-    with_globals: set[int] = set()  # The registers that have a global variable, or a field of one.
+    """Replace all tail calls at the top level of a script. In its inner functions, replace only the tail calls of
+    global functions, such as redis.call."""
+    global_registers: set[int] = set()  # The registers that have a global variable, or a field of one.
     is_operand = False  # If the operand C of SETLIST is 0, the next word is a number, and not an instruction.
     for word in instructions:
-        opcode = word & _OPCODES
+        opcode = word & _OPCODE_MASK
         target = (word >> 6) & 0xFF
         source = word >> 23
-        may_replace = is_outermost or target in with_globals
+        may_replace = is_outermost or target in global_registers
         yield _without_tail_call(word) if may_replace and not is_operand else word
         if opcode == _GET_GLOBAL:
-            with_globals.add(target)
+            global_registers.add(target)
         elif opcode != _GET_TABLE or source != target:
-            with_globals.discard(target)
-        is_operand = not is_operand and word & (_OPCODES | _OPERAND_C) == _SET_LIST
+            global_registers.discard(target)
+        is_operand = not is_operand and word & (_OPCODE_MASK | _OPERAND_C_MASK) == _SET_LIST
 
 
 def without_tail_calls(bytecode: bytes, change: Change) -> bytes:

@@ -22,7 +22,7 @@ WRONG_COUNT: Final = b"-ERR Wrong number of args calling Redis command from scri
 FORBIDDEN: Final = b"-ERR This Redis command is not allowed from script\r\n"
 ONLY_READS: Final = b"-ERR Write commands are not allowed from read-only scripts.\r\n"
 
-_OF_CONNECTIONS: Final = frozenset(
+_CONNECTION_COMMANDS: Final = frozenset(
     b"""
     ACL ASKING AUTH CLIENT CLUSTER COMMAND CONFIG DEBUG DISCARD EXEC FAILOVER FCALL FCALL_RO FUNCTION HELLO INFO
     LASTSAVE LATENCY MODULE MONITOR MULTI PSUBSCRIBE PSYNC PUBLISH PUBSUB PUNSUBSCRIBE QUIT READONLY READWRITE REPLCONF
@@ -30,16 +30,16 @@ _OF_CONNECTIONS: Final = frozenset(
     UNSUBSCRIBE UNWATCH WAIT WATCH
     """.split()
 )
-"""Commands of Redis that are not commands of the store. Scripts get the error that these are not allowed."""
+"""Commands of Redis that are not commands of the store. A script that calls one of them gets `FORBIDDEN`."""
 _SORTS: Final = ("SORT", "SORT_RO")
-"""These have internal forms for scripts."""
+"""Scripts call these commands in their internal forms, TF.SORT and TF.SORT_RO."""
 
-_INTEGER: Final = ord(":")
-_STRING: Final = ord("$")
-_EXACT: Final = 1 << 53
+_INTEGER_MARKER: Final = ord(":")
+_STRING_MARKER: Final = ord("$")
+_MAX_EXACT_INTEGER: Final = 1 << 53
 """Smaller whole numbers are written in full in every cluster version."""
 _SHORT_BYTES: Final = 512
-"""Replies up to this size always fit into the memory that is reserved for them, and all together, too."""
+"""Replies up to this size need no memory check: they fit into the memory that is reserved for replies."""
 
 
 class ScriptCalls:
@@ -56,7 +56,7 @@ class ScriptCalls:
         """Prepare for a script."""
         self._database = database
         self._may_write = may_write
-        self._direct = _usual_calls(database.shared.version) if may_write else {}
+        self._fast_commands = _usual_calls(database.shared.version) if may_write else {}
         self._is_resp3 = False
         self._arguments: tuple[Any, ...] = ()
 
@@ -91,10 +91,10 @@ class ScriptCalls:
         return None if is_known else b"Invalid command passed to redis.acl_check_cmd()"
 
     def _call(self, *arguments: Any) -> bytes | int | bool | None:
-        """Execute a command. Returns the value of the reply if it is simple: True stands for OK, False for nil.
+        """Execute a command. A simple reply is returned as a value: True stands for OK, and False for nil.
 
-        Otherwise, it is None. Lua then gets the reply from the function `reply`, or False if there is no memory left
-        for it."""
+        For any other reply, this returns None. Lua then calls the function `reply`, which returns the encoded reply, or
+        False if the script must stop."""
         if self._arguments:
             arguments = self._arguments + arguments
             self._arguments = ()
@@ -103,13 +103,13 @@ class ScriptCalls:
             if len(reply) > _SHORT_BYTES:
                 self._check_size(len(reply))
         except BaseException as error:
-            self._fail(error)  # Lua stops the script, which could catch the exception itself.
+            self._fail(error)  # Do not raise it into Lua, where the script could catch it.
             self._reply = False
             return None
         kind = reply[0]
-        if kind == _STRING:
+        if kind == _STRING_MARKER:
             return reply[reply.index(b"\n") + 1 : -2]
-        if kind == _INTEGER:
+        if kind == _INTEGER_MARKER:
             return int(reply[1:-2])
         if reply == replies.OK:
             return True
@@ -122,7 +122,7 @@ class ScriptCalls:
         self.failure = None if isinstance(error, OutOfMemory) else error
 
     def _check_size(self, size_bytes: int) -> None:
-        """Raise OutOfMemory if Lua has no room for a reply."""
+        """Raise OutOfMemory if Lua has not enough memory for a reply."""
         self.runtime.reserve(size_bytes)
 
     def _execute(self, arguments: list[Any]) -> bytes:
@@ -130,7 +130,7 @@ class ScriptCalls:
         words = _words(arguments, self._database)
         if isinstance(words, bytes):
             return words
-        usual = self._direct.get(words[0])  # Saves several calls for nearly all commands.
+        usual = self._fast_commands.get(words[0])  # Saves several calls for nearly all commands.
         if usual is not None and (len(words) == usual.min_args + 1 or usual.takes(len(words) - 1)):
             return self._run(usual, words)
         found = self._find(words)
@@ -164,8 +164,8 @@ class ScriptCalls:
         name = words[0].upper()
         own = _OWN.get(name)
         if own is not None:
-            run, least, most = own
-            return run if least <= len(words) - 1 <= most else WRONG_COUNT
+            run, min_args, max_args = own
+            return run if min_args <= len(words) - 1 <= max_args else WRONG_COUNT
         version = self._database.shared.version
         if name in _forbidden(version):
             return FORBIDDEN
@@ -205,14 +205,14 @@ _OWN: Final[dict[bytes, tuple[Own, int, int]]] = {
     b"ECHO": (ScriptCalls._echo, 1, 1),
     b"SELECT": (ScriptCalls._select, 1, 1),
 }
-"""Each with its minimum and maximum number of arguments."""
+"""The commands that `ScriptCalls` answers itself, each with its minimum and maximum number of arguments."""
 
 
 @cache
 def _forbidden(version: int) -> frozenset[bytes]:
     """The first words of the commands that scripts may not call in this cluster version."""
     known = {name: command for name, command in COMMANDS.items() if command.since <= version}
-    names = _OF_CONNECTIONS | {name.split()[0] for name, command in known.items() if "noscript" in command.flags}
+    names = _CONNECTION_COMMANDS | {name.split()[0] for name, command in known.items() if "noscript" in command.flags}
     if version < REDIS_74_SINCE:
         names |= redis70.NOT_IN_SCRIPTS
     return names
@@ -234,16 +234,16 @@ def _usual_calls(version: int) -> dict[bytes, Command]:
 
 def _words(arguments: list[Any], database: Database) -> list[bytes] | bytes:
     """The arguments as bytes, or the error reply."""
-    for place, argument in enumerate(arguments):
+    for position, argument in enumerate(arguments):
         if type(argument) is bytes:
             continue
-        if type(argument) is int and -_EXACT < argument < _EXACT:
-            arguments[place] = b"%d" % argument
+        if type(argument) is int and -_MAX_EXACT_INTEGER < argument < _MAX_EXACT_INTEGER:
+            arguments[position] = b"%d" % argument
         elif type(argument) in (int, float):
             # NaN has a sign in C, and is usually negative. Since Redis 7.2, zero has none.
             number = float(argument) if redis70.applies(database) else argument + 0.0
             as_text = redis70.double_format(database)
-            arguments[place] = b"-nan" if isnan(number) else as_text(number)
+            arguments[position] = b"-nan" if isnan(number) else as_text(number)
         else:
             return _WRONG_TYPE
     return arguments or _NO_ARGUMENTS

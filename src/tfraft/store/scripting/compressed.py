@@ -1,7 +1,9 @@
-"""Long lists of commands in one word: encoded by `codec`, and compressed with zlib.
+"""Packs a long list of commands into one word (argument) of TF.EFFECTS: encoded by `codec.py`, and compressed with
+zlib.
 
-A word can grow a thousandfold. A fixed limit would change the outcome of old entries, since the size of the effects of
-a script is a setting. Instead, a long list is read in pieces, so that only one of its commands is in memory at a time.
+A word can grow a thousandfold when it is decompressed. A fixed limit on that size could reject valid old entries, since
+the maximum size of a script's effects is a setting. Instead, a long list is read in pieces, so that only one of its
+commands is in memory at a time.
 """
 
 import zlib
@@ -14,13 +16,14 @@ from tfraft.store import codec
 FIRST_BYTE: Final = b"\x78"
 """The first byte of the format of zlib, and of no command."""
 AT_ONCE_BYTES: Final = 16 * 1024 * 1024
+"""Lists up to this size are decompressed in one piece."""
 
 _PIECE_BYTES: Final = 256 * 1024
 _SHORT_LISTS: Final = range(0x90, 0xA0)
 """The first bytes of lists with 0 to 15 items in MessagePack."""
-_LISTS: Final = {0xDC: 2, 0xDD: 4}
-_WORDS: Final = {0xC4: 1, 0xC5: 2, 0xC6: 4}
-"""The size of the length that follows each first byte in MessagePack."""
+_LIST_LENGTH_BYTES: Final = {0xDC: 2, 0xDD: 4}
+_WORD_LENGTH_BYTES: Final = {0xC4: 1, 0xC5: 2, 0xC6: 4}
+"""For arrays and for binary strings in MessagePack: the size of the length field, by the first byte."""
 
 
 def compress(commands: list[bytes]) -> bytes:
@@ -59,13 +62,13 @@ class _Reader:
 
     def list_length(self) -> int:
         first = self.take(1)[0]
-        length = first - _SHORT_LISTS.start if first in _SHORT_LISTS else self._length(_LISTS, first)
+        length = first - _SHORT_LISTS.start if first in _SHORT_LISTS else self._length(_LIST_LENGTH_BYTES, first)
         if not length:
             raise CommandError("a list is empty")
         return length
 
     def word_length(self) -> int:
-        return self._length(_WORDS, self.take(1)[0])
+        return self._length(_WORD_LENGTH_BYTES, self.take(1)[0])
 
     def check_end(self) -> None:
         while not self._buffer and self._fill():

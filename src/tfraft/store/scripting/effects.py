@@ -2,7 +2,7 @@
 
 If every server ran every script, each would have to stop at the same instruction, and keep what it had written until
 then. A script that hangs would do so on all servers, and again after each restart. So only the leader runs a script, on
-a draft of the store (see `node/service/scripts.py`), and records its writes:
+a draft, which is a temporary copy of the store (see `node/service/scripts.py`), and records its writes:
 
 1. In the request, each script is replaced with `TF.EVAL number`. The request is then executed on the draft like any
    other, so sessions, WATCH and the selected database need no rules of their own.
@@ -10,8 +10,9 @@ a draft of the store (see `node/service/scripts.py`), and records its writes:
    by `codec`, and name their database. If they are long, they are compressed into one word.
 3. After the commit, every server executes these commands, and the client gets the recorded reply.
 
-The checksum covers the replies to the commands. It reveals a server on which they have other effects than on the draft.
-A leader refuses a TF.EFFECTS that is already in a request, since no limits of scripts would apply to it.
+The checksum covers the replies to the commands. It reveals a server on which the commands have different results than
+they had on the draft. A leader refuses a TF.EFFECTS that is already in a request, since no limits of scripts would
+apply to it.
 """
 
 import zlib
@@ -30,7 +31,8 @@ from tfraft.store.selection import in_database
 from tfraft.store.state.database import Database
 
 COMPRESSED_FROM_BYTES: Final = 1024 * 1024
-"""A script that changes 100,000 keys repeats their prefix in each command, and would not fit into an entry."""
+"""Effects of this size are compressed. Otherwise, a script that changes 100,000 keys would repeat their prefix in each
+command, and would not fit into an entry."""
 
 
 class ScriptEffects:
@@ -53,7 +55,8 @@ class ScriptEffects:
         command = codec.encode(in_database(database.number, words) if database.number else words)
         self._commands.append(command)
         self.size_bytes += len(command)
-        # Its random choices must not depend on the script's other ones, which only the leader makes.
+        # The random choices of this command must not depend on earlier choices of the script, which only the leader
+        # makes.
         first = database.shared.first
         draws = first.draws
         first.draws = 0
@@ -88,7 +91,7 @@ class ScriptEffects:
 
 
 def _writes_in(commands: list[bytes]) -> Iterable[list[bytes]] | None:
-    """The words of each command, after all have been checked; None if one is empty."""
+    """The words of each command, after all have been checked; None if a command is empty."""
     if commands and commands[0].startswith(compressed.FIRST_BYTE):
         short = compressed.decompress_short(commands[0])
         if short is None:

@@ -17,14 +17,14 @@ Replace = Callable[[list[bytes]], list[bytes]]
 
 _start_of: Final = itemgetter(slice(5))
 _PLAIN: Final = rb"[\x91-\x9f]\xc4..[^VCFU]"
-"""Matches the start of most encoded commands, by the second letter of their names, but never EVAL…, SCRIPT, FCALL…,
-FUNCTION or TF.…"""
+"""Matches the start of most encoded commands that cannot contain a script. It checks the second letter of the name, so
+it never matches EVAL…, SCRIPT, FCALL…, FUNCTION or TF.…"""
 
 
 def _may_have_script(command: bytes) -> bool:
     """Whether an encoded command contains the name of a command that `has_script` may find.
 
-    Much faster than decoding it. The length of a word precedes it."""
+    Much faster than decoding it. In the encoding, each word follows a byte with its length, as in `\\6script`."""
     find = command.lower().find
     return (
         find(b"eval") >= 0
@@ -78,7 +78,7 @@ def is_script(args: list[bytes]) -> bool:
 
 
 def has_script(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
-    """Whether the command, or one that it wraps, is a script or the effects of one.
+    """Whether the command, or one that it wraps, is a script or a TF.EFFECTS.
 
     Also true if it is nested too deeply to tell, or repeats too often: it is then refused like a misplaced script."""
     command = registry.resolve(args)
@@ -109,8 +109,8 @@ def replace_parts(
 ) -> bytes:
     """An encoded command in which some parts are replaced with the result of `replace`.
 
-    The parts are the commands in TF.EACH, TF.EXEC and TF.IN, in order. `selects` must be true for a part, and for the
-    commands around it."""
+    The parts are the commands in TF.EACH, TF.EXEC and TF.IN, in order. A part is replaced only if `selects` is true for
+    it, and for the commands that wrap it."""
     if not selects(command):
         return command
     try:

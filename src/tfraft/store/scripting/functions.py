@@ -1,7 +1,8 @@
 """The arguments of the commands that run the code of a library: FUNCTION LOAD, FUNCTION RESTORE and FCALL.
 
-They are executed like scripts (see `effects.py`). Loading runs the code once, to find its functions, and has the effect
-TF.LIBRARIES. A server that has to call a function runs the code again if its interpreter does not have it yet.
+They are executed like scripts (see `effects.py`). Loading runs the code once, to find its functions, and logs the
+result as a TF.LIBRARIES command. A server that has to call a function runs the code again if its interpreter has not
+loaded the library yet.
 """
 
 import re

@@ -1,14 +1,16 @@
 """Makes a running script check its time limit, from another thread.
 
-A script checks it after every 1,000 instructions, or 100 if it uses much memory. But one instruction that compares,
-joins or converts strings of many megabytes can take a second, and checking after each would slow down all scripts.
-Lua allows changing the interval of its hook at any moment, even from a signal handler. Only its C interface offers
-that, so this file calls it with ctypes. lupa for Windows hides that interface: there, only the usual checks remain.
+A script checks the limit after every 1,000 instructions, or 100 if it uses much memory. But one instruction that
+compares, joins or converts strings of many megabytes can take a second, and checking after each instruction would slow
+down all scripts. Lua allows changing the interval of its hook at any moment, even from a signal handler. Only its C
+interface offers that, so this file calls it with ctypes. lupa for Windows hides that interface: there, only the usual
+checks remain.
 """
 
 import ctypes
 from typing import Any, Final
 
+# LUA_MASKCOUNT and LUA_GLOBALSINDEX in lua.h.
 _COUNT_MASK: Final = 8
 _GLOBALS: Final = -10002
 _ADDRESS: Final = ctypes.c_void_p
@@ -43,7 +45,8 @@ class Interrupts:
             self._main = [(self._find_main_thread(lua), lua)]
 
     def _find_main_thread(self, lua: Any) -> ctypes.c_void_p:
-        """Lua 5.1 has no function that returns it. But `lua_pushthread` has the signature of one."""
+        """The address of Lua's main thread. Lua 5.1 does not expose it to scripts, so this registers the C function
+        `lua_pushthread` as a Lua function, and calls it."""
         other = _address_in(lua.execute(b"other = coroutine.create(function() end) return tostring(other)"))
         self._api.lua_pushcclosure(other, self._api.lua_pushthread, 0)
         self._api.lua_setfield(other, _GLOBALS, b"current_thread")

@@ -1,4 +1,4 @@
-"""Runs scripts on a draft of the store, within limits, and records their effects (see `effects.py`)."""
+"""Runs scripts within limits on a draft (`store/draft.py`), and records their effects (see `effects.py`)."""
 
 from collections.abc import Callable
 from typing import Final
@@ -20,9 +20,10 @@ from tfraft.store.scripting.stored import ScriptInvocation, parse_call, sha_of
 from tfraft.store.state.database import Database
 from tfraft.store.state.libraries import Library, encode_library
 
-_KEPT_SHARE: Final = 8
+_CACHE_DIVISOR: Final = 8
 """Compiled scripts are forgotten when they take more than one eighth of the memory."""
-_OF_THE_SERVER: Final = frozenset((b"CLUSTER", b"COMMAND", b"INFO", b"LASTSAVE", b"PUBSUB", b"WAIT", b"WAITAOF"))
+_SERVER_COMMANDS: Final = frozenset((b"CLUSTER", b"COMMAND", b"INFO", b"LASTSAVE", b"PUBSUB", b"WAIT", b"WAITAOF"))
+"""Commands about the server, which `ScriptRunner.ask_server` answers."""
 
 
 @record
@@ -87,14 +88,14 @@ class ScriptRunner(ScriptCalls):
     def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> ScriptResult:
         """Execute a command with the flag `runs_lua` on a draft. Raises ScriptStopped.
 
-        `shortage` is the error for commands that add data, if there is no room for them."""
+        `shortage` is the error for commands that add data, if memory or disk space is short; otherwise it is empty."""
         self.sha = self.text = b""
         self._database = database
         self._effects = ScriptEffects()
         self._shortage = shortage
         self._added_bytes = 0
         self._deadline = self.clock() + self.limits.time_s
-        self._timeout = ""
+        self._timeout_prefix = ""
         draws = database.shared.first.draws
         self._is_running = True
         self._has_written = False
@@ -170,10 +171,10 @@ class ScriptRunner(ScriptCalls):
 
     def _install(self, args: list[bytes]) -> bytes:
         shared = self._database.shared
-        wanted = parse_installation(shared.libraries, args)
-        self._timeout = "FUNCTION LOAD timeout: "
-        added = [self._load_library(name, code) for name, code in wanted.codes.items()]
-        words = [b"TF.LIBRARIES", wanted.policy, *map(encode_library, added)]
+        installation = parse_installation(shared.libraries, args)
+        self._timeout_prefix = "FUNCTION LOAD timeout: "
+        added = [self._load_library(name, code) for name, code in installation.codes.items()]
+        words = [b"TF.LIBRARIES", installation.policy, *map(encode_library, added)]
         reply = self._effects.write(shared.first, registry.run, words)
         return replies.bulk(self.sha) if reply == replies.OK and args[1].upper() == b"LOAD" else reply
 
@@ -211,17 +212,18 @@ class ScriptRunner(ScriptCalls):
         return self._compiled[sha]
 
     def _free_memory(self) -> None:
-        """Release the draft. Close the interpreter if a script was interrupted, or the next would lack memory."""
+        """Release the draft. Close the interpreter if a script was interrupted, or if too much memory remains in
+        use."""
         was_interrupted = self.failure is not None
         self.failure = None
         self._reply = False
         del self._database, self._effects
         if not self._has_runtime:
             return
-        most_bytes = self.limits.memory_bytes // _KEPT_SHARE
-        if not was_interrupted and self.runtime.used_bytes() > most_bytes:
+        max_kept_bytes = self.limits.memory_bytes // _CACHE_DIVISOR
+        if not was_interrupted and self.runtime.used_bytes() > max_kept_bytes:
             self.runtime.collect_garbage()
-        if was_interrupted or self.runtime.used_bytes() > most_bytes:
+        if was_interrupted or self.runtime.used_bytes() > max_kept_bytes:
             self._compiled.clear()
             self._libraries.clear()
             self.runtime.close()
@@ -234,7 +236,7 @@ class ScriptRunner(ScriptCalls):
         self._interrupts.resume()
         if self.clock() > self._deadline:
             reason = f"it ran for more than {self.limits.time_s:g} s (script_time_limit_s)"
-            self._fail(ScriptStopped(self._timeout + reason))
+            self._fail(ScriptStopped(self._timeout_prefix + reason))
         return self.failure is not None
 
     def _fail(self, error: BaseException) -> None:
@@ -280,7 +282,7 @@ class ScriptRunner(ScriptCalls):
     def _find(self, words: list[bytes]) -> Command | Own | bytes:
         if self.on_read is not None and words[0].upper() == b"TIME":
             self.on_read(self._database, words)
-        if words[0].upper() in _OF_THE_SERVER:
+        if words[0].upper() in _SERVER_COMMANDS:
             return lambda _, words: self.ask_server(words)
         if words[0].upper() not in (b"PUBLISH", b"SPUBLISH"):
             return super()._find(words)

@@ -2,7 +2,8 @@
 
 The libraries are the files in the directory `lua`. Scripts in old logs were stopped after a number of instructions,
 including those of the libraries, so these files must never change (see `compat/scripts.py`). The exceptions are
-draft.lua, which has all changes since, functions.lua, shortcuts.lua and bounds.lua: only new scripts get them.
+draft.lua, functions.lua, shortcuts.lua and bounds.lua, which are loaded only for new scripts. Later changes to the
+libraries are made in draft.lua.
 """
 
 import struct
@@ -30,13 +31,15 @@ NEEDS_LUPA: Final = (
 
 _KIB: Final = 1024
 _RESERVE_BYTES: Final = 256 * _KIB
-"""Memory that must be free when Lua calls a Python function, which an error in Lua must not interrupt."""
+"""Memory that must be free when Lua calls a Python function, because a memory error in Lua must not interrupt that
+call."""
 _DIRECT_ARGUMENTS: Final = 1000
 """More arguments are passed in several steps, as Lua's stack has room for only 8,000."""
 
 _BASE: Final = ("support", "patterns", "replies", "sandbox")
 _LIBRARIES: Final = ("bit", "struct", "cmsgpack", "cjson")
 _NEWER: Final = ("draft", "functions", "shortcuts", "bounds")
+"""The Lua files that the interpreter for old logs does not load."""
 _SOURCES: Final = {name: get_data(__package__, f"lua/{name}.lua") for name in (*_BASE, *_LIBRARIES, "redis", *_NEWER)}
 """The files in the directory `lua`. They are read when the process starts: an upgrade may replace them while it runs,
 and scripts would then have other results than on the other servers."""
@@ -126,7 +129,7 @@ class Runtime:
         if (failure := self.run(script, 0, [])) is not None:
             raise CommandFailed(b"ERR Error registering functions: " + failure[1])
         # Lua counts from 1. Each row has a name, a description, flags and a script.
-        rows = [registered[place + 1] for place in range(len(registered))]
+        rows = [registered[index + 1] for index in range(len(registered))]
         if not rows:
             raise CommandFailed(b"ERR No functions registered")
         return [(LibraryFunction(row[1], row[2], row[3].split()), row[4]) for row in rows]
@@ -159,7 +162,8 @@ class Runtime:
         self._collect(b"collect")
 
     def reserve(self, size_bytes: int) -> None:
-        """Raise OutOfMemory unless this much can be passed to Lua. If it did not fit, the process would be aborted."""
+        """Raise OutOfMemory unless Lua has memory for this many bytes. Passing data that do not fit would abort the
+        process."""
         if self.used_bytes() + 2 * size_bytes + _RESERVE_BYTES > self.memory_bytes:
             raise OutOfMemory
 
@@ -182,7 +186,7 @@ def reply_of(name: bytes, result: Any) -> bytes:
         case True:
             return b":1\r\n"
         case float():
-            # Outside of this range, the result is that of the cast in C.
+            # Outside of this range, the result is the smallest integer, as with the cast in Redis's C code.
             return b":%d\r\n" % (int(result) if -(2.0**63) <= result < 2.0**63 else -(2**63))
         case (b"reply", reply):
             return bytes(reply)

@@ -5,13 +5,13 @@ from typing import Final
 from tfraft.record import record
 from tfraft.store.failures import CommandFailed
 
-_KNOWN: Final = (b"no-writes", b"allow-oom", b"allow-stale", b"no-cluster", b"allow-cross-slot-keys")
+_KNOWN_FLAGS: Final = (b"no-writes", b"allow-oom", b"allow-stale", b"no-cluster", b"allow-cross-slot-keys")
 
 
 @record
 class Flags:
-    """What a script declares: `is_declared` if it has a first line of this kind, and then whether it may write, and
-    whether it may do so at the memory limit."""
+    """The flags of a script. `is_declared` is true if it has a `#!lua` line. `allows_oom` lets it write at the memory
+    limit."""
 
     is_declared: bool
     may_write: bool
@@ -23,7 +23,7 @@ class Flags:
         return cls(is_declared=True, may_write=b"no-writes" not in names, allows_oom=b"allow-oom" in names)
 
 
-_NONE: Final = Flags(is_declared=False, may_write=True)
+_NO_FLAGS: Final = Flags(is_declared=False, may_write=True)
 
 
 def parse_shebang(text: bytes, *, may_be_empty: bool = True) -> tuple[Flags, bytes]:
@@ -31,7 +31,7 @@ def parse_shebang(text: bytes, *, may_be_empty: bool = True) -> tuple[Flags, byt
 
     In old logs, `flags=` without a flag is an error."""
     if not text.startswith(b"#!"):
-        return _NONE, text
+        return _NO_FLAGS, text
     first, line_end, code = text.partition(b"\n")
     if not line_end:
         raise CommandFailed(b"ERR Invalid script shebang")
@@ -45,7 +45,7 @@ def parse_shebang(text: bytes, *, may_be_empty: bool = True) -> tuple[Flags, byt
         if option != b"flags=" or not may_be_empty:
             flags += option.removeprefix(b"flags=").split(b",")
     for flag in flags:
-        if flag not in _KNOWN:
+        if flag not in _KNOWN_FLAGS:
             raise CommandFailed(b"ERR Unexpected flag in script shebang: " + flag)
     return Flags.of(flags), b"\n" + code
 

@@ -1,6 +1,6 @@
 """The scripts in the replicated state, under their SHA-1, and the arguments that call one.
 
-Those that were only passed to EVAL are removed when there are too many.
+Scripts from SCRIPT LOAD stay. Scripts that were only passed to EVAL are removed when there are too many.
 """
 
 from functools import lru_cache
@@ -77,7 +77,8 @@ _cached_sha: Final = lru_cache(64)(_sha)
 
 
 def note_use(shared: Shared, sha: bytes, script: Script) -> None:
-    """Store a script. Unless it is loaded, it becomes the most recently used one, and may replace the oldest."""
+    """Store a script. Unless it comes from SCRIPT LOAD, it becomes the most recently used script, and may evict the
+    least recently used one."""
     scripts = shared.scripts
     is_new = not script.is_loaded and sha not in scripts
     if not script.is_loaded:

@@ -69,7 +69,7 @@ class Fingerprint:
 def members_of(rows: Iterable[tuple[int, Row]]) -> Iterator[object]:
     """The members in the rows of a snapshot (see `snapshot.py`), with the type, the key and its deadline.
 
-    Those of other databases than the first one also have its number."""
+    Members outside database 0 also include the number of their database."""
     database: tuple[int, ...] = ()
     for _, (key, content, deadline_ms) in rows:
         match content:

@@ -4,8 +4,9 @@ A row contains a key, its value and its deadline. Strings are stored as bytes, h
 all other types as MessagePack extensions whose code is the type. Large values are divided into several rows of about
 the size of a piece in the stream, so that no piece is long.
 
-Version 3 of the format, which 0.1.0 writes and reads, ends there. It is still used as long as the state contains
-nothing else. Version 4 adds the other types and more kinds of rows:
+Version 3 of the format, which 0.1.0 writes and reads, has only strings, hashes and sets. It is still used as long as
+the state contains nothing else. Version 4 adds the other types and these kinds of rows (dots separate the three
+fields):
 
     "" · number · nil           the rows that follow belong to the database with this number, not to the first one
     key · extension · deadline  with code 10: the deadlines of fields, after the fields of the hash
@@ -15,7 +16,7 @@ nothing else. Version 4 adds the other types and more kinds of rows:
     name · extension · nil      from cluster version 4 on: a `Library` of functions, with code 110
     "" · extension · nil        from cluster version 4 on: the value of notify-keyspace-events, with code 120
 
-Its header contains the versions of the buckets for each database, not only for the first one.
+The header of version 4 contains the versions of the buckets for each database, not only for the first one.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -47,8 +48,10 @@ Row = tuple[bytes, Content, int | None]
 Versions = dict[int, int]
 """The versions of the buckets of a database."""
 Head = tuple[int, Mapping[int, int | Versions]]
-"""The data before the rows: log time, and the versions by database, or in version 3 those of the only database."""
+"""The data before the rows: log time, and the bucket versions of each database. In format 3, the mapping holds the
+bucket versions of database 0 directly."""
 
+# The extension codes of rows that are not keys; see the table above.
 _SCRIPT: Final = 100
 _LOADED_SCRIPT: Final = 101
 TAKEN: Final = 102
@@ -88,7 +91,7 @@ class FrozenState:
     def thaw(self) -> None:
         """End the snapshot: changes no longer have to copy what it needs.
 
-        If it was abandoned, the memory of all that has changed since its start is freed in steps."""
+        If the snapshot was abandoned, the old buckets that it still holds are freed in steps."""
         for database in self._shared.databases.values():
             for _, frozen in self._databases:
                 database.thaw(frozen)
@@ -112,7 +115,7 @@ class FrozenState:
             data = _encode((taken.database, taken.words, taken.reply))
             yield len(ticket) + len(data), (ticket, Ext(TAKEN, data), taken.deadline_ms)
         for code, pairs in ((_WAITER, self._waiters), (DELIVERY, self._deliveries)):
-            # Fingerprints ignore the order of the rows, so it is in each row, too.
+            # Fingerprints ignore the order of the rows, so each row also contains its position.
             for position, (ticket, fields) in enumerate(pairs):
                 data = _encode(fields)
                 yield len(ticket) + len(data), (ticket, Ext(code, data), position)
@@ -122,8 +125,8 @@ def rows_of(frozen: Frozen) -> Iterator[tuple[int, Row]]:
     """The rows of `frozen`, which `Database.freeze` returned, each preceded by its size in bytes.
 
     Each bucket is released after its last row."""
-    for place in frozen.places():
-        bucket = frozen.buckets[place]
+    for bucket_index in frozen.bucket_indexes():
+        bucket = frozen.buckets[bucket_index]
         deadline_of = bucket.deadlines.get
         for key, value in bucket.values.items():
             if isinstance(value, bytes):
@@ -139,7 +142,7 @@ def rows_of(frozen: Frozen) -> Iterator[tuple[int, Row]]:
                     deadlines = value.deadlines if moment is None or moment.deadlines is None else moment.deadlines
                     for part in deadlines.parts():
                         yield len(key) + len(part), (key, Ext(deadlines.code, part), deadline_of(key))
-        frozen.release(place)
+        frozen.release(bucket_index)
 
 
 def head_of(shared: Shared) -> Head:
@@ -254,10 +257,10 @@ def in_order(value: Value) -> object:
 
 def _parts(value: HashValue | SetValue, moment: Moment | None) -> Iterator[tuple[int, Content]]:
     if isinstance(value, HashValue):
-        for size_bytes, fields in _cut(value.items() if moment is None else moment.items(), _field_bytes):
+        for size_bytes, fields in _divide(value.items() if moment is None else moment.items(), _field_bytes):
             yield size_bytes, dict(fields)
     else:
-        yield from _cut(value if moment is None else moment.names, len)
+        yield from _divide(value if moment is None else moment.names, len)
 
 
 def _field_bytes(field: tuple[bytes, bytes]) -> int:
@@ -265,7 +268,7 @@ def _field_bytes(field: tuple[bytes, bytes]) -> int:
     return len(name) + len(value)
 
 
-def _cut(members: Iterable[T], size: Callable[[T], int]) -> Iterator[tuple[int, list[T]]]:
+def _divide(members: Iterable[T], size: Callable[[T], int]) -> Iterator[tuple[int, list[T]]]:
     """Divide the members, of which there is at least one, into parts of about PIECE_BYTES."""
     part: list[T] = []
     part_bytes = 0

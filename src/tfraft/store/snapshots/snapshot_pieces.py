@@ -5,7 +5,8 @@
     header  a frame: kind, version, and data specific to the kind
     end     a frame: the number of rows, to detect missing ones
 
-Bodies are encoded as MessagePack. Apart from the rows themselves, at most one piece or frame is held in memory.
+Dots separate consecutive fields. Bodies are encoded as MessagePack. Apart from the rows themselves, at most one piece
+or frame is held in memory.
 """
 
 from collections.abc import Iterable, Iterator
@@ -36,7 +37,7 @@ class SnapshotGivenUp(TfRaftError):
 def write_stream(kind: bytes, version: int, head: object, rows: Iterable[tuple[int, object]]) -> Iterator[bytes]:
     """The pieces of a stream. `rows` yields each row preceded by its approximate size in bytes.
 
-    Rows are requested only when the next piece is, and encoded before it is returned."""
+    Rows are read lazily, for one piece at a time, and are encoded before that piece is yielded."""
     yield _frame((kind, version, head))
     batch: list[object] = []
     batch_bytes = 0
@@ -69,7 +70,7 @@ class StreamReader:
     def header(self, kind: bytes, version: int, decoder: msgspec.msgpack.Decoder[T], *, oldest: int | None = None) -> T:
         """The data specific to the kind. Raises ForeignData if the stream has another kind or version.
 
-        If `oldest` is given, the versions from that one to `version` are accepted."""
+        If `oldest` is given, the versions from `oldest` to `version` are accepted."""
         seen_kind, self.version, head = self._decode(_HEADER)
         if oldest is None:
             oldest = version

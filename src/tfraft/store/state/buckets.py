@@ -25,7 +25,8 @@ FREED_AT_ONCE: Final = 5_000
 class Bucket:
     """Some of the keys, with their values and deadlines.
 
-    Use `put` for values other than strings, so that the garbage collector does not track them (see `untracking`)."""
+    Use `put` for values other than strings, so that the garbage collector does not track them (see
+    `store/types/untracking.py`)."""
 
     __slots__ = ("deadlines", "values")
 
@@ -34,7 +35,7 @@ class Bucket:
         self.deadlines = untracked(deadlines)
 
     def put(self, key: bytes, value: Value) -> Value:
-        """Set `key` to `value`, and return that."""
+        """Set `key` to `value`, and return `value`."""
         self.values[key] = untracked(value)
         untracked(self.values)
         return value
@@ -58,21 +59,21 @@ class Frozen:
         self._used = used
         self.moments = Moments()
 
-    def places(self) -> Iterator[int]:
+    def bucket_indexes(self) -> Iterator[int]:
         """The positions of buckets that may contain keys, in ascending order."""
-        return places_in(self._used)
+        return indexes_in(self._used)
 
-    def release(self, place: int) -> None:
-        """Release the bucket at `place`: its memory can be freed, and changes no longer copy it."""
-        self.buckets[place] = EMPTY
+    def release(self, bucket_index: int) -> None:
+        """Release the bucket at `bucket_index`: its memory can be freed, and changes no longer copy it."""
+        self.buckets[bucket_index] = EMPTY
 
 
-def places_in(used: bytes | bytearray, first: int = 0) -> Iterator[int]:
+def indexes_in(used: bytes | bytearray, first: int = 0) -> Iterator[int]:
     """The positions of the 1s from `first` on, in ascending order."""
-    place = used.find(1, first)
-    while place >= 0:
-        yield place
-        place = used.find(1, place + 1)
+    bucket_index = used.find(1, first)
+    while bucket_index >= 0:
+        yield bucket_index
+        bucket_index = used.find(1, bucket_index + 1)
 
 
 def free_buckets(buckets: list[Bucket]) -> Iterator[None]:
@@ -89,7 +90,8 @@ def free_buckets(buckets: list[Bucket]) -> Iterator[None]:
 def free_flushed(buckets: list[Bucket]) -> Iterator[None]:
     """Like `free_buckets`, but large lists, sorted sets and streams are freed in steps, too.
 
-    A snapshot may still read them, so they must not change. Copies, which share their chunks, are dissolved instead."""
+    A snapshot may still read them, so they must not change. Instead, this makes copies that share their chunks, and
+    frees the copies in steps after the originals are dropped."""
     copies: list[ChunkedValue] = []
     seen = 0
     for bucket in buckets:
@@ -117,7 +119,7 @@ def free_members(members: HashValue | SetValue) -> Iterator[None]:
 def key_at(number: int, buckets: list[Bucket], sizes: list[int]) -> bytes:
     """The key with this position in the order of the buckets, given the number of keys in each group of them."""
     group, number_in_group = row_of(number, sizes)
-    group_buckets = [buckets[place] for place in range(group << GROUP_BITS, (group + 1) << GROUP_BITS)]
+    group_buckets = [buckets[bucket_index] for bucket_index in range(group << GROUP_BITS, (group + 1) << GROUP_BITS)]
     row, number_in_bucket = row_of(number_in_group, [len(bucket.values) for bucket in group_buckets])
     return next(islice(group_buckets[row].values, number_in_bucket, None))
 

@@ -3,7 +3,7 @@
 Every method of `Database` that changes a key appends a record. Each server applies the whole log, so all have the same
 records, which are not part of the state. A record has these fields:
 
-    changes    `Database.changes` of the first database after the change. `revision` is made from it
+    changes    `Database.changes` of the first database after the change. A *revision* is this plus an offset
     group      increases with each command of a client, which may be a whole transaction or script
     database   its number
     key        empty for events of the whole database
@@ -17,10 +17,10 @@ a consumer group.
 After each turn, the node calls `publish`, which passes the new records to the listeners. They then remain as the
 *history*, until it exceeds its limit. Replaying the log fills the history again, and installing a snapshot empties it.
 
-The fields of the latest records are in one flat list: that is the cheapest way to append, and lets readers search the
-keys with a slice. Older records are packed as MessagePack, a few hundred at a time. Keeping their objects instead would
-add a tenth to the time of a SET, since they have left the processor's cache when they are freed. For a batch of
-plain SETs, even making the records would add a tenth, so the history keeps the commands instead.
+The fields of the latest records are in one flat list: a flat list is the cheapest to append to, and lets readers search
+the keys with a slice. Older records are packed as MessagePack, a few hundred at a time. Keeping their objects instead
+would add a tenth to the time of a SET, since the objects are no longer in the processor's cache by the time they are
+freed. For a batch of plain SETs, even making the records would add a tenth, so the history keeps the commands instead.
 """
 
 from bisect import bisect_right
@@ -45,11 +45,12 @@ READ: Final = b"read"
 """Notes for client tracking, which change nothing (see `commands/feed.py`)."""
 
 LARGE_BYTES: Final = 1024
-"""Strings of this size have a limit of their own. Otherwise, a few calls of SETBIT would displace the whole history."""
+"""Strings of at least this size count against a separate memory limit. Otherwise, a few calls of SETBIT would displace
+the whole history."""
 _PACKED_AT_ONCE: Final = 256
 _PART_BYTES: Final = 300
 """The approximate memory for a part of the history, in addition to its packed records."""
-_WIDTH: Final = 6
+_RECORD_FIELDS: Final = 6
 """The number of fields in a record. The next three constants are the positions of fields."""
 _GROUP: Final = 1
 _KEY: Final = 3
@@ -77,11 +78,11 @@ class ChangeRecords:
         return zip(fields, fields, fields, fields, fields, fields, strict=True)
 
     def __len__(self) -> int:
-        return len(self._fields) // _WIDTH
+        return len(self._fields) // _RECORD_FIELDS
 
     def keys(self) -> list[bytes]:
         """The key of each record. Much faster than iterating."""
-        return self._fields[_KEY::_WIDTH]
+        return self._fields[_KEY::_RECORD_FIELDS]
 
 
 _discard: Final[Callable[[ChangeRecord], None]] = deque[object](maxlen=0).extend
@@ -149,7 +150,7 @@ class ChangeFeed:
         self.record = append_and_notify
 
     def hold(self, value: bytes) -> int:
-        """Keep a large string, and return its number. The oldest ones are released to make room for it."""
+        """Keep a large string, and return its number. The oldest ones are released to stay within the memory limit."""
         while self._large and self._large_bytes + len(value) > self._limit_bytes:
             self._large_bytes -= len(self._large.pop(self._oldest_large))
             self._oldest_large += 1
@@ -170,7 +171,7 @@ class ChangeFeed:
 
     def _last_changes(self) -> int:
         if len(self._fields) > self._start:
-            return int(self._fields[-_WIDTH])
+            return int(self._fields[-_RECORD_FIELDS])
         return self._parts[-1][0] if self._parts else self.oldest_revision - self._offset
 
     def _restart(self, revision: int, changes: int) -> None:
@@ -181,8 +182,9 @@ class ChangeFeed:
         self._size_bytes = 0
 
     def publish(self) -> None:
-        """Pass the new records to the listeners. Those of earlier calls, which most watches have read, are packed."""
-        if self._published >= _PACKED_AT_ONCE * _WIDTH:
+        """Pass the new records to the listeners. Records from earlier calls, which most watches have read, are
+        packed."""
+        if self._published >= _PACKED_AT_ONCE * _RECORD_FIELDS:
             self._pack_published()
         fields = self._fields
         start = self._published
@@ -195,7 +197,7 @@ class ChangeFeed:
 
     def _pack_published(self) -> None:
         if fields := self._fields[self._start : self._published]:
-            self._add_part(fields[-_WIDTH], _pack(fields), _unpack)
+            self._add_part(fields[-_RECORD_FIELDS], _pack(fields), _unpack)
         del self._fields[: self._published]
         self._start = max(self._start - self._published, 0)
         self._published = 0
@@ -213,16 +215,16 @@ class ChangeFeed:
 
     @property
     def takes_sets(self) -> bool:
-        """Whether `record_sets` may be used: records are kept and not observed, and each SET has exactly one."""
+        """Whether `record_sets` may be used: records are kept and not observed, and each SET has exactly one record."""
         return self.record == self._fields.extend and not self.notes_new_keys
 
     def record_sets(self, commands: list[bytes], keys: Sequence[bytes], values: Sequence[bytes], changes: int) -> None:
-        """Keep encoded SETs of small strings instead of their records, and remove any that they have added.
+        """Keep encoded SETs of small strings instead of their records, and remove any records that the SETs have added.
 
-        `changes` is that of the first database before them."""
+        `changes` is `Database.changes` of the first database before the SETs."""
         fields = self._fields
-        while fields and fields[-_WIDTH] > changes:
-            del fields[-_WIDTH:]
+        while fields and fields[-_RECORD_FIELDS] > changes:
+            del fields[-_RECORD_FIELDS:]
         if self.listeners:
             self._packed_early += fields[self._published :]
             self._packed_early += _fields_of_sets(changes, self.group, keys, values)
@@ -239,14 +241,14 @@ class ChangeFeed:
         found: list[Any] = []
         for fields, start in self._runs_after(changes):
             # The position of each record in `fields`. Its first field is `changes`, by which they are sorted.
-            positions = range(start, len(fields), _WIDTH)
+            positions = range(start, len(fields), _RECORD_FIELDS)
             later = positions[bisect_right(positions, changes, key=fields.__getitem__) :]
-            missing = count - len(found) // _WIDTH
+            missing = count - len(found) // _RECORD_FIELDS
             if len(later) >= missing:
-                group_positions = range(later.start + _GROUP, len(fields), _WIDTH)
+                group_positions = range(later.start + _GROUP, len(fields), _RECORD_FIELDS)
                 last_group = fields[group_positions[missing - 1]]
                 taken = bisect_right(group_positions, last_group, key=fields.__getitem__)
-                return ChangeRecords(found + fields[later.start : later.start + taken * _WIDTH])
+                return ChangeRecords(found + fields[later.start : later.start + taken * _RECORD_FIELDS])
             found += fields[later.start :]
         return ChangeRecords(found)
 
@@ -259,7 +261,7 @@ class ChangeFeed:
 
     def revision_at(self, records: ChangeRecords) -> int:
         """The revision after these records of the history, of which there must be some."""
-        return self.revision_of(records._fields[-_WIDTH])
+        return self.revision_of(records._fields[-_RECORD_FIELDS])
 
     def revision_of(self, changes: int) -> int:
         """The revision of a record in the history."""
@@ -269,10 +271,10 @@ class ChangeFeed:
 def _fields_of_sets(changes: int, group: int, keys: Sequence[bytes], values: Sequence[bytes]) -> list[Any]:
     """The records of consecutive SETs, given the numbers of the record before them."""
     fields: list[Any] = [0, 0, 0, b"", b"", b"set"] * len(keys)
-    fields[::_WIDTH] = range(changes + 1, changes + 1 + len(keys))
-    fields[_GROUP::_WIDTH] = range(group + 1, group + 1 + len(keys))
-    fields[_KEY::_WIDTH] = keys
-    fields[_CONTENT::_WIDTH] = values
+    fields[::_RECORD_FIELDS] = range(changes + 1, changes + 1 + len(keys))
+    fields[_GROUP::_RECORD_FIELDS] = range(group + 1, group + 1 + len(keys))
+    fields[_KEY::_RECORD_FIELDS] = keys
+    fields[_CONTENT::_RECORD_FIELDS] = values
     return fields
 
 

@@ -25,8 +25,8 @@ from tfraft.store.state.buckets import (
     Bucket,
     free_flushed,
     free_members,
+    indexes_in,
     key_at,
-    places_in,
 )
 from tfraft.store.state.changes import FLUSHED, LARGE_BYTES, NOTE, ChangeFeed, NewContent
 from tfraft.store.state.deadlines import Deadlines, is_current
@@ -43,9 +43,10 @@ from tfraft.store.types.values import HashValue, SetValue, Value
 from tfraft.version import CLUSTER_VERSION
 
 EXPIRED_AT_ONCE: Final = 2_000
-"""Number of keys and fields that are removed in one step when they expire, which takes about 5 ms."""
+"""Number of expired keys and fields that are removed in one step, which takes about 5 ms."""
 
 _CHANCE = Struct("<QQQ")
+"""The input from which `chance` derives a random number: log time, the number of changes, and `draws`."""
 
 
 class Database(Keyspace):
@@ -53,7 +54,8 @@ class Database(Keyspace):
 
     Commands access keys only through these methods. To change a hash or a set in place, a command must get it from
     `for_change`, not from `get`, and call `put_back` after adding members. Deadlines are in milliseconds since 1970;
-    when log time reaches one, its key is removed. `event` names a change in keyspace notifications (see `changes.py`)."""
+    when log time reaches a deadline, its key is removed. `event` names a change in keyspace notifications (see
+    `changes.py`)."""
 
     __slots__ = ("draws", "executed", "expired", "free", "number", "shared", "time_ms")
 
@@ -81,19 +83,20 @@ class Database(Keyspace):
         """Set `key` to `value`, with an optional deadline that replaces any earlier one.
 
         If the deadline is not later than log time, the key is removed."""
-        place = crc32(key) & BUCKET_MASK
-        bucket = self._buckets[place]
-        # Copy the bucket if a snapshot needs it. `_own` checks this, too, but calling it costs a pipelined SET 3 %.
-        if bucket is self._frozen[place]:
-            bucket = self._own(place)
+        bucket_index = crc32(key) & BUCKET_MASK
+        bucket = self._buckets[bucket_index]
+        # Copy the bucket if a snapshot needs it. `_writable_bucket` checks this, too, but calling it costs a pipelined
+        # SET 3 %.
+        if bucket is self._frozen[bucket_index]:
+            bucket = self._writable_bucket(bucket_index)
         before = bucket.values.get(key)
         if before is None:
-            self._count_new_key(place, key)
+            self._count_new_key(bucket_index, key)
         elif not isinstance(before, bytes):
             self._free_value(key, before)
             if isinstance(before, StreamValue):
                 self._end_waits(key, before)
-        self._versions[place] = self.changes = self.changes + 1
+        self._versions[bucket_index] = self.changes = self.changes + 1
         if type(value) is bytes and len(value) < LARGE_BYTES:  # The same as the `else` branch, but saves its calls.
             bucket.values[key] = value
             shared = self.shared
@@ -104,7 +107,7 @@ class Database(Keyspace):
         if deadline_ms is not None or key in bucket.deadlines:
             if deadline_ms is not None and event == b"set":
                 self.note(key, b"expire")
-            self._set_deadline(place, key, deadline_ms, b"expired")
+            self._set_deadline(bucket_index, key, deadline_ms, b"expired")
 
     def put_strings(self, keys: Iterable[bytes], values: Iterable[bytes]) -> None:
         """Like `put` for each pair, with fewer calls. Afterwards, pass the SETs to `ChangeFeed.record_sets`."""
@@ -112,21 +115,21 @@ class Database(Keyspace):
         versions = self._versions
         is_frozen = self._is_frozen
         for key, value in zip(keys, values, strict=True):
-            place = crc32(key) & BUCKET_MASK
-            bucket = buckets[place]
+            bucket_index = crc32(key) & BUCKET_MASK
+            bucket = buckets[bucket_index]
             # Without a snapshot, `_frozen` has only EMPTY, and need not be read.
-            must_copy = bucket is (self._frozen[place] if is_frozen else EMPTY)
+            must_copy = bucket is (self._frozen[bucket_index] if is_frozen else EMPTY)
             if must_copy or key in bucket.deadlines:
                 self.put(key, value)
                 continue
             before = bucket.values.get(key)
             if before is None:
-                self._count_new_key(place, key)
+                self._count_new_key(bucket_index, key)
             elif type(before) is not bytes:
                 self.put(key, value)
                 continue
             bucket.values[key] = value
-            versions[place] = self.changes = self.changes + 1
+            versions[bucket_index] = self.changes = self.changes + 1
 
     def create(self, key: bytes, value: ChunkedValue, event: bytes = b"") -> None:
         """Set `key` to a new list, sorted set or stream, which replaces any earlier value and its deadline.
@@ -139,17 +142,17 @@ class Database(Keyspace):
 
     def put_back(self, key: bytes, value: Value, event: bytes = b"") -> None:
         """Set `key` to `value` and keep its deadline, if any."""
-        place = crc32(key) & BUCKET_MASK
-        bucket = self._buckets[place]
-        if bucket is self._frozen[place]:  # As in `put`.
-            bucket = self._own(place)
+        bucket_index = crc32(key) & BUCKET_MASK
+        bucket = self._buckets[bucket_index]
+        if bucket is self._frozen[bucket_index]:  # As in `put`.
+            bucket = self._writable_bucket(bucket_index)
         if (before := bucket.values.get(key)) is None:
-            self._count_new_key(place, key)
+            self._count_new_key(bucket_index, key)
         if type(value) is bytes:
             bucket.values[key] = value
         elif value is not before:
             bucket.put(key, value)
-        self._versions[place] = self.changes = self.changes + 1
+        self._versions[bucket_index] = self.changes = self.changes + 1
         self._record(key, value, event)
         if self.shared.waiters.queues or self.shared.old_queues.queues:
             self.call_waiting(key)
@@ -173,22 +176,24 @@ class Database(Keyspace):
         elif self.remove(key, event):
             self.note(key, b"del")
 
-    def _count_new_key(self, place: int, key: bytes) -> None:
-        self._sizes[place >> GROUP_BITS] += 1
-        self._filled[place] = 1
+    def _count_new_key(self, bucket_index: int, key: bytes) -> None:
+        self._sizes[bucket_index >> GROUP_BITS] += 1
+        self._filled[bucket_index] = 1
         if self.shared.feed.notes_new_keys:
             self.note(key, b"new")
 
     # --- Removing values ---
 
     def remove(self, key: bytes, event: bytes = b"del") -> bool:
-        """Delete `key` and return whether it existed. Unconfirmed items of it are not put back (see `deliveries.py`)."""
+        """Delete `key` and return whether it existed. Items that blocking pops took from it will not be put back (see
+        `deliveries.py`)."""
         if self.shared.deliveries.holders:
             self.shared.deliveries.forget_key((self.number, key))
         return self._remove(key, event)
 
     def remove_emptied(self, key: bytes, event: bytes = b"") -> None:
-        """Like `remove`, for a list or a sorted set that has lost its last members. Others may still be put back."""
+        """Like `remove`, for a list or a sorted set that has lost its last members. Unconfirmed items may still be put
+        back."""
         if self._remove(key, event) and event:
             self.note(key, b"del")
 
@@ -202,15 +207,15 @@ class Database(Keyspace):
 
     def take(self, key: bytes, event: bytes = b"") -> Value | None:
         """Remove `key` and return its value, which can be stored under another key; None if there is none."""
-        place = crc32(key) & BUCKET_MASK
-        if key not in self._buckets[place].values:
+        bucket_index = crc32(key) & BUCKET_MASK
+        if key not in self._buckets[bucket_index].values:
             return None
-        bucket = self._own(place)
+        bucket = self._writable_bucket(bucket_index)
         value = bucket.values.pop(key)
-        self._sizes[place >> GROUP_BITS] -= 1
+        self._sizes[bucket_index >> GROUP_BITS] -= 1
         if not bucket.values:
-            self._filled[place] = 0
-        self._versions[place] = self.changes = self.changes + 1
+            self._filled[bucket_index] = 0
+        self._versions[bucket_index] = self.changes = self.changes + 1
         self._record(key, None, event)
         if key in bucket.deadlines:
             self._forget_deadline(bucket, key)
@@ -244,11 +249,11 @@ class Database(Keyspace):
         self.shared.deliveries.forget_database(self.number)
         if not len(self):
             self.note(b"", FLUSHED)
-            return  # Not a change: each one must give at least one bucket a new version.
+            return  # Not counted in `changes`: each change must give at least one bucket a new version.
         self.changes += 1
         self._record(b"", None, FLUSHED)
-        for place in places_in(self._filled):
-            self._versions[place] = self.changes
+        for bucket_index in indexes_in(self._filled):
+            self._versions[bucket_index] = self.changes
         old = self._buckets
         # Where a snapshot still needs a bucket, the shared empty one would not be copied before it is modified.
         self._buckets = [EMPTY if frozen is EMPTY else Bucket({}, NO_DEADLINES) for frozen in self._frozen]
@@ -291,9 +296,8 @@ class Database(Keyspace):
         only read, as with XREAD, were then already woken."""
         value = self.get(key)
         if isinstance(value, ChunkedValue):
-            if (
-                is_new
-            ):  # Other calls come from `old_queues`, which differ between servers and must not affect the state.
+            # Calls without `is_new` come from `old_queues`, which differ between servers and must not affect the state.
+            if is_new:
                 self.shared.waiters.signal((self.number, key))
             queues = self.shared.old_queues.queues
             for awaited in value.awaited():
@@ -314,16 +318,16 @@ class Database(Keyspace):
         """Set the deadline of an existing key, or remove it with None.
 
         If the deadline is not later than log time, the key is removed."""
-        place = crc32(key) & BUCKET_MASK
-        self._note_change(place)
+        bucket_index = crc32(key) & BUCKET_MASK
+        self._note_change(bucket_index)
         if self.shared.deliveries.holders:
             self.shared.deliveries.set_expiry((self.number, key), deadline_ms)
         if deadline_ms is None or deadline_ms > self.time_ms:
             self.note(key, b"persist" if deadline_ms is None else b"expire")
-        self._set_deadline(place, key, deadline_ms, b"del")
+        self._set_deadline(bucket_index, key, deadline_ms, b"del")
 
-    def _set_deadline(self, place: int, key: bytes, deadline_ms: int | None, removal_event: bytes) -> None:
-        bucket = self._own(place)
+    def _set_deadline(self, bucket_index: int, key: bytes, deadline_ms: int | None, removal_event: bytes) -> None:
+        bucket = self._writable_bucket(bucket_index)
         if deadline_ms is not None and deadline_ms <= self.time_ms:
             self.remove(key, removal_event)
             return
@@ -335,7 +339,7 @@ class Database(Keyspace):
             bucket.deadlines[key] = deadline_ms
             self.expiring += 1
             self._sum_of_deadlines_ms += deadline_ms
-            self._deadlines.add(deadline_ms, place)
+            self._deadlines.add(deadline_ms, bucket_index)
 
     def average_left_ms(self) -> int:
         """The average remaining time to live of keys with a deadline, rounded down; 0 if there are none."""
@@ -351,20 +355,22 @@ class Database(Keyspace):
             first = self._deadlines.first()
             if first is None:  # A draft has no items for the deadlines of the real database.
                 break
-            deadline_ms, place = first
+            deadline_ms, bucket_index = first
             if deadline_ms > time_ms:
                 break
             if self.expired >= max_expired:
                 return True
-            # Expire only for current items: outdated ones differ between servers, and the order of removal determines
+            # Ignore outdated items of the heap: they differ between servers, and the order of removal determines
             # the versions.
             if is_current(first, self._buckets):
-                self._expire(place)
-            self._deadlines.update(place, self._buckets)
+                self._expire(bucket_index)
+            self._deadlines.update(bucket_index, self._buckets)
         return self._field_deadlines is not None and self._expire_fields(self._field_deadlines)
 
-    def _expire(self, place: int) -> None:
-        expired = [key for key, deadline_ms in self._buckets[place].deadlines.items() if deadline_ms <= self.time_ms]
+    def _expire(self, bucket_index: int) -> None:
+        expired = [
+            key for key, deadline_ms in self._buckets[bucket_index].deadlines.items() if deadline_ms <= self.time_ms
+        ]
         for key in expired:
             self.remove(key, b"expired")
         self.expired += len(expired)
@@ -451,16 +457,17 @@ class Shared:
         self.held_bytes = 0
         """On a draft, the approximate memory for the whole values that were stored in it."""
         self.version = CLUSTER_VERSION
-        """The cluster version. Newer commands are unknown, and a handler whose behaviour has changed checks it. It is 2
-        at least, because logs of version 1 look the same."""
+        """The cluster version. Newer commands are unknown, and a handler whose behaviour has changed checks it. It is
+        at least 2, because a log does not show whether it has version 1 or 2."""
         self.has_log = False
-        """Whether the commands come from the log of a node. The scripts in it are old, and keep their old outcomes."""
+        """Whether the commands come from the log of a node. A script in such a log is from cluster version 2, and must
+        keep its old outcome (see `compat/scripts.py`)."""
         self.script_clock: Callable[[], float] = lambda: 0.0
         """Without a log, measures how long a script runs (see `store/own_scripts.py`)."""
         self.is_extended = False
         """Whether the state contains, or has contained, anything that cluster version 1 does not have: lists, sorted
-        sets, streams, other databases, scripts. Must be set before adding such things. Snapshots then have another
-        version."""
+        sets, streams, other databases, scripts. Must be set before adding such things. Snapshots then use the newer
+        format."""
         self.wait_listener = WaitListener()
         self.old_queues = WaitQueues(self.wait_listener)
         """Before cluster version 3, in place of `waiters`: the queues of blocked clients. Not part of the state."""

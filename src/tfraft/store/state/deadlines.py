@@ -13,7 +13,7 @@ from tfraft.store.state.buckets import Bucket
 Item = tuple[int, int]
 """A deadline, in milliseconds since 1970, and the position of a bucket."""
 
-_OUTDATED: Final = 4
+_MAX_ITEMS_PER_BUCKET: Final = 4
 """The heap is rebuilt without outdated items when it has more than this many items per bucket."""
 
 
@@ -33,38 +33,38 @@ class Deadlines:
         copy._earliest_ms = self._earliest_ms.copy()
         return copy
 
-    def add(self, deadline_ms: int, place: int) -> None:
-        """Make sure that the valid item of the bucket at `place` is not later than `deadline_ms`."""
-        earliest_ms = self._earliest_ms.get(place)
+    def add(self, deadline_ms: int, bucket_index: int) -> None:
+        """Make sure that the valid item of the bucket at `bucket_index` is not later than `deadline_ms`."""
+        earliest_ms = self._earliest_ms.get(bucket_index)
         if earliest_ms is not None and earliest_ms <= deadline_ms:
             return
-        self._earliest_ms[place] = deadline_ms
-        heappush(self._heap, (deadline_ms, place))
-        if len(self._heap) > _OUTDATED * len(self._earliest_ms):
-            self._heap = [(earliest_ms, place) for place, earliest_ms in self._earliest_ms.items()]
+        self._earliest_ms[bucket_index] = deadline_ms
+        heappush(self._heap, (deadline_ms, bucket_index))
+        if len(self._heap) > _MAX_ITEMS_PER_BUCKET * len(self._earliest_ms):
+            self._heap = [(earliest_ms, bucket_index) for bucket_index, earliest_ms in self._earliest_ms.items()]
             heapify(self._heap)
 
     def first(self) -> Item | None:
         """The earliest valid item: no bucket has an earlier deadline. None if there are no deadlines."""
         while self._heap:
-            deadline_ms, place = self._heap[0]
-            if self._earliest_ms.get(place) == deadline_ms:
-                return deadline_ms, place
+            deadline_ms, bucket_index = self._heap[0]
+            if self._earliest_ms.get(bucket_index) == deadline_ms:
+                return deadline_ms, bucket_index
             heappop(self._heap)
         return None
 
-    def drop(self, place: int) -> None:
-        """Invalidate the item of the bucket at `place`."""
-        del self._earliest_ms[place]
+    def drop(self, bucket_index: int) -> None:
+        """Invalidate the item of the bucket at `bucket_index`."""
+        del self._earliest_ms[bucket_index]
 
-    def update(self, place: int, buckets: list[Bucket]) -> None:
-        """Set the item of the bucket at `place` to its earliest deadline, if any."""
-        self.drop(place)
-        if deadlines := buckets[place].deadlines:
-            self.add(min(deadlines.values()), place)
+    def update(self, bucket_index: int, buckets: list[Bucket]) -> None:
+        """Set the item of the bucket at `bucket_index` to its earliest deadline, if any."""
+        self.drop(bucket_index)
+        if deadlines := buckets[bucket_index].deadlines:
+            self.add(min(deadlines.values()), bucket_index)
 
 
 def is_current(item: Item, buckets: list[Bucket]) -> bool:
     """Whether `item` is the earliest deadline of its bucket, and not an outdated one."""
-    deadline_ms, place = item
-    return min(buckets[place].deadlines.values(), default=None) == deadline_ms
+    deadline_ms, bucket_index = item
+    return min(buckets[bucket_index].deadlines.values(), default=None) == deadline_ms

@@ -1,8 +1,9 @@
-"""The replies to blocking commands that their clients may not have yet, as replicated state (see `store/commands/serving.py`).
+"""Deliveries: the replies to blocking commands whose receipt is not confirmed yet (see `store/commands/serving.py`).
 
-What such a command has taken may have to be put back, and that must not undo later writes. So commands that delete,
-replace, rename or expire a key, or remove members of it, do the same to its unconfirmed items, as if they were still
-there. They do not count them in their replies.
+Deliveries are part of the replicated state. The items that such a command has taken may have to be put back, which must
+not undo later writes. So commands that delete, replace, rename or expire a key, or remove members of it, do the same to
+its unconfirmed items, as if the items were still in the key. The replies of these commands do not count the unconfirmed
+items.
 """
 
 from collections import Counter, OrderedDict
@@ -25,7 +26,7 @@ class Items(NamedTuple):
     moved_to: tuple[bytes, bool] | None = None
     """The list to which BLMOVE has added the item, and whether at its start."""
     expires_ms: int | None = None
-    """The deadline of the key, which is gone if these were its last members."""
+    """The deadline of the key. It is kept here, because taking the last members deletes the key."""
     order: int = 0
     """Higher for items that were taken later from the same key."""
     behind: tuple[int, ...] = ()
@@ -33,7 +34,7 @@ class Items(NamedTuple):
 
 
 class Delivery(NamedTuple):
-    """An unconfirmed reply. Snapshots contain these fields in this order; `Waiter` describes the first ones."""
+    """An unconfirmed reply. Snapshots contain these fields in this order; `Waiter` describes the first four."""
 
     database: int
     words: list[bytes]
@@ -45,7 +46,7 @@ class Delivery(NamedTuple):
     is_overdue: bool = False
     """Whether the deadline has already been extended once. From cluster version 5 on, deadlines have no effect."""
     is_claimed: bool = False
-    """Whether the items must not be put back unless the server asks for it, as the client may have them."""
+    """Whether the items must not be put back unless the server asks for it, as the client may have received them."""
 
 
 @record
@@ -68,20 +69,20 @@ class Deliveries:
         self.by_ticket: OrderedDict[bytes, Delivery] = OrderedDict()
         """The earliest deadline comes first."""
         self.holders: dict[Place, dict[bytes, set[bytes]]] = {}
-        """For each key, the tickets by the members that were taken for them. Nothing in it is empty."""
+        """For each key, the tickets by the members that were taken for them. It contains no empty dicts or sets."""
 
     def copy(self) -> "Deliveries":
         """A copy that can be changed independently."""
         copy = Deliveries()
         copy.by_ticket = self.by_ticket.copy()
-        for place, holders in self.holders.items():
-            copy.holders[place] = {member: tickets.copy() for member, tickets in holders.items()}
+        for database_key, holders in self.holders.items():
+            copy.holders[database_key] = {member: tickets.copy() for member, tickets in holders.items()}
         return copy
 
     def put(self, ticket: bytes, delivery: Delivery) -> None:
         """Append a delivery, or replace it at its position."""
         if ticket in self.by_ticket:
-            self._unlist(ticket)
+            self._remove_from_holders(ticket)
         self.by_ticket[ticket] = delivery
         if delivery.items is not None:
             for member in delivery.items.members:
@@ -92,27 +93,27 @@ class Deliveries:
         """Remove and return a delivery, if there is one."""
         if ticket not in self.by_ticket:
             return None
-        self._unlist(ticket)
+        self._remove_from_holders(ticket)
         return self.by_ticket.pop(ticket)
 
-    def _unlist(self, ticket: bytes) -> None:
+    def _remove_from_holders(self, ticket: bytes) -> None:
         delivery = self.by_ticket[ticket]
         if delivery.items is None or not delivery.items.members:
             return
-        place = delivery.database, delivery.items.key
-        holders = self.holders[place]
+        database_key = delivery.database, delivery.items.key
+        holders = self.holders[database_key]
         for member in dict.fromkeys(delivery.items.members):
             holders[member].remove(ticket)
             if not holders[member]:
                 del holders[member]
         if not holders:
-            del self.holders[place]
+            del self.holders[database_key]
 
-    def items_at(self, place: Place, members: Iterable[bytes] | None = None) -> list[tuple[bytes, Items]]:
+    def items_at(self, database_key: Place, members: Iterable[bytes] | None = None) -> list[tuple[bytes, Items]]:
         """The tickets and items of a key, in the order in which they were taken.
 
         If `members` is given, returns only the items that contain one of them."""
-        holders = self.holders.get(place, {})
+        holders = self.holders.get(database_key, {})
         if members is None:
             members = holders
         tickets = {ticket for member in members for ticket in holders.get(member, ())}
@@ -123,33 +124,34 @@ class Deliveries:
         """Replace the items of a delivery."""
         self.put(ticket, self.by_ticket[ticket]._replace(items=items))
 
-    def forget_key(self, place: Place) -> None:
+    def forget_key(self, database_key: Place) -> None:
         """Put nothing back into this key, as it was deleted or replaced."""
-        if place in self.holders:
-            for ticket, _ in self.items_at(place):
+        if database_key in self.holders:
+            for ticket, _ in self.items_at(database_key):
                 self.set_items(ticket, None)
 
-    def forget_members(self, place: Place, members: Iterable[bytes] | Mapping[bytes, int]) -> None:
-        """Do not put back these members, each as often as it is given, as they were removed or added again."""
-        if place not in self.holders:
+    def forget_members(self, database_key: Place, members: Iterable[bytes] | Mapping[bytes, int]) -> None:
+        """Do not put back these members, because they were removed or added again. A member that is given n times is
+        forgotten up to n times."""
+        if database_key not in self.holders:
             return
-        left = Counter(members)
-        for ticket, items in self.items_at(place, left):
+        remaining_counts = Counter(members)
+        for ticket, items in self.items_at(database_key, remaining_counts):
             kept = []
             for member in items.members:
-                left[member] -= 1
-                if left[member] < 0:
+                remaining_counts[member] -= 1
+                if remaining_counts[member] < 0:
                     kept.append(member)
             self.set_items(ticket, items._replace(members=kept))
 
     def forget_database(self, number: int) -> None:
         """Put nothing back into this database, as it was flushed."""
-        for place in [place for place in self.holders if place[0] == number]:
-            self.forget_key(place)
+        for database_key in [database_key for database_key in self.holders if database_key[0] == number]:
+            self.forget_key(database_key)
 
-    def set_expiry(self, place: Place, expires_ms: int | None) -> None:
+    def set_expiry(self, database_key: Place, expires_ms: int | None) -> None:
         """Note the new deadline of a key."""
-        for ticket, items in self.items_at(place):
+        for ticket, items in self.items_at(database_key):
             self.by_ticket[ticket] = self.by_ticket[ticket]._replace(items=items._replace(expires_ms=expires_ms))
 
     def move(self, old: Place, new: Place) -> None:

@@ -3,7 +3,8 @@
 A snapshot shows the state of a single moment, but must not delay commands. `freeze` therefore copies only the list of
 buckets, and the first command that changes a frozen bucket replaces it with a copy (copy-on-write). Buckets are small:
 with a million keys, each has about 60, and is copied in 10 µs. Hashes and sets are changed in place, so `for_change`
-copies them as well, once per snapshot; for a large one, only the changed members are recorded (see `moments`).
+copies them as well, once per snapshot; for a large hash or set, only the changed members are recorded (see
+`store/types/moments.py`).
 
 Statistics that clients can request at any time (the number of keys, the number with a deadline) and the choice of a
 random key use counters that every change updates. Scanning all buckets takes up to 10 ms, during which the server,
@@ -23,7 +24,7 @@ from tfraft.store.state.buckets import (
     GROUP_BITS,
     Bucket,
     Frozen,
-    places_in,
+    indexes_in,
 )
 from tfraft.store.state.deadlines import Deadlines, is_current
 from tfraft.store.types.chunked_value import ChunkedValue
@@ -33,7 +34,7 @@ from tfraft.store.types.moments import Moments
 from tfraft.store.types.values import Value
 
 BUCKET_MASK: Final = BUCKETS - 1
-"""The *place* of a key, the position of its bucket, is `crc32(key) & BUCKET_MASK`."""
+"""The index of a key's bucket is `crc32(key) & BUCKET_MASK`."""
 
 _SWAPS: Final = -1
 """The position of the number of swaps in the result of `versions`."""
@@ -100,23 +101,23 @@ class Keyspace:
     def for_change(self, key: bytes, names: Collection[bytes] | None = None) -> Value | None:
         """The value of `key`, or None. It may be modified in place, followed by `put_back`.
 
-        Of a hash or a set, only the members `names` may be modified, until the next call for this key."""
-        place = crc32(key) & BUCKET_MASK
-        value = self._buckets[place].values.get(key)
+        In a hash or a set, only the members in `names` may be modified, until the next call for this key."""
+        bucket_index = crc32(key) & BUCKET_MASK
+        value = self._buckets[bucket_index].values.get(key)
         if names is not None and isinstance(value, dict):
             value.will_change(names)
-        is_in_snapshot = self._frozen[place].values.get(key) is value
+        is_in_snapshot = self._frozen[bucket_index].values.get(key) is value
         if not is_in_snapshot or value is None or isinstance(value, bytes):
             return value
         if isinstance(value, ChunkedValue):
-            return self._own(place).put(key, value.successor())
+            return self._writable_bucket(bucket_index).put(key, value.successor())
         if names is not None:
             moment = self._moments.of(key, value)
             if moment is not None:  # The value is large, so the snapshot gets only the old members, not a copy.
                 moment.note(names)
                 return value
         # The version stays the same, because only some servers may be taking a snapshot.
-        return self._own(place).put(key, value.copy())
+        return self._writable_bucket(bucket_index).put(key, value.copy())
 
     def keys(self) -> Iterator[bytes]:
         """All keys, in an order that is the same on all servers that have applied the same commands."""
@@ -126,24 +127,24 @@ class Keyspace:
         """All keys with their values, in the same order as `keys`."""
         return chain.from_iterable(bucket.values.items() for bucket in self._with_keys())
 
-    def places(self, first: int = 0) -> Iterator[int]:
+    def bucket_indexes(self, first: int = 0) -> Iterator[int]:
         """The positions of all buckets with keys, starting at `first`, in ascending order."""
-        return places_in(self._filled, first)
+        return indexes_in(self._filled, first)
 
-    def keys_at(self, place: int) -> list[bytes]:
+    def keys_at(self, bucket_index: int) -> list[bytes]:
         """The keys in one of the `BUCKETS` buckets. A key never moves to another bucket."""
-        return list(self._buckets[place].values)
+        return list(self._buckets[bucket_index].values)
 
     def _with_keys(self) -> Iterator[Bucket]:
         buckets = self._buckets
-        return (buckets[place] for place in self.places())
+        return (buckets[bucket_index] for bucket_index in self.bucket_indexes())
 
-    def _own(self, place: int) -> Bucket:
-        """The bucket at `place`, copied first if it must not be modified."""
-        bucket = self._buckets[place]
-        if bucket is self._frozen[place]:
-            bucket = self._buckets[place] = bucket.copy()
-            self._used[place] = 1
+    def _writable_bucket(self, bucket_index: int) -> Bucket:
+        """The bucket at `bucket_index`, copied first if it must not be modified."""
+        bucket = self._buckets[bucket_index]
+        if bucket is self._frozen[bucket_index]:
+            bucket = self._buckets[bucket_index] = bucket.copy()
+            self._used[bucket_index] = 1
         return bucket
 
     # --- Versions, for WATCH ---
@@ -160,7 +161,9 @@ class Keyspace:
     def versions(self) -> dict[int, int]:
         """The versions of all buckets that have ever changed, by position, and the number of swaps at position -1."""
         swaps = {_SWAPS: self.swaps} if self.swaps else {}
-        return swaps | {place: self._versions[place] for place in compress(range(BUCKETS), self._versions)}
+        return swaps | {
+            bucket_index: self._versions[bucket_index] for bucket_index in compress(range(BUCKETS), self._versions)
+        }
 
     def set_versions(self, versions: dict[int, int]) -> None:
         """Set the versions of the buckets to those returned by `versions`, and all others to 0.
@@ -170,11 +173,11 @@ class Keyspace:
         self.swaps = versions.pop(_SWAPS, 0)
         self.changes = max(versions.values(), default=0)
         self._versions = array("Q", bytes(8 * BUCKETS))
-        for place, version in versions.items():
-            self._versions[place] = version
+        for bucket_index, version in versions.items():
+            self._versions[bucket_index] = version
 
-    def _note_change(self, place: int) -> None:
-        self._versions[place] = self.changes = self.changes + 1
+    def _note_change(self, bucket_index: int) -> None:
+        self._versions[bucket_index] = self.changes = self.changes + 1
 
     # --- Deadlines ---
 
@@ -194,10 +197,10 @@ class Keyspace:
             first = self._deadlines.first()
             if first is None:  # A draft has no items for the deadlines of the real database.
                 break
-            deadline_ms, place = first
+            deadline_ms, bucket_index = first
             if is_current(first, self._buckets):
                 return deadline_ms if of_field is None else min(deadline_ms, of_field.deadline_ms)
-            self._deadlines.update(place, self._buckets)
+            self._deadlines.update(bucket_index, self._buckets)
         return None if of_field is None else of_field.deadline_ms
 
     def may_have_deadlines(self) -> bool:
@@ -255,11 +258,11 @@ class Keyspace:
     def dissolve(self) -> Iterator[None]:
         """Free the memory of a database that is no longer used, in steps: a million keys at once would take 100 ms."""
         freed = 0
-        for place in self.places():
-            size = len(self._buckets[place].values)
+        for bucket_index in self.bucket_indexes():
+            size = len(self._buckets[bucket_index].values)
             freed += size
-            self._buckets[place] = EMPTY
-            self._sizes[place >> GROUP_BITS] -= size
+            self._buckets[bucket_index] = EMPTY
+            self._sizes[bucket_index >> GROUP_BITS] -= size
             if freed >= FREED_AT_ONCE:
                 freed = 0
                 yield

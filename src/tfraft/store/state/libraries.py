@@ -1,6 +1,7 @@
 """Lua code in the replicated state: scripts, and the libraries of FUNCTION LOAD with the functions that they register.
 
-Only a server that executes a function needs Lua (see `scripting/functions.py`). All others store what the leader found.
+Only a server that executes a function needs Lua (see `scripting/functions.py`). The other servers store the list of
+functions that the leader found.
 """
 
 from collections.abc import MutableMapping

@@ -1,6 +1,7 @@
 """The clients that wait for members of keys, as replicated state (see `store/commands/serving.py`).
 
-A client is identified by its ticket. It is in one queue for each of its keys, in the order of the log.
+A waiting client is identified by a ticket, which its server chooses. The ticket is in one queue for each of its keys,
+in the order of the log.
 """
 
 from collections import OrderedDict
@@ -30,7 +31,7 @@ class WaitListener:
         self.on_added: Callable[[], None] = lambda: None
         """Called for each new waiter."""
         self.is_open: Callable[[bytes], bool] = lambda ticket: False
-        """Whether this server has yet to confirm or return a ticket. Only the node asks that, never a command."""
+        """Whether this server has yet to confirm or return a ticket. Only the node calls this, never a command."""
 
 
 class Waiter(NamedTuple):
@@ -39,7 +40,7 @@ class Waiter(NamedTuple):
     database: int
     words: list[bytes]
     attempt: bytes
-    """Differs each time the server sends the command, so that it can tell a reply from an outdated one."""
+    """Differs each time the server sends the command, so that the server can recognise an outdated reply."""
     at_most_once: bool
     keys: list[bytes]
     awaited: bytes
@@ -69,27 +70,27 @@ class Waiters:
         draft._original = self.queues
         return draft
 
-    def _own(self, place: Place) -> Queues:
-        queues = self.queues.setdefault(place, {})
-        if queues is self._original.get(place):
-            queues = self.queues[place] = {awaited: queue.copy() for awaited, queue in queues.items()}
+    def _writable_queues(self, database_key: Place) -> Queues:
+        queues = self.queues.setdefault(database_key, {})
+        if queues is self._original.get(database_key):
+            queues = self.queues[database_key] = {awaited: queue.copy() for awaited, queue in queues.items()}
         return queues
 
     def add(self, ticket: bytes, waiter: Waiter) -> None:
         """Append a ticket that does not wait yet to the queues of its keys, which must differ."""
         self.by_ticket[ticket] = waiter
         for key in waiter.keys:
-            queues = self._own((waiter.database, key))
+            queues = self._writable_queues((waiter.database, key))
             queue = queues.setdefault(waiter.awaited, OrderedDict())
             queue[ticket] = None
 
     def remove(self, ticket: bytes) -> bool:
-        """Remove a ticket from all queues, and return whether it has waited."""
+        """Remove a ticket from all queues, and return whether it was waiting."""
         waiter = self.by_ticket.pop(ticket, None)
         if waiter is None:
             return False
         for key in waiter.keys:
-            queues = self._own((waiter.database, key))
+            queues = self._writable_queues((waiter.database, key))
             del queues[waiter.awaited][ticket]
             if not queues[waiter.awaited]:
                 del queues[waiter.awaited]
@@ -97,22 +98,22 @@ class Waiters:
                 del self.queues[waiter.database, key]
         return True
 
-    def tickets_at(self, place: Place, awaited: bytes) -> Iterator[bytes]:
+    def tickets_at(self, database_key: Place, awaited: bytes) -> Iterator[bytes]:
         """The tickets in a queue, in order. The caller may remove each one before it takes the next."""
-        queue = self._own(place)[awaited]
+        queue = self._writable_queues(database_key)[awaited]
         while queue:
             first = next(iter(queue))
             yield first
-            if first in queue:  # Only now is the queue copied: most pushes serve one of many clients.
+            if first in queue:  # Copy the queue only if needed: most pushes serve just the first of many clients.
                 yield from list(queue)[1:]
                 return
 
-    def signal(self, place: Place) -> None:
+    def signal(self, database_key: Place) -> None:
         """Note that a key has changed."""
-        if place in self.queues:
-            self.ready[place] = None
+        if database_key in self.queues:
+            self.ready[database_key] = None
 
     def signal_all(self) -> None:
         """Note that any key may have changed."""
-        # Sorted, as the order of the queues is another one after a snapshot was restored.
+        # Sorted, as the order of the queues differs on a server that has restored a snapshot.
         self.ready.update(dict.fromkeys(sorted(self.queues)))

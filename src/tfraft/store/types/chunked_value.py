@@ -16,7 +16,7 @@ T = TypeVar("T")
 class ChunkedValue:
     """A value with many members. Unlike strings, it is changed in place, after `Database.for_change`.
 
-    It does not inherit from ABC, with which each `isinstance` would call a function in Python."""
+    It does not inherit from ABC, because that would make each `isinstance` call a Python function."""
 
     __slots__ = ()
 
@@ -42,15 +42,16 @@ class ChunkedValue:
         """The size of each member in bytes."""
 
     def awaited(self) -> Iterator[bytes]:
-        """The names of what clients can wait for (see `waiters`)."""
+        """The names of what clients can wait for (see `store/state/waiters.py`)."""
         yield self.type_name
 
     def count_awaited(self, name: bytes) -> int | None:
-        """How many clients that wait for `name`, one of `awaited`, may find it; None for any number."""
+        """How many of the clients that wait for `name`, which is one of `awaited`, can be served now; None for any
+        number."""
         return len(self)
 
     def successor(self) -> Self:
-        """A copy that replaces this value, while a snapshot still reads this one, using only `parts`."""
+        """A copy to use in place of this value, while a snapshot still reads this value through `parts`."""
         return self.copy()
 
     @abstractmethod

@@ -21,7 +21,7 @@ _last: Final[Callable[[list[Any]], Any]] = itemgetter(-1)
 
 
 class _Chunk(list[T]):
-    """Some consecutive items. Only the sequence that has `owner` may change them."""
+    """Some consecutive items. Only the sequence whose `_owner` is this `owner` may change them."""
 
     __slots__ = ("owner",)
 
@@ -58,12 +58,12 @@ class Chunks(Generic[T]):
 
     def __getitem__(self, index: int) -> T:
         """The item at `index`, which must be from 0 to the length - 1."""
-        chunk, place = self._locate(index)
-        return self._chunks[chunk][place]
+        chunk, offset = self._locate(index)
+        return self._chunks[chunk][offset]
 
     def __setitem__(self, index: int, item: T) -> None:
-        chunk, place = self._locate(index)
-        self._own(chunk)[place] = item
+        chunk, offset = self._locate(index)
+        self._writable_chunk(chunk)[offset] = item
 
     def copy(self) -> "Chunks[T]":
         """A copy that can be changed independently."""
@@ -78,15 +78,15 @@ class Chunks(Generic[T]):
         """The items from index `start` on. The sequence must not change meanwhile."""
         if start >= self.size:
             return iter(())
-        chunk, place = self._locate(start)
-        return self._forwards(chunk, place)
+        chunk, offset = self._locate(start)
+        return self._forwards(chunk, offset)
 
     def items_before(self, end: int) -> Iterator[T]:
         """The items before index `end`, backwards. The sequence must not change meanwhile."""
         if end <= 0:
             return iter(())
-        chunk, place = self._locate(end - 1)
-        return self._backwards(chunk, place + 1)
+        chunk, offset = self._locate(end - 1)
+        return self._backwards(chunk, offset + 1)
 
     # --- Changes at the ends and at an index ---
 
@@ -97,7 +97,7 @@ class Chunks(Generic[T]):
             chunks.append(self._new_chunk(()))
         chunk = chunks[-1]
         if chunk.owner is not self._owner:
-            chunk = self._own(-1)
+            chunk = self._writable_chunk(-1)
         chunk.append(item)
         self.size += 1
         self._ends = None
@@ -109,7 +109,7 @@ class Chunks(Generic[T]):
             chunks.insert(0, self._new_chunk(()))
         chunk = chunks[0]
         if chunk.owner is not self._owner:
-            chunk = self._own(0)
+            chunk = self._writable_chunk(0)
         chunk.insert(0, item)
         self.size += 1
         self._ends = None
@@ -118,7 +118,7 @@ class Chunks(Generic[T]):
         """Add `items` at the end."""
         rest = iter(items)
         if self._chunks and len(self._chunks[-1]) < MAX_ITEMS:
-            last = self._own(len(self._chunks) - 1)
+            last = self._writable_chunk(len(self._chunks) - 1)
             size_before = len(last)
             last.extend(islice(rest, MAX_ITEMS - size_before))
             self.size += len(last) - size_before
@@ -140,8 +140,8 @@ class Chunks(Generic[T]):
         if index >= self.size:
             self.append(item)
         else:
-            chunk, place = self._locate(index)
-            self._own(chunk).insert(place, item)
+            chunk, offset = self._locate(index)
+            self._writable_chunk(chunk).insert(offset, item)
             self._added_to(chunk)
 
     def delete(self, start: int, end: int) -> list[list[T]]:
@@ -150,17 +150,17 @@ class Chunks(Generic[T]):
         Whole chunks are removed without looking at their items."""
         if start >= end:
             return []
-        first, first_place = self._locate(start)
-        last, last_place = self._locate(end - 1)
+        first, first_offset = self._locate(start)
+        last, last_offset = self._locate(end - 1)
         if first == last:
-            chunk = self._own(first)
-            removed: list[list[T]] = [chunk[first_place : last_place + 1]]
-            del chunk[first_place : last_place + 1]
+            chunk = self._writable_chunk(first)
+            removed: list[list[T]] = [chunk[first_offset : last_offset + 1]]
+            del chunk[first_offset : last_offset + 1]
         else:
-            head = self._own(first)
-            tail = self._own(last)
-            removed = [head[first_place:], *self._chunks[first + 1 : last], tail[: last_place + 1]]
-            del head[first_place:], tail[: last_place + 1]
+            head = self._writable_chunk(first)
+            tail = self._writable_chunk(last)
+            removed = [head[first_offset:], *self._chunks[first + 1 : last], tail[: last_offset + 1]]
+            del head[first_offset:], tail[: last_offset + 1]
             del self._chunks[first + 1 : last]
         # The chunks at both ends may have become empty.
         self._chunks[first : first + 2] = [chunk for chunk in self._chunks[first : first + 2] if chunk]
@@ -179,40 +179,40 @@ class Chunks(Generic[T]):
             for chunk in reversed(self._chunks):
                 start -= len(chunk)
                 if item in chunk:  # Most chunks do not contain it, and this is the fastest way to find out.
-                    yield from [start + place for place in reversed(_places_of(item, chunk))]
+                    yield from [start + offset for offset in reversed(_offsets_of(item, chunk))]
         else:
             start = 0
             for chunk in self._chunks:
                 if item in chunk:
-                    yield from [start + place for place in _places_of(item, chunk)]
+                    yield from [start + offset for offset in _offsets_of(item, chunk)]
                 start += len(chunk)
 
     def remove(self, item: T, most: int, from_end: bool = False) -> int:
         """Remove the first items that are equal to `item`, or the last ones if `from_end`, but at most `most`.
 
         `most` must be positive. Returns how many were removed."""
-        left = most
+        remaining = most
         chunks = self._chunks
         numbers = reversed(range(len(chunks))) if from_end else range(len(chunks))
         for number in numbers:
             found = chunks[number].count(item)
-            if found == 1:  # As for the ID of a job. Several times as fast.
-                self._own(number).remove(item)
-                left -= 1
+            if found == 1:  # The usual case, as for the ID of a job, and several times as fast.
+                self._writable_chunk(number).remove(item)
+                remaining -= 1
             elif found:
-                chunk = self._own(number)
-                places = _places_of(item, chunk)
-                to_remove = places[-left:] if from_end else places[:left]
-                for place in reversed(to_remove):
-                    del chunk[place]
-                left = max(left - found, 0)
-            if not left:
+                chunk = self._writable_chunk(number)
+                offsets = _offsets_of(item, chunk)
+                to_remove = offsets[-remaining:] if from_end else offsets[:remaining]
+                for offset in reversed(to_remove):
+                    del chunk[offset]
+                remaining = max(remaining - found, 0)
+            if not remaining:
                 break
         if not all(chunks):
             self._chunks[:] = filter(None, chunks)
-        self.size -= most - left
+        self.size -= most - remaining
         self._ends = None
-        return most - left
+        return most - remaining
 
     # --- Sorted sequences ---
 
@@ -223,7 +223,7 @@ class Chunks(Generic[T]):
             self.append(item)
             return
         chunk = self._chunk_of(item)
-        items: Any = self._own(chunk)
+        items: Any = self._writable_chunk(chunk)
         insort(items, item)
         self._added_to(chunk)
 
@@ -237,13 +237,13 @@ class Chunks(Generic[T]):
         if chunk == len(self._chunks):
             return None
         items: Any = self._chunks[chunk]
-        place = bisect_left(items, item)
-        return self._pop_at(chunk, place) if items[place] == item else None
+        offset = bisect_left(items, item)
+        return self._pop_at(chunk, offset) if items[offset] == item else None
 
     def replace(self, item: T, new: T) -> None:
-        """Replace `item`, which must be there, by one that has the same place in the order of a sorted sequence."""
+        """Replace `item`, which must be there, by `new`, which must have the same position in the sort order."""
         chunk = self._chunk_of(item)
-        items: Any = self._own(chunk)
+        items: Any = self._writable_chunk(chunk)
         items[bisect_left(items, item)] = new
 
     def starting_at(self, item: T) -> Iterator[T]:
@@ -284,7 +284,8 @@ class Chunks(Generic[T]):
 
     def append_packing(self, item: T, pack: Callable[[Sequence[T]], Sequence[T] | None]) -> None:
         """Like `append`. A chunk that is then full is replaced with the result of `pack`, if any: the same items in a
-        form that needs less memory, and has an `owner` of None. The first chunk stays, as it changes often."""
+        form that needs less memory, and has an `owner` of None. The first chunk is never packed, as it changes
+        often."""
         self.append(item)
         if len(self._chunks[-1]) == MAX_ITEMS and len(self._chunks) > 1:
             self._chunks[-1] = cast(_Chunk[T], pack(self._chunks[-1]) or self._chunks[-1])
@@ -295,17 +296,17 @@ class Chunks(Generic[T]):
             del self._chunks[-4:]
             yield
 
-    def _forwards(self, number: int, place: int) -> Iterator[T]:
-        """The items from this place in a chunk on."""
+    def _forwards(self, number: int, offset: int) -> Iterator[T]:
+        """The items from this offset in the chunk `number` on."""
         chunks = self._chunks
-        first = map(chunks[number].__getitem__, range(place, len(chunks[number])))
+        first = map(chunks[number].__getitem__, range(offset, len(chunks[number])))
         later_chunks = map(chunks.__getitem__, range(number + 1, len(chunks)))  # Unlike slices, these copy nothing.
         return chain(first, chain.from_iterable(later_chunks))
 
-    def _backwards(self, number: int, place: int) -> Iterator[T]:
-        """The items before this place in a chunk, backwards."""
+    def _backwards(self, number: int, offset: int) -> Iterator[T]:
+        """The items before this offset in the chunk `number`, backwards."""
         chunks = self._chunks
-        first = map(chunks[number].__getitem__, range(place - 1, -1, -1))
+        first = map(chunks[number].__getitem__, range(offset - 1, -1, -1))
         earlier_chunks = (reversed(chunks[earlier]) for earlier in range(number - 1, -1, -1))
         return chain(first, chain.from_iterable(earlier_chunks))
 
@@ -314,7 +315,7 @@ class Chunks(Generic[T]):
         chunk.owner = self._owner
         return untracked(chunk)
 
-    def _own(self, number: int) -> _Chunk[T]:
+    def _writable_chunk(self, number: int) -> _Chunk[T]:
         """The chunk, copied first if it belongs to another sequence, too."""
         chunk = self._chunks[number]
         if chunk.owner is not self._owner:
@@ -331,11 +332,11 @@ class Chunks(Generic[T]):
             self._chunks.insert(number + 1, self._new_chunk(chunk[half:]))
             del chunk[half:]
 
-    def _pop_at(self, number: int, place: int) -> T:
+    def _pop_at(self, number: int, offset: int) -> T:
         chunk = self._chunks[number]
         if chunk.owner is not self._owner:
-            chunk = self._own(number)
-        item = chunk.pop(place)
+            chunk = self._writable_chunk(number)
+        item = chunk.pop(offset)
         if not chunk:
             del self._chunks[number]
         self.size -= 1
@@ -343,7 +344,8 @@ class Chunks(Generic[T]):
         return item
 
     def _locate(self, index: int) -> tuple[int, int]:
-        """The chunk of the item at `index`, and its place there. Indexes near the ends are found without a search."""
+        """The chunk of the item at `index`, and the item's offset in that chunk. Indexes near the ends are found
+        without a search."""
         assert 0 <= index < self.size, "the caller checks the index"
         if index < len(self._chunks[0]):
             return 0, index
@@ -361,8 +363,8 @@ class Chunks(Generic[T]):
         return self._ends
 
 
-def _places_of(item: T, chunk: list[T]) -> list[int]:
-    return [place for place, other in enumerate(chunk) if other == item]
+def _offsets_of(item: T, chunk: list[T]) -> list[int]:
+    return [offset for offset, other in enumerate(chunk) if other == item]
 
 
 def release(pieces: list[list[T]]) -> Iterator[None]:

@@ -18,7 +18,7 @@ Pending = tuple[int, bytes, int, int]
 milliseconds, and the number of deliveries."""
 
 _FEW: Final = 16
-"""Up to one in `_FEW` pending entries are handled one by one, which is then faster than going through all of them."""
+"""Fewer than one in `_FEW` pending entries are faster to look up one by one than to find by scanning all entries."""
 
 
 class ConsumerGroup:
@@ -34,7 +34,8 @@ class ConsumerGroup:
         self.consumers: dict[bytes, int] = untracked({})
         """When each consumer last tried to read or claim entries, in milliseconds."""
         self.last_active: dict[bytes, int] = untracked({})
-        """When a consumer last got entries, or NEVER. Has only the consumers that have tried again since."""
+        """When a consumer last got entries, or NEVER. Contains only the consumers that have made an attempt since then;
+        for the others, the time is in `consumers`."""
         self.pending: Chunks[Pending] = Chunks()
         """All pending entries by ID. Do not change them directly."""
         self._by_consumer: Chunks[tuple[bytes, int]] = Chunks()
@@ -111,12 +112,12 @@ class ConsumerGroup:
     def extend(self, pending: list[Pending]) -> None:
         """Add pending entries in order. Their IDs must be higher than all others."""
         self.pending.extend(pending)
-        places = sorted((consumer, entry_id) for entry_id, consumer, _, _ in pending)
-        if not self._by_consumer or places > [next(reversed(self._by_consumer))]:
-            self._by_consumer.extend(places)
+        pairs = sorted((consumer, entry_id) for entry_id, consumer, _, _ in pending)
+        if not self._by_consumer or pairs > [next(reversed(self._by_consumer))]:
+            self._by_consumer.extend(pairs)
         else:
-            for place in places:
-                self._by_consumer.add(place)
+            for pair in pairs:
+                self._by_consumer.add(pair)
 
     def acknowledge(self, entry_id: int) -> bool:
         """Remove a pending entry, and return whether there was one."""
@@ -161,11 +162,11 @@ class ConsumerGroup:
             return iter(())
         if _FEW * len(self._by_consumer) < len(self.pending):
             found = (self.find(entry_id) for _, entry_id in self._by_consumer)
-            left = sorted(pending for pending in found if pending is not None)
+            remaining = sorted(pending for pending in found if pending is not None)
         else:
-            left = [pending for pending in self.pending if pending[1] != consumer]
+            remaining = [pending for pending in self.pending if pending[1] != consumer]
         old = self.pending
-        self.pending = Chunks(left)
+        self.pending = Chunks(remaining)
         return chain(release(removed), old.dissolve())
 
     def dissolve(self) -> Iterator[None]:

@@ -1,6 +1,6 @@
 """A HASH with deadlines for some of its fields.
 
-It is a type of its own, so that all other hashes need neither more memory nor more time. Commands written for
+It is a type of its own, so that hashes without deadlines need no extra memory or time. Commands written for
 `HashValue` work on it, too: setting a field removes its deadline, as in Redis, and `replace` keeps it.
 
 Without deadlines, it must have the same effect as a `HashValue`: a snapshot does not distinguish them.
@@ -64,7 +64,7 @@ class ExpiringHashValue(HashValue):
 
     def expired(self, time_ms: int) -> list[bytes]:
         """The fields whose deadline is not later than `time_ms`, in the order of their deadlines."""
-        return [name for _, name in takewhile(lambda place: place[0] <= time_ms, self.deadlines.order)]
+        return [name for _, name in takewhile(lambda pair: pair[0] <= time_ms, self.deadlines.order)]
 
     def remove_first(self, names: list[bytes]) -> None:
         """Remove the fields with the earliest deadlines, which must be `names`. Much faster than `pop` for each."""

@@ -19,8 +19,8 @@ class NextFieldExpiry(NamedTuple):
 class FieldDeadlines:
     """The keys of all hashes with field deadlines, sorted by the earliest one.
 
-    The time of a key is never later than the deadline of a field, but can be outdated. So commands that only remove
-    deadlines, or replace the value, need not change it."""
+    The time stored for a key is never later than the earliest deadline of its fields, but may be earlier. So commands
+    that only remove deadlines, or replace the value, need not update that time."""
 
     __slots__ = ("_keys",)
 

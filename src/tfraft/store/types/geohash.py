@@ -21,9 +21,11 @@ STEPS: Final = 26
 
 _EARTH_RADIUS_M: Final = 6372797.560856
 _WIDEST_M: Final = 20037726.37
+"""Half the length of the equator in the Web Mercator projection."""
 _RADIANS: Final = pi / 180.0
 _ALL_BITS: Final = (1 << 64) - 1
 _ALPHABET: Final = b"0123456789bcdefghjkmnpqrstuvwxyz"
+"""The base-32 digits of a standard geohash."""
 
 Position = tuple[float, float]
 """Longitude and latitude in degrees."""
@@ -53,7 +55,7 @@ class Area:
     is_circle: bool = True
 
     def distance_m(self, position: Position) -> float | None:
-        """The distance from the centre to a position; None if that is not in the area."""
+        """The distance from the centre to a position; None if the position is outside the area."""
         if self.is_circle:
             from_centre_m = distance_m(self.centre, position)
             return None if from_centre_m > self.radius * self.unit_m else from_centre_m
@@ -87,7 +89,7 @@ def position_of(score: float) -> Position:
 def text_of(position: Position) -> bytes:
     """The position as a standard geohash of 11 characters, the last of which is always 0."""
     bits = _interleaved(_cell_of(position, STEPS, max_latitude=90.0))
-    return bytes(_ALPHABET[bits >> shift & 31] for shift in range(47, 0, -5)) + b"0"
+    return bytes(_ALPHABET[(bits >> shift) & 31] for shift in range(47, 0, -5)) + b"0"
 
 
 def distance_m(start: Position, end: Position) -> float:
@@ -103,10 +105,10 @@ def distance_m(start: Position, end: Position) -> float:
 
 
 def outside_of(area: Area) -> Callable[[Position], bool]:
-    """A fast check that is true for most positions outside of `area`, and for none inside.
+    """A fast check that is true for most positions outside of `area`, and never for a position inside.
 
-    It uses the functions of the C library. Their errors are far below the tolerance, so all positions near the border
-    pass, and `distance_m` decides about them in the same way on all machines."""
+    It uses the functions of the C library. Their errors are far below the tolerance, so the check is false for all
+    positions near the border, and `distance_m` decides about those in the same way on all machines."""
     limit_m = area.unit_m * (area.radius if area.is_circle else (area.width + area.height) / 2)
     limit = math.sin(min(limit_m / _EARTH_RADIUS_M, pi) / 2) ** 2 * (1 + 1e-9) + 1e-20
     longitude = area.centre[0] * _RADIANS

@@ -32,11 +32,14 @@ _DENSE_BYTES: Final = _HEADER_BYTES + REGISTERS * 6 // 8
 _MAX_RUN_OF_ZEROS: Final = 51
 _RUN: Final = re.compile(rb"\0+|(.)\1{0,3}", re.DOTALL)
 _SPARSE_NUMBERS: Final = bytes(range(33))
+"""The register values that the sparse format can hold: 0 to 32."""
 
+# The seed that Redis uses for MurmurHash64A, and the multiplier of that hash.
 _SEED: Final = 0xADC83B19
 _FACTOR: Final = 0xC6A4A7935BD1E995
 _64_BITS: Final = (1 << 64) - 1
 _ALPHA: Final = 0.721347520444481703680
+"""The constant 1 / (2 ln 2) in `estimate`."""
 
 EMPTY: Final = _HEADER % _SPARSE + b"\x7f\xff"
 """A value without elements."""
@@ -51,13 +54,13 @@ def is_hyperloglog(value: bytes) -> bool:
 
 def registers_of(value: bytes) -> bytes | None:
     """The registers in a value, one per byte; None if it is damaged."""
-    return _unpacked(value[_HEADER_BYTES:]) if value[4] == _DENSE else _expanded(value[_HEADER_BYTES:])
+    return _unpacked(value[_HEADER_BYTES:]) if value[4] == _DENSE else _decode_sparse(value[_HEADER_BYTES:])
 
 
 def value_of(registers: bytes, is_dense: bool) -> bytes:
     """A value with these registers, in the sparse format if possible and `is_dense` is false."""
     if not is_dense and not registers.translate(None, _SPARSE_NUMBERS):
-        sparse = b"".join(map(_shortened, _RUN.finditer(registers)))
+        sparse = b"".join(map(_encode_run, _RUN.finditer(registers)))
         if len(sparse) <= MAX_SPARSE_BYTES:
             return _HEADER % _SPARSE + sparse
     return _HEADER % _DENSE + _packed(registers)
@@ -67,11 +70,11 @@ def with_elements(value: bytes, elements: Iterable[bytes]) -> bytes | None:
     """The value after adding elements; the same object if nothing has changed, and None if it is damaged."""
     if value[4] == _DENSE:
         return _dense_with(value, elements)
-    registers = _expanded(value[_HEADER_BYTES:])
+    registers = _decode_sparse(value[_HEADER_BYTES:])
     if registers is None:
         return None
     changed = bytearray(registers)
-    for register, run in map(_place_of, elements):
+    for register, run in map(_register_and_run, elements):
         changed[register] = max(changed[register], run)
     return value if changed == registers else value_of(bytes(changed), is_dense=False)
 
@@ -100,35 +103,35 @@ def estimate(registers: bytes) -> int:
     return int(_ALPHA * REGISTERS * REGISTERS / total + 0.5) if total else MIN_INTEGER  # As in Redis.
 
 
-def _sigma(share: float) -> float:
-    if share == 1:
+def _sigma(fraction: float) -> float:
+    if fraction == 1:
         return inf
-    total = share
+    total = fraction
     before = -1.0
     factor = 1.0
     while total != before:
-        share *= share
+        fraction *= fraction
         before = total
-        total += share * factor
+        total += fraction * factor
         factor += factor
     return total
 
 
-def _tau(share: float) -> float:
-    if share in (0, 1):
+def _tau(fraction: float) -> float:
+    if fraction in (0, 1):
         return 0.0
-    total = 1 - share
+    total = 1 - fraction
     before = -1.0
     factor = 1.0
     while total != before:
-        share = sqrt(share)
+        fraction = sqrt(fraction)
         before = total
         factor *= 0.5
-        total -= (1 - share) * (1 - share) * factor
+        total -= (1 - fraction) * (1 - fraction) * factor
     return total / 3
 
 
-def _place_of(element: bytes) -> tuple[int, int]:
+def _register_and_run(element: bytes) -> tuple[int, int]:
     """The register for an element, and the position of the first 1 in the rest of its hash."""
     number = _hash(element)
     rest = (number >> 14) | (1 << 50)
@@ -138,40 +141,40 @@ def _place_of(element: bytes) -> tuple[int, int]:
 
 def _hash(data: bytes) -> int:
     """MurmurHash64A, which Redis uses for this purpose."""
-    number = _SEED ^ len(data) * _FACTOR & _64_BITS
+    number = _SEED ^ ((len(data) * _FACTOR) & _64_BITS)
     whole = len(data) & ~7
     for (word,) in iter_unpack("<Q", data[:whole]):
         word = word * _FACTOR & _64_BITS
-        word = (word ^ word >> 47) * _FACTOR & _64_BITS
+        word = (word ^ (word >> 47)) * _FACTOR & _64_BITS
         number = (number ^ word) * _FACTOR & _64_BITS
     if len(data) > whole:
         number = (number ^ int.from_bytes(data[whole:], "little")) * _FACTOR & _64_BITS
-    number = (number ^ number >> 47) * _FACTOR & _64_BITS
-    return number ^ number >> 47
+    number = (number ^ (number >> 47)) * _FACTOR & _64_BITS
+    return number ^ (number >> 47)
 
 
 # --- The sparse format ---
 
 
-def _expanded(sparse: bytes) -> bytes | None:
+def _decode_sparse(sparse: bytes) -> bytes | None:
     registers = bytearray()
-    place = 0
-    while place < len(sparse) and len(registers) < REGISTERS:
-        code = sparse[place]
-        if code & 0x80:
+    offset = 0
+    while offset < len(sparse) and len(registers) < REGISTERS:
+        code = sparse[offset]
+        if code & 0x80:  # 1vvvvvnn
             number = ((code >> 2) & 31) + 1
             count = (code & 3) + 1
             registers += bytes([number]) * count
-        elif code & 0x40:
-            place += 1
-            registers += bytes((code & 63) * 256 + int.from_bytes(sparse[place : place + 1]) + 1)
+        elif code & 0x40:  # 01nnnnnn nnnnnnnn
+            offset += 1
+            registers += bytes((code & 63) * 256 + int.from_bytes(sparse[offset : offset + 1]) + 1)
         else:
             registers += bytes(code + 1)
-        place += 1
-    return bytes(registers) if place == len(sparse) and len(registers) == REGISTERS else None
+        offset += 1
+    return bytes(registers) if offset == len(sparse) and len(registers) == REGISTERS else None
 
 
-def _shortened(run: re.Match[bytes]) -> bytes:
+def _encode_run(run: re.Match[bytes]) -> bytes:
     rest = run.end() - run.start() - 1
     number = run[0][0]
     if number:
@@ -183,7 +186,7 @@ def _shortened(run: re.Match[bytes]) -> bytes:
 
 
 def _lanes(bits: int) -> int:
-    """An integer with the same byte for every fourth register."""
+    """A mask that repeats the byte `bits` once for each group of four registers."""
     return int.from_bytes(bytes((bits,)) * (REGISTERS // 4), "little")
 
 
@@ -192,7 +195,7 @@ _HIGH_BITS: Final = int.from_bytes(b"\x80" * REGISTERS, "little")
 
 
 def _highest(left: int, right: int) -> int:
-    """The higher one of each two bytes, which must be less than 128."""
+    """The maximum of `left` and `right`, byte by byte. All bytes must be less than 128."""
     # The high bit of a byte survives the subtraction if `left` is not less than `right` there.
     kept = ((left | _HIGH_BITS) - right) & _HIGH_BITS
     kept -= kept >> 7  # Turns each 0x80 into the mask 0x7F.
@@ -210,8 +213,8 @@ def _unpacked(dense: bytes) -> bytes:
         (third >> 2) & _LANES[0x3F],
     )
     registers = bytearray(REGISTERS)
-    for place, quarter in enumerate(quarters):
-        registers[place::4] = quarter.to_bytes(REGISTERS // 4, "little")
+    for offset, quarter in enumerate(quarters):
+        registers[offset::4] = quarter.to_bytes(REGISTERS // 4, "little")
     return bytes(registers)
 
 
@@ -226,22 +229,22 @@ def _packed(registers: bytes) -> bytes:
         ((third >> 4) & _LANES[0x03]) | ((fourth << 2) & _LANES[0xFC]),
     )
     dense = bytearray(_DENSE_BYTES - _HEADER_BYTES)
-    for place, lanes in enumerate(thirds):
-        dense[place::3] = lanes.to_bytes(REGISTERS // 4, "little")
+    for offset, lanes in enumerate(thirds):
+        dense[offset::3] = lanes.to_bytes(REGISTERS // 4, "little")
     return bytes(dense)
 
 
 def _dense_with(value: bytes, elements: Iterable[bytes]) -> bytes:
     changed: bytearray | None = None
-    for register, run in map(_place_of, elements):
-        place, shift = divmod(6 * register, 8)
-        place += _HEADER_BYTES
+    for register, run in map(_register_and_run, elements):
+        offset, shift = divmod(6 * register, 8)
+        offset += _HEADER_BYTES
         current = value if changed is None else changed
-        pair = int.from_bytes(current[place : place + 2], "little")
+        pair = int.from_bytes(current[offset : offset + 2], "little")
         before = (pair >> shift) & 63
         if run > before:
             changed = changed or bytearray(value)
             pair += (run - before) << shift
             # The last register ends in the last byte.
-            changed[place : place + 2] = pair.to_bytes(2, "little")[: len(value) - place]
+            changed[offset : offset + 2] = pair.to_bytes(2, "little")[: len(value) - offset]
     return value if changed is None else _HEADER % _DENSE + bytes(changed[_HEADER_BYTES:])

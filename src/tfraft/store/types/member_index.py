@@ -1,8 +1,8 @@
 """Finds members of a large hash or set by their rank or their checksum, for random choices and scans.
 
-A dict can only be walked from its start, which takes 7 ms with a million members. The index refers to the same names,
-divided into parts by their checksums, and sorted within each part. So it depends only on the members: it need not be
-in snapshots, and a server may build it at any time.
+A dict can only be walked from its start, which takes 7 ms with a million members. The index holds the names of the
+members, divided into parts by their checksums, and sorted within each part. So it depends only on the members: it need
+not be in snapshots, and a server may build it at any time.
 """
 
 from bisect import bisect_left, bisect_right
@@ -23,14 +23,14 @@ INDEXED_FROM: Final = 10_000
 class MemberIndex:
     """The names of the members of one value. Call `update` before reading it."""
 
-    __slots__ = ("_is_owned", "_is_sorted", "_parts", "_size", "doubtful")
+    __slots__ = ("_is_owned", "_is_sorted", "_parts", "_size", "changed_names")
 
     def __init__(self, names: Iterable[bytes] = ()) -> None:
         self._parts: list[list[bytes]] = untracked([untracked([]) for _ in range(PARTS)])
         self._is_owned = bytearray(b"\1" * PARTS)
         """1 for each part that only this index uses, and may therefore change."""
         self._size = 0
-        self.doubtful: Collection[bytes] = ()
+        self.changed_names: Collection[bytes] = ()
         """The names that may have been added to the value, or removed from it, since the last `update`."""
         self.extend(names)
 
@@ -46,31 +46,31 @@ class MemberIndex:
         self._is_sorted = bytearray(PARTS)
 
     def update(self, members: Container[bytes]) -> None:
-        """Add or remove the `doubtful` names, depending on whether they are `members` now."""
-        for name in self.doubtful:
+        """Add or remove the `changed_names` names, depending on whether they are `members` now."""
+        for name in self.changed_names:
             number = crc32(name) >> SHIFT
             part = self._sorted(number)
-            place = bisect_left(part, name)
-            was_member = place < len(part) and part[place] == name
+            position = bisect_left(part, name)
+            was_member = position < len(part) and part[position] == name
             if was_member == (name in members):
                 continue
             if not self._is_owned[number]:
                 self._is_owned[number] = 1
                 part = self._parts[number] = untracked(part.copy())
             if was_member:
-                del part[place]
+                del part[position]
                 self._size -= 1
             else:
-                part.insert(place, name)
+                part.insert(position, name)
                 self._size += 1
-        self.doubtful = ()
+        self.changed_names = ()
 
     def copy(self, *, is_draft: bool = False) -> "MemberIndex":
         """A copy that can be changed independently. If it `is_draft`, it is valid only until this one changes."""
         copy = MemberIndex.__new__(MemberIndex)
         copy._parts = untracked(self._parts.copy())
         copy._size = self._size
-        copy.doubtful = self.doubtful
+        copy.changed_names = self.changed_names
         copy._is_owned = bytearray(PARTS)
         copy._is_sorted = self._is_sorted.copy()
         if not is_draft:

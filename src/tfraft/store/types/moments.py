@@ -1,7 +1,7 @@
 """The contents of large hashes and sets at the start of a snapshot, while commands continue to change them in place.
 
-Copying a value with a million members takes 30 ms, during which all clients would wait. Copying only the names takes a
-fifth of that. After that, it is enough to store the old value of each member that a command changes.
+Copying a value with a million members takes 30 ms, during which all clients would wait. A `Moment` copies only the
+names, in a fifth of that time. Afterwards, it is enough to store the old value of each member that a command changes.
 """
 
 from collections.abc import Iterable, Iterator

@@ -52,7 +52,7 @@ class Overlay(MutableMapping[bytes, Any]):
     replace = __setitem__
 
     def changes(self) -> tuple[set[bytes], dict[bytes, Any]]:
-        """What makes the original equal to this: the members to remove from it, and those to set afterwards."""
+        """How to turn the original into this overlay: the members to remove, and the members to set afterwards."""
         kept = {name: value for name, value in self._changed.items() if name not in self._removed}
         return self._removed, kept | self._added
 
@@ -76,7 +76,7 @@ class _ExpiringHashOverlay(ExpiringHashValue, _HashOverlay):
 
 
 def overlay_of(value: HashValue | SetValue) -> HashValue | SetValue:
-    """A value that behaves like a copy of `value`, as long as that does not change."""
+    """A value that behaves like a copy of `value`, as long as `value` does not change."""
     value.indexed()  # Otherwise each overlay would build the index.
     if isinstance(value, ExpiringHashValue):
         return _ExpiringHashOverlay(value, value.deadlines.copy()).with_index_of(value, is_draft=True)

@@ -9,11 +9,12 @@ from tfraft.store.types.untracking import untracked
 
 ID_BYTES: Final = 16
 MAX_PACKED_BYTES: Final = 512 * 1024
-"""Chunks with more are not packed: their entries are so long that it would save little."""
+"""Larger chunks are not packed: their entries are so long that it would save little."""
 
 
 class PackedEntries(Sequence[tuple[int, bytes]]):
-    """Entries that cannot be changed. No sequence is their `owner`, so `Chunks` copies them to a list before that."""
+    """Entries that cannot be changed. No sequence is their `owner`, so `Chunks` copies them to a list before changing
+    them."""
 
     __slots__ = ("_data", "_starts")
 
@@ -28,11 +29,11 @@ class PackedEntries(Sequence[tuple[int, bytes]]):
     def __len__(self) -> int:
         return len(self._starts) - 1
 
-    def __getitem__(self, place: Any) -> Any:
-        """The entry at `place`, which is no slice."""
-        place %= len(self)
-        start = self._starts[place]
-        end = self._starts[place + 1]
+    def __getitem__(self, index: Any) -> Any:
+        """The entry at `index`, which must be an integer, not a slice."""
+        index %= len(self)
+        start = self._starts[index]
+        end = self._starts[index + 1]
         entry_id = int.from_bytes(self._data[start : start + ID_BYTES])
         return entry_id, self._data[start + ID_BYTES : end]
 

@@ -98,7 +98,7 @@ class ScoreTable(Mapping[bytes, float]):
             yield
 
     def untrack(self) -> None:
-        """Hide a table that is kept from the garbage collector."""
+        """Hide this table from the garbage collector (see `untracking.py`). This pays only for long-lived tables."""
         untracked(self)
         untracked(self._parts)
         untracked(self._parts[0])

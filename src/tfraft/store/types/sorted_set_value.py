@@ -1,7 +1,7 @@
 """A ZSET: members with scores, sorted by score and then by member (see `chunks.py`).
 
-A small set is *packed*: its members are one string in MessagePack, as in a snapshot, and each command decodes it. Rate
-limiters have millions of such sets, and the tables of each would take 900 bytes, and 170 more for each member.
+A small set is *packed*: its members are stored as one MessagePack string, as in a snapshot, and each command decodes
+it. Rate limiters have millions of such sets, and an unpacked set takes 900 bytes, and 170 more for each member.
 """
 
 from bisect import insort
@@ -19,13 +19,14 @@ from tfraft.store.types.chunks import Chunks, release
 from tfraft.store.types.score_table import ScoreTable
 from tfraft.store.types.untracking import untracked
 
-Place = tuple[float, bytes]
-"""A score and a member. Their order is that of the set."""
+ScoredMember = tuple[float, bytes]
+"""A score and a member. These tuples sort in the order of the set."""
 
 _encode: Final = msgspec.msgpack.Encoder().encode
-_decode: Final = msgspec.msgpack.Decoder(list[Place]).decode
-_MAX_LISTED: Final = 128
-_MAX_LISTED_BYTES: Final = 64
+_decode: Final = msgspec.msgpack.Decoder(list[ScoredMember]).decode
+# Redis's limits for the listpack encoding: the number of members, and the size of each.
+_MAX_LISTPACK_MEMBERS: Final = 128
+_MAX_LISTPACK_MEMBER_BYTES: Final = 64
 MAX_PACKED: Final = 128
 _MAX_PACKED_BYTES: Final = 8 * 1024
 _member_of: Final = itemgetter(1)
@@ -36,20 +37,21 @@ class _Tables:
 
     __slots__ = ("order", "scores")
 
-    def __init__(self, scores: ScoreTable, order: Chunks[Place]) -> None:
+    def __init__(self, scores: ScoreTable, order: Chunks[ScoredMember]) -> None:
         self.scores = scores
         self.order = order
 
     @classmethod
-    def of(cls, places: list[Place]) -> "_Tables":
-        """The tables for sorted `places`."""
-        return cls(ScoreTable({member: score for score, member in places}), Chunks(places))
+    def of(cls, pairs: list[ScoredMember]) -> "_Tables":
+        """The tables for sorted `pairs`."""
+        return cls(ScoreTable({member: score for score, member in pairs}), Chunks(pairs))
 
     def copy(self) -> "_Tables":
         return _Tables(self.scores.copy(), self.order.copy()).kept()
 
     def kept(self) -> "_Tables":
-        """These tables, hidden from the garbage collector. For those of a packed set, that would not pay."""
+        """These tables, hidden from the garbage collector. That would not pay for the temporary tables of a packed
+        set."""
         self.scores.untrack()
         return untracked(self)
 
@@ -58,9 +60,9 @@ class _Tables:
         if before is None:
             self.order.add((score, member))
         elif before != score:
-            place = self.order.take((before, member))
-            assert place is not None, "both contain the same members"
-            self.order.add((score, place[1]))  # The same string as in `scores`, to save memory.
+            pair = self.order.take((before, member))
+            assert pair is not None, "both contain the same members"
+            self.order.add((score, pair[1]))  # The same string as in `scores`, to save memory.
         return before
 
 
@@ -82,17 +84,17 @@ class SortedSetValue(ChunkedValue):
     def __init__(self, scores: dict[bytes, float] | None = None) -> None:
         self._members: bytes | _Tables
         # Adding 0.0 turns -0.0 into 0.0, as in Redis.
-        self._keep(sorted((score + 0.0, member) for member, score in scores.items()) if scores else [])
+        self._set_members(sorted((score + 0.0, member) for member, score in scores.items()) if scores else [])
         untracked(self)  # The deadlines of the fields of a hash are not in a bucket.
 
-    def _keep(self, places: list[Place]) -> None:
+    def _set_members(self, pairs: list[ScoredMember]) -> None:
         """Replace all members with these sorted ones."""
-        self._packed_count = len(places)
-        packed = _encode(places) if len(places) <= MAX_PACKED else None
+        self._packed_count = len(pairs)
+        packed = _encode(pairs) if len(pairs) <= MAX_PACKED else None
         if packed is not None and len(packed) <= _MAX_PACKED_BYTES:
             self._members = packed
         else:
-            self._members = _Tables.of(places).kept()
+            self._members = _Tables.of(pairs).kept()
 
     def __len__(self) -> int:
         return self._packed_count if isinstance(self._members, bytes) else len(self._members.order)
@@ -104,7 +106,7 @@ class SortedSetValue(ChunkedValue):
         return tables.scores
 
     @property
-    def order(self) -> Chunks[Place]:
+    def order(self) -> Chunks[ScoredMember]:
         """The scores and the members, sorted."""
         tables = _tables_of(self._members) if isinstance(self._members, bytes) else self._members
         return tables.order
@@ -114,10 +116,10 @@ class SortedSetValue(ChunkedValue):
         score += 0.0  # As in `__init__`.
         if not isinstance(self._members, bytes):
             return self._members.put(member, score)
-        places = _decode(self._members)
-        before = _take(places, member) if member in self._members else None
-        insort(places, (score, member))
-        self._keep(places)
+        pairs = _decode(self._members)
+        before = _take(pairs, member) if member in self._members else None
+        insort(pairs, (score, member))
+        self._set_members(pairs)
         return before
 
     def remove(self, member: bytes) -> bool:
@@ -128,20 +130,20 @@ class SortedSetValue(ChunkedValue):
             return score is not None and members.order.discard((score, member))
         if member not in members:  # Searching the packed bytes saves decoding them.
             return False
-        places = _decode(members)
-        if _take(places, member) is None:
+        pairs = _decode(members)
+        if _take(pairs, member) is None:
             return False
-        self._keep(places)
+        self._set_members(pairs)
         return True
 
-    def delete(self, start: int, end: int) -> list[Place]:
+    def delete(self, start: int, end: int) -> list[ScoredMember]:
         """Remove the members with the ranks from `start` to before `end`, and return them in order."""
         members = self._members
         if isinstance(members, bytes):
-            places = _decode(members)
-            self._keep(places[:start] + places[max(start, end) :])
-            return places[start:end]
-        removed = [place for chunk in members.order.delete(start, end) for place in chunk]
+            pairs = _decode(members)
+            self._set_members(pairs[:start] + pairs[max(start, end) :])
+            return pairs[start:end]
+        removed = [pair for chunk in members.order.delete(start, end) for pair in chunk]
         for _, member in removed:
             members.scores.remove(member)
         return removed
@@ -171,7 +173,9 @@ class SortedSetValue(ChunkedValue):
         return copy
 
     def encoding(self) -> bytes:
-        is_small = len(self) <= _MAX_LISTED and all(len(member) <= _MAX_LISTED_BYTES for member in self.scores)
+        is_small = len(self) <= _MAX_LISTPACK_MEMBERS and all(
+            len(member) <= _MAX_LISTPACK_MEMBER_BYTES for member in self.scores
+        )
         return b"listpack" if is_small else b"skiplist"
 
     def sizes(self) -> Iterator[int]:
@@ -184,14 +188,14 @@ class SortedSetValue(ChunkedValue):
         return map(_encode, divide(self.order, _size))
 
     def add_part(self, part: bytes) -> None:
-        places = _decode(part)
-        if not places or any(isnan(score) for score, _ in places):
+        pairs = _decode(part)
+        if not pairs or any(isnan(score) for score, _ in pairs):
             raise ValueError("no members, or no score")
         if not self:
-            scores = {member: score for score, member in places}
-            self._keep(sorted((score + 0.0, member) for member, score in scores.items()))
+            scores = {member: score for score, member in pairs}
+            self._set_members(sorted((score + 0.0, member) for member, score in scores.items()))
             return
-        for score, member in places:
+        for score, member in pairs:
             self.put(member, score)
 
     @classmethod
@@ -203,14 +207,14 @@ class SortedSetValue(ChunkedValue):
         return iter(()) if isinstance(members, bytes) else chain(members.order.dissolve(), members.scores.dissolve())
 
 
-def _take(places: list[Place], member: bytes) -> float | None:
-    """Remove a member from `places`, and return its score; None if it is not there."""
-    members = list(map(_member_of, places))
+def _take(pairs: list[ScoredMember], member: bytes) -> float | None:
+    """Remove a member from `pairs`, and return its score; None if it is not there."""
+    members = list(map(_member_of, pairs))
     if member not in members:
         return None
-    score, _ = places.pop(members.index(member))
+    score, _ = pairs.pop(members.index(member))
     return score
 
 
-def _size(place: Place) -> int:
-    return 9 + len(place[1])
+def _size(pair: ScoredMember) -> int:
+    return 9 + len(pair[1])  # A double takes 9 bytes in MessagePack.

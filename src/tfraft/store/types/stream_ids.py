@@ -1,7 +1,7 @@
 """The IDs of the entries of a stream: a time in milliseconds and a sequence number, such as 1526919030474-55.
 
-An ID is stored as one integer with the time in the upper 64 bits, so that IDs have an order, and the next one is one
-more. Functions that parse an ID accept what Redis accepts.
+An ID is stored as one integer with the time in the upper 64 bits, so that IDs have an order, and adding 1 gives the
+next ID. Functions that parse an ID accept what Redis accepts.
 """
 
 import re
@@ -22,7 +22,7 @@ _NUMBER: Final = re.compile(rb"[\t-\r ]*[+-]?[0-9]+")
 
 def id_at(time_ms: int, sequence: int = 0) -> int:
     """The ID with this time and sequence number."""
-    return time_ms << TIME_SHIFT | sequence
+    return (time_ms << TIME_SHIFT) | sequence
 
 
 def time_of(entry_id: int) -> int:

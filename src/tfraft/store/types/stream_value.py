@@ -19,8 +19,8 @@ from tfraft.store.types.untracking import untracked
 Entry = tuple[int, bytes]
 """An ID, and the fields with their values as a RESP array of strings, so that replies are created quickly."""
 
-_MOST_CALLED: Final = 100
-"""Maximum number of clients of a group that are called at once."""
+_MAX_WOKEN: Final = 100
+"""Maximum number of clients of a group that are woken at once."""
 # The kinds of parts in a snapshot.
 _STREAM: Final = 0
 _ENTRIES: Final = 1
@@ -40,7 +40,7 @@ _decode_pending: Final = msgspec.msgpack.Decoder(list[tuple[bytes, bytes, int, i
 
 
 def awaited_in(group: bytes) -> bytes:
-    """The name of what clients of a group wait for."""
+    """The name of the queue in which the clients of a consumer group wait (see `ChunkedValue.awaited`)."""
     return StreamValue.type_name + b" " + group
 
 
@@ -95,7 +95,7 @@ class StreamValue(ChunkedValue):
         return list(islice(found, count))
 
     def entries_backwards(self, start: int, end: int, count: int | None = None) -> list[Entry]:
-        """The same, but the last entry comes first."""
+        """Like `entries_between`, but the last entry comes first."""
         found = takewhile(lambda entry: entry[0] >= start, self.entries.ending_before((end + 1, b"")))
         return list(islice(found, count))
 
@@ -117,7 +117,7 @@ class StreamValue(ChunkedValue):
         """Like `entries_read_up_to`, but UNKNOWN if a later entry was deleted."""
         return UNKNOWN if self.entries and 0 < entry_id < self.max_deleted_id else self.entries_read_up_to(entry_id)
 
-    def _can_count_on(self, group: ConsumerGroup) -> bool:
+    def _has_valid_read_count(self, group: ConsumerGroup) -> bool:
         """Whether the group has a count of read entries, and no entry was deleted after its position."""
         is_complete = not self.max_deleted_id or self.max_deleted_id < group.last_id
         return group.entries_read != UNKNOWN and is_complete
@@ -126,14 +126,14 @@ class StreamValue(ChunkedValue):
         """The number of entries that were not yet delivered to `group`; None if it cannot be determined."""
         if not self.entries or not self.entries_added or max(group.last_id, self.max_deleted_id) < self.first_id:
             return min(len(self.entries), self.entries_added)
-        entries_read = group.entries_read if self._can_count_on(group) else self._entries_read_at(group.last_id)
+        entries_read = group.entries_read if self._has_valid_read_count(group) else self._entries_read_at(group.last_id)
         return None if entries_read == UNKNOWN else self.entries_added - entries_read
 
     def note_read(self, group: ConsumerGroup, entries: list[Entry]) -> None:
         """Note that the group has read the next entries after its `last_id`."""
-        for place, (entry_id, _) in enumerate(entries):
-            if self._can_count_on(group) and group.last_id >= self.first_id:
-                group.entries_read += len(entries) - place
+        for position, (entry_id, _) in enumerate(entries):
+            if self._has_valid_read_count(group) and group.last_id >= self.first_id:
+                group.entries_read += len(entries) - position
                 break
             group.entries_read = self._entries_read_at(entry_id)
             group.last_id = entry_id
@@ -155,7 +155,7 @@ class StreamValue(ChunkedValue):
         return b"stream"
 
     def awaited(self) -> Iterator[bytes]:
-        """New entries, and those for each group."""
+        """Clients can wait for new entries (XREAD), or for the new entries of a group (XREADGROUP)."""
         yield self.type_name
         yield from map(awaited_in, self.groups)
 
@@ -164,7 +164,7 @@ class StreamValue(ChunkedValue):
         if name == self.type_name:
             return None
         last_id = self.groups[name.removeprefix(awaited_in(b""))].last_id
-        return sum(1 for _ in islice(self.entries.starting_at((last_id + 1, b"")), _MOST_CALLED))
+        return sum(1 for _ in islice(self.entries.starting_at((last_id + 1, b"")), _MAX_WOKEN))
 
     def sizes(self) -> Iterator[int]:
         return map(_entry_bytes, self.entries)

@@ -10,7 +10,7 @@ from typing import Final
 
 _HALF_PI: Final = pi / 2
 _HALF_PI_REST: Final = 6.123233995736766e-17
-"""What is missing in `_HALF_PI`."""
+"""The rounding error of `_HALF_PI`: the exact value minus the float."""
 _MAX_ANGLE: Final = 1e3
 """Larger angles would lose digits."""
 
@@ -22,12 +22,12 @@ _ARCSINE: Final = [factorial(2 * n) / (4**n * factorial(n) ** 2 * (2 * n + 1)) f
 
 
 def sin(angle: float) -> float:
-    """The sine of an angle in radians; not a number beyond a thousand."""
+    """The sine of an angle in radians; NaN if its size is `_MAX_ANGLE` or more."""
     return _sine_after(0, angle)
 
 
 def cos(angle: float) -> float:
-    """The cosine of an angle in radians; not a number beyond a thousand."""
+    """The cosine of an angle in radians; NaN if its size is `_MAX_ANGLE` or more."""
     return _sine_after(1, angle)
 
 

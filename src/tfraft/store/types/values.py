@@ -43,7 +43,7 @@ class NamedMembers(dict[bytes, V]):
         """Note the members that may be added or removed next."""
         if self.index is not None or len(self) >= member_index.INDEXED_FROM:
             self.indexed()
-            cast(MemberIndex, self.index).doubtful = names
+            cast(MemberIndex, self.index).changed_names = names
 
     def add_new(self, members: Mapping[bytes, V]) -> None:
         """Add many members to a value that was never copied."""

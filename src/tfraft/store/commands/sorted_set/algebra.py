@@ -9,7 +9,7 @@ from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer, to_limit
 from tfraft.store.command import AS_TWIN, COUNTED_KEYS, Declarations, counted_keys
-from tfraft.store.commands.sorted_set.members import places_reply, store_scores
+from tfraft.store.commands.sorted_set.members import members_reply, store_scores
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
 from tfraft.store.state.database import Database
 from tfraft.store.types.sorted_set_value import SortedSetValue
@@ -18,7 +18,7 @@ from tfraft.store.types.values import SetValue
 command = Declarations("sorted set")
 
 Scores = Mapping[bytes, float | None]
-"""The scores of members; None, in plain sets, is 1."""
+"""The score of each member. In a plain set, the scores are None, which counts as 1."""
 Aggregate = Callable[[float, float], float]
 
 
@@ -45,7 +45,7 @@ class Operands:
     limit: int = 0
 
     def by_size(self) -> list[tuple[Scores, float]]:
-        """The smallest set first. The sums of floating-point numbers depend on their order, which is that of Redis."""
+        """The sets, smallest first. Redis uses this order, and the sum of floating-point scores depends on it."""
         return sorted(self.sets, key=lambda pair: len(pair[0]))
 
 
@@ -166,8 +166,8 @@ def zdiffstore(database: Database, args: list[bytes]) -> bytes:
 def _answer(
     database: Database, args: list[bytes], operands: Operands, combine: Callable[[Operands], dict[bytes, float]]
 ) -> bytes:
-    places = sorted((score, member) for member, score in combine(operands).items())
-    return places_reply(database, args, places, operands.with_scores)
+    pairs = sorted((score, member) for member, score in combine(operands).items())
+    return members_reply(database, args, pairs, operands.with_scores)
 
 
 def intersection(operands: Operands) -> dict[bytes, float]:
@@ -238,27 +238,27 @@ def _parse_options(words: list[bytes], sets: list[tuple[Scores, float]], allowed
     aggregate: Aggregate = _sum
     with_scores = False
     limit = 0
-    place = 0
-    while place < len(words):
-        option = words[place].upper()
+    position = 0
+    while position < len(words):
+        option = words[position].upper()
         if option not in allowed:
             raise BadSyntax
         value_count = len(sets) if option == b"WEIGHTS" else 1
-        values = words[place + 1 : place + 1 + value_count]
+        values = words[position + 1 : position + 1 + value_count]
         match option:
             case b"WEIGHTS" if len(values) >= len(sets):
                 weights = [to_double(text, b"ERR weight value is not a float") for text in values]
                 sets = [(scores, weight) for (scores, _), weight in zip(sets, weights, strict=True)]
-                place += len(sets)
+                position += len(sets)
             case b"AGGREGATE" if values and values[0].upper() in _AGGREGATES:
                 aggregate = _AGGREGATES[values[0].upper()]
-                place += 1
+                position += 1
             case b"WITHSCORES":
                 with_scores = True
             case b"LIMIT" if values:
                 limit = to_limit(values[0])
-                place += 1
+                position += 1
             case _:
                 raise BadSyntax
-        place += 1
+        position += 1
     return Operands(sets, aggregate, with_scores, limit)

@@ -1,6 +1,7 @@
 """The commands for the members of a sorted set. Ranges and combinations of sets have their own modules.
 
-RESP3 has pairs of members and scores where RESP2 has a flat list, so commands that return them have a twin.
+RESP3 has pairs of members and scores where RESP2 has a flat list, so commands that return them have a twin: an internal
+command for RESP2 clients (see `AS_TWIN` in `store/command.py`).
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -22,16 +23,17 @@ from tfraft.store.commands.waiting import check_timeout, wait_for_any, wait_for_
 from tfraft.store.compat import redis70
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
 from tfraft.store.numbers import parse_double
-from tfraft.store.sampling import MAX_REPEATED, OUT_OF_RANGE, distinct_places, parse_sample
+from tfraft.store.sampling import MAX_REPEATED, OUT_OF_RANGE, distinct_ranks, parse_sample
 from tfraft.store.scanning import parse_cursor, scan_members
 from tfraft.store.state.database import Database
 from tfraft.store.state.deliveries import Items
-from tfraft.store.types.sorted_set_value import Place, SortedSetValue
+from tfraft.store.types.sorted_set_value import ScoredMember, SortedSetValue
 
 command = Declarations("sorted set")
 
 _OPTIONS: Final = frozenset((b"NX", b"XX", b"GT", b"LT", b"CH", b"INCR"))
-_MAX_LISTED: Final = 1 << 62
+_MAX_INTEGER_SCORE: Final = 1 << 62
+"""In a listpack, Redis stores whole scores below this size as integers."""
 
 
 def sorted_set_at(database: Database, key: bytes) -> SortedSetValue:
@@ -67,27 +69,27 @@ def store_scores(database: Database, key: bytes, scores: dict[bytes, float], eve
 
 
 def _forget_unconfirmed(database: Database, key: bytes, members: list[bytes]) -> None:
-    """Do not put back these members, which were added again or removed (see `deliveries`)."""
+    """Do not put back these members, which were added again or removed (see `store/state/deliveries.py`)."""
     database.shared.deliveries.forget_members((database.number, key), members)
 
 
-def places_reply(database: Database, args: list[bytes], places: Sequence[Place], with_scores: bool) -> bytes:
+def members_reply(database: Database, args: list[bytes], pairs: Sequence[ScoredMember], with_scores: bool) -> bytes:
     """An array of the members, with or without their scores, in the protocol of the client that has sent `args`."""
     if not with_scores:
-        return replies.bulks([member for _, member in places])
-    return _flat(database, places) if is_twin(args) else _pairs(database, places)
+        return replies.bulks([member for _, member in pairs])
+    return _flat_reply(database, pairs) if is_twin(args) else _pairs_reply(database, pairs)
 
 
-def _pairs(database: Database, places: Sequence[Place]) -> bytes:
+def _pairs_reply(database: Database, pairs: Sequence[ScoredMember]) -> bytes:
     """An array of pairs of member and score."""
     as_text = redis70.double_format(database)
-    return replies.array([b"*2\r\n$%d\r\n%b\r\n,%b\r\n" % (len(name), name, as_text(score)) for score, name in places])
+    return replies.array([b"*2\r\n$%d\r\n%b\r\n,%b\r\n" % (len(name), name, as_text(score)) for score, name in pairs])
 
 
-def _flat(database: Database, places: Sequence[Place]) -> bytes:
+def _flat_reply(database: Database, pairs: Sequence[ScoredMember]) -> bytes:
     """An array with members and scores in turn."""
     as_text = redis70.double_format(database)
-    words = [b"$%d\r\n%b\r\n,%b\r\n" % (len(name), name, as_text(score)) for score, name in places]
+    words = [b"$%d\r\n%b\r\n,%b\r\n" % (len(name), name, as_text(score)) for score, name in pairs]
     return b"*%d\r\n%b" % (2 * len(words), b"".join(words))
 
 
@@ -300,24 +302,24 @@ def zrandmember(database: Database, args: list[bytes]) -> bytes:
             return replies.NIL
         _, member = _any_of(database, value)
         return replies.bulk(member)
-    return places_reply(database, args, _several_of(database, value, count), with_scores=len(args) > 3)
+    return members_reply(database, args, _several_of(database, value, count), with_scores=len(args) > 3)
 
 
-def _any_of(database: Database, value: SortedSetValue) -> Place:
+def _any_of(database: Database, value: SortedSetValue) -> ScoredMember:
     return value.order[database.chance(len(value))]
 
 
-def _several_of(database: Database, value: SortedSetValue, count: int) -> list[Place]:
+def _several_of(database: Database, value: SortedSetValue, count: int) -> list[ScoredMember]:
     if count >= len(value):
         return list(value.order)
     if count >= 0:
-        return [value.order[rank] for rank in distinct_places(database, len(value), count)]
+        return [value.order[rank] for rank in distinct_ranks(database, len(value), count)]
     if -count > MAX_REPEATED:
         raise CommandFailed(OUT_OF_RANGE)
-    places = [_any_of(database, value) for _ in range(-count if value else 0)]
-    if sum(len(member) for _, member in places) > replies.MAX_TOGETHER_BYTES:
+    pairs = [_any_of(database, value) for _ in range(-count if value else 0)]
+    if sum(len(member) for _, member in pairs) > replies.MAX_TOGETHER_BYTES:
         raise CommandFailed(OUT_OF_RANGE)
-    return places
+    return pairs
 
 
 @command(
@@ -331,21 +333,23 @@ def zscan(database: Database, args: list[bytes]) -> bytes:
     """Iterate over the members and scores of a sorted set. Start with cursor 0, and continue until it is 0 again."""
     cursor = parse_cursor(database, args[2])
     value = sorted_set_at(database, args[1])
-    is_listed = value.encoding() == b"listpack"
-    as_text = redis70.double_format(database) if is_listed else b"%.17g".__mod__
+    is_listpack = value.encoding() == b"listpack"
+    as_text = redis70.double_format(database) if is_listpack else b"%.17g".__mod__
 
     def words_of(names: Iterable[bytes]) -> Iterator[bytes]:
         # Sorted, because the order in `scores` differs between servers.
         for score, member in sorted((value.scores[name], name) for name in names):
             yield member
             # Redis stores integers as such in a compact encoding, so it does not use an exponent.
-            is_stored_as_integer = is_listed and score.is_integer() and abs(score) < _MAX_LISTED
+            is_stored_as_integer = is_listpack and score.is_integer() and abs(score) < _MAX_INTEGER_SCORE
             yield b"%d" % score if is_stored_as_integer else as_text(score)
 
     return scan_members(database, args, cursor, value.scores, words_of)
 
 
-# --- The lowest and highest scores. The commands that can wait return nil if there are no members (see `store/commands/waiting.py`). ---
+# --- The lowest and highest scores ---
+#
+# The blocking commands return nil if there are no members (see `store/commands/waiting.py`).
 
 
 @command(
@@ -382,21 +386,21 @@ def _pop(database: Database, args: list[bytes], lowest: bool) -> bytes:
     if len(args) > 3:
         raise BadSyntax
     if len(args) == 2:
-        return _flat(database, _take(database, args[1], 1, lowest))
-    return places_reply(database, args, _take(database, args[1], to_count(args[2]), lowest), with_scores=True)
+        return _flat_reply(database, _take(database, args[1], 1, lowest))
+    return members_reply(database, args, _take(database, args[1], to_count(args[2]), lowest), with_scores=True)
 
 
-def _take(database: Database, key: bytes, count: int, lowest: bool) -> list[Place]:
+def _take(database: Database, key: bytes, count: int, lowest: bool) -> list[ScoredMember]:
     """Remove and return up to `count` members with the lowest or the highest scores."""
     value = sorted_set_for_change(database, key)
     count = min(count, len(value))
     start = 0 if lowest else len(value) - count
-    places = value.delete(start, start + count)
+    pairs = value.delete(start, start + count)
     if not lowest:
-        places.reverse()
-    if places:
+        pairs.reverse()
+    if pairs:
         keep(database, key, value, b"zpopmin" if lowest else b"zpopmax")
-    return places
+    return pairs
 
 
 @command(
@@ -418,8 +422,8 @@ def _pop_first(database: Database, wanted: MultiPop) -> bytes:
     """The key of the first sorted set that exists, and the pairs taken from it; nil if there is none."""
     for key in wanted.keys:
         if database.get(key) is not None:
-            places = _take(database, key, wanted.count, wanted.from_start)
-            return replies.array([replies.bulk(key), _pairs(database, places)])
+            pairs = _take(database, key, wanted.count, wanted.from_start)
+            return replies.array([replies.bulk(key), _pairs_reply(database, pairs)])
     return replies.NIL
 
 

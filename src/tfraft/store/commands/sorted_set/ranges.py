@@ -15,7 +15,7 @@ from tfraft.store.arguments import to_integer
 from tfraft.store.command import AS_TWIN, TWO_KEYS, Declarations
 from tfraft.store.commands.sorted_set.members import (
     keep,
-    places_reply,
+    members_reply,
     sorted_set_at,
     sorted_set_for_change,
     store_scores,
@@ -23,7 +23,7 @@ from tfraft.store.commands.sorted_set.members import (
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import parse_limit
 from tfraft.store.state.database import Database
-from tfraft.store.types.sorted_set_value import Place, SortedSetValue
+from tfraft.store.types.sorted_set_value import ScoredMember, SortedSetValue
 
 command = Declarations("sorted set")
 
@@ -114,8 +114,8 @@ def zrevrangebylex(database: Database, args: list[bytes]) -> bytes:
 def zrangestore(database: Database, args: list[bytes]) -> bytes:
     """Store a range of a sorted set. Returns its number of members."""
     options = _parse_options(args[5:], is_fixed=False, stores=True)
-    places = _find(database, key=args[2], first=args[3], last=args[4], options=options)
-    return store_scores(database, args[1], {member: score for score, member in places}, b"zrangestore")
+    pairs = _find(database, key=args[2], first=args[3], last=args[4], options=options)
+    return store_scores(database, args[1], {member: score for score, member in pairs}, b"zrangestore")
 
 
 @command("ZCOUNT zset min max", since=2, arity=4, flags="readonly fast", example="scores 20 (35")
@@ -181,18 +181,19 @@ def _remove(database: Database, key: bytes, ranks_in: Ranks, event: bytes) -> by
 
 
 def _remove_unconfirmed(database: Database, key: bytes, value: SortedSetValue, ranks_in: Ranks) -> None:
-    """Forget the unconfirmed members that would be in the range if they were still in the set (see `deliveries`)."""
+    """Forget the unconfirmed members that would be in the range if they were still in the set (see
+    `store/state/deliveries.py`)."""
     deliveries = database.shared.deliveries
-    place = (database.number, key)
-    if place in deliveries.holders:
-        taken = [items for _, items in deliveries.items_at(place)]
-        places = [(items.scores[member], member) for items in taken if items.scores for member in items.members]
+    database_key = (database.number, key)
+    if database_key in deliveries.holders:
+        taken = [items for _, items in deliveries.items_at(database_key)]
+        pairs = [(items.scores[member], member) for items in taken if items.scores for member in items.members]
         whole = value.copy()
-        for score, member in places:
+        for score, member in pairs:
             whole.put(member, score)
         ranks = ranks_in(whole)
-        in_range = [member for score, member in places if whole.order.index_of((score, member)) in ranks]
-        deliveries.forget_members(place, in_range)
+        in_range = [member for score, member in pairs if whole.order.index_of((score, member)) in ranks]
+        deliveries.forget_members(database_key, in_range)
 
 
 @record
@@ -236,15 +237,15 @@ def _parse_options(
     with_scores = False
     offset = 0
     count = -1
-    place = 0
-    while place < len(words):
-        match words[place].upper():
+    position = 0
+    while position < len(words):
+        match words[position].upper():
             case b"WITHSCORES" if not stores:
                 with_scores = True
-            case b"LIMIT" if place + 2 < len(words):
-                offset = to_integer(words[place + 1])
-                count = to_integer(words[place + 2])
-                place += 2
+            case b"LIMIT" if position + 2 < len(words):
+                offset = to_integer(words[position + 1])
+                count = to_integer(words[position + 2])
+                position += 2
             case b"REV" if not is_fixed and not is_reversed:
                 is_reversed = True
             case b"BYLEX" if not is_fixed and parse is None:
@@ -253,7 +254,7 @@ def _parse_options(
                 parse = _by_score
             case _:
                 raise BadSyntax
-        place += 1
+        position += 1
     if parse is None and count != -1:
         raise CommandFailed(b"ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
     if parse is _by_member and with_scores:
@@ -262,17 +263,17 @@ def _parse_options(
 
 
 def _range(database: Database, args: list[bytes], options: _Options) -> bytes:
-    places = _find(database, key=args[1], first=args[2], last=args[3], options=options)
-    return places_reply(database, args, places, options.with_scores)
+    pairs = _find(database, key=args[1], first=args[2], last=args[3], options=options)
+    return members_reply(database, args, pairs, options.with_scores)
 
 
-def _find(database: Database, key: bytes, first: bytes, last: bytes, options: _Options) -> list[Place]:
+def _find(database: Database, key: bytes, first: bytes, last: bytes, options: _Options) -> list[ScoredMember]:
     """The members in the range from `first` to `last`, in the order to return."""
     ranks_in = options.ranks(first, last)
     value = sorted_set_at(database, key)
     ranks = options.limited(ranks_in(value))
-    places = value.order.items_from(ranks.start) if ranks.step > 0 else value.order.items_before(ranks.start + 1)
-    return list(islice(places, len(ranks)))
+    pairs = value.order.items_from(ranks.start) if ranks.step > 0 else value.order.items_before(ranks.start + 1)
+    return list(islice(pairs, len(ranks)))
 
 
 # --- The kinds of ranges ---

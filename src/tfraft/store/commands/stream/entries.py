@@ -32,7 +32,7 @@ STEP: Final = 100
 """With `~`, Redis deletes whole nodes of its radix tree, which have up to 100 entries."""
 STEP_SETTING: Final = b"stream-node-max-entries"
 """The setting that replaces `STEP`, unless it is 0."""
-_MAX_USUAL_LIMIT: Final = 1_000_000
+_MAX_DEFAULT_LIMIT: Final = 1_000_000
 _FREED_AT_ONCE: Final = 5_000
 
 
@@ -87,8 +87,10 @@ def entries_reply(entries: Iterable[Entry]) -> bytes:
 
 @record
 class _Trimming:
-    """What to delete. With `is_exact`, nothing more may stay; otherwise, entries are deleted `STEP` at a time, and at
-    most `limit` of them, if it is not 0. Without a limit, at most 100 such steps are deleted."""
+    """Which entries to delete: those beyond `max_length`, or those below `min_id`.
+
+    Unless `is_exact`, entries are deleted only in blocks of `STEP`, and at most `limit` entries are deleted. A `limit`
+    of 0 means no limit, and None means 100 blocks."""
 
     max_length: int | None = None
     min_id: int = 0
@@ -105,35 +107,36 @@ class _TrimmingOptions:
         self._trimming: _Trimming | None = None
         self._limit: int | None = None
 
-    def read(self, args: Sequence[bytes], place: int) -> int:
-        """Read the option at `place`. Returns the place after it, or the same place if it is another option."""
-        name = args[place].upper()
-        left = len(args) - place - 1
-        if left and name in (b"MAXLEN", b"MINID"):
-            return self._read_strategy(args, name, place + 1)
-        if not left or name != b"LIMIT":
-            return place
-        limit = to_integer(args[place + 1])
+    def read(self, args: Sequence[bytes], position: int) -> int:
+        """Read the option at `position`. Returns the position after it, or the same position if it is not a trimming
+        option."""
+        name = args[position].upper()
+        words_left = len(args) - position - 1
+        if words_left and name in (b"MAXLEN", b"MINID"):
+            return self._read_strategy(args, name, position + 1)
+        if not words_left or name != b"LIMIT":
+            return position
+        limit = to_integer(args[position + 1])
         if limit < 0:
             raise CommandFailed(b"ERR The LIMIT argument must be >= 0.")
         self._limit = limit
-        return place + 2
+        return position + 2
 
-    def _read_strategy(self, args: Sequence[bytes], name: bytes, place: int) -> int:
+    def _read_strategy(self, args: Sequence[bytes], name: bytes, position: int) -> int:
         if self._trimming is not None:
             raise CommandFailed(b"ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
         is_exact = True
-        if args[place] in (b"~", b"=") and place + 1 < len(args):
-            is_exact = args[place] == b"="
-            place += 1
+        if args[position] in (b"~", b"=") and position + 1 < len(args):
+            is_exact = args[position] == b"="
+            position += 1
         if name == b"MINID":
-            self._trimming = _Trimming(min_id=to_id(args[place]), is_exact=is_exact)
+            self._trimming = _Trimming(min_id=to_id(args[position]), is_exact=is_exact)
         else:
-            max_length = to_integer(args[place])
+            max_length = to_integer(args[position])
             if max_length < 0:
                 raise CommandFailed(b"ERR The MAXLEN argument must be >= 0.")
             self._trimming = _Trimming(max_length, is_exact=is_exact)
-        return place + 1
+        return position + 1
 
     def result(self, *, is_required: bool) -> _Trimming | None:
         """The trimming that the options ask for; None if there were no options."""
@@ -161,14 +164,14 @@ def _count_trimmed(database: Database, value: StreamValue, trimming: _Trimming) 
         return count
     setting = database.shared.settings.get(STEP_SETTING)
     step = STEP if setting is None else max(parse_integer(setting) or STEP, 1)
-    limit = min(100 * step, _MAX_USUAL_LIMIT) if trimming.limit is None else trimming.limit
+    limit = min(100 * step, _MAX_DEFAULT_LIMIT) if trimming.limit is None else trimming.limit
     if limit:
         count = min(count, limit)
     if count == length:
         return count
     # Round down to the end of a node of Redis. The first node may be partly empty.
-    gone = 0 if redis70.applies(database) else value.entries_added - length
-    return max(count - (gone + count) % step, 0)
+    deleted_count = 0 if redis70.applies(database) else value.entries_added - length
+    return max(count - (deleted_count + count) % step, 0)
 
 
 def _delete_first(database: Database, value: StreamValue, count: int) -> None:
@@ -193,7 +196,7 @@ class _Addition:
     trimming: _Trimming | None = None
 
 
-_USUAL: Final = _Addition(fields_at=3)
+_NO_OPTIONS: Final = _Addition(fields_at=3)
 _MAX_CACHED_BYTES: Final = 100
 
 
@@ -207,15 +210,15 @@ _MAX_CACHED_BYTES: Final = 100
 )
 def xadd(database: Database, args: list[bytes]) -> bytes:
     """Add an entry to a stream, and delete old ones. Returns its ID; `*` creates one from the time."""
-    wanted = _USUAL if args[2] == b"*" else _parse_options(args)
-    words = args[wanted.fields_at :]
+    addition = _NO_OPTIONS if args[2] == b"*" else _parse_options(args)
+    words = args[addition.fields_at :]
     if not words or len(words) % 2:
         raise WrongArity("XADD")
-    if wanted.entry_id == 0 and wanted.has_sequence:
+    if addition.entry_id == 0 and addition.has_sequence:
         raise CommandFailed(b"ERR The ID specified in XADD must be greater than 0-0")
     key = args[1]
     present = database.for_change(key)
-    if present is None and not wanted.may_create:
+    if present is None and not addition.may_create:
         return replies.NIL
     value = StreamValue() if present is None else present
     if not isinstance(value, StreamValue):
@@ -223,14 +226,14 @@ def xadd(database: Database, args: list[bytes]) -> bytes:
     last_id = value.last_id
     if last_id == MAX_ID:
         raise CommandFailed(b"ERR The stream has exhausted the last possible ID, unable to add more items")
-    if wanted.entry_id is None:
+    if addition.entry_id is None:
         entry_id = max(database.time_ms << TIME_SHIFT, last_id + 1)
     else:
-        entry_id = _given_id(wanted.entry_id, wanted.has_sequence, last_id)
+        entry_id = _given_id(addition.entry_id, addition.has_sequence, last_id)
     if entry_id <= last_id:
         raise CommandFailed(b"ERR The ID specified in XADD is equal or smaller than the target stream top item")
     value.append(entry_id, _fields_reply(words))
-    trimmed = 0 if wanted.trimming is None else _count_trimmed(database, value, wanted.trimming)
+    trimmed = 0 if addition.trimming is None else _count_trimmed(database, value, addition.trimming)
     if trimmed:
         _delete_first(database, value, trimmed)
     if present is None:
@@ -247,39 +250,40 @@ def _parse_options(args: list[bytes]) -> _Addition:
     if b"*" in args[3:8]:
         words = tuple(args[: args.index(b"*", 3) + 1])
         if sum(map(len, words)) - len(words[1]) < _MAX_CACHED_BYTES:
-            return _parse_again((b"", b"", *words[2:]))
+            return _parse_cached((b"", b"", *words[2:]))
     return _parse_addition(args)
 
 
 def _parse_addition(args: Sequence[bytes]) -> _Addition:
     options = _TrimmingOptions()
     may_create = True
-    place = 2
-    while place < len(args) and args[place] != b"*":
-        end = options.read(args, place)
-        if end == place:
-            if args[place].upper() != b"NOMKSTREAM":
+    position = 2
+    while position < len(args) and args[position] != b"*":
+        end = options.read(args, position)
+        if end == position:
+            if args[position].upper() != b"NOMKSTREAM":
                 break
             may_create = False
             end += 1
-        place = end
+        position = end
     entry_id = None
     has_sequence = True
-    if place < len(args) and args[place] != b"*":
-        time, _, sequence = args[place].partition(b"-")
+    if position < len(args) and args[position] != b"*":
+        time, _, sequence = args[position].partition(b"-")
         has_sequence = sequence != b"*"
-        entry_id = to_id(args[place] if has_sequence else time)
+        entry_id = to_id(args[position] if has_sequence else time)
     trimming = options.result(is_required=False)
     return _Addition(
-        fields_at=place + 1, entry_id=entry_id, has_sequence=has_sequence, may_create=may_create, trimming=trimming
+        fields_at=position + 1, entry_id=entry_id, has_sequence=has_sequence, may_create=may_create, trimming=trimming
     )
 
 
-_parse_again = lru_cache(maxsize=256)(_parse_addition)
+_parse_cached = lru_cache(maxsize=256)(_parse_addition)
 
 
 def _given_id(entry_id: int, has_sequence: bool, last_id: int) -> int:
-    """The ID for a new entry. Without a sequence number, it gets the next one; if there is none, returns `last_id`."""
+    """The ID for a new entry. For an ID such as `5-*`, this chooses the next sequence number. If none is left, it
+    returns `last_id`, which the caller rejects."""
     if has_sequence or time_of(entry_id) != time_of(last_id):
         return entry_id
     return last_id if last_id & MAX_SEQUENCE == MAX_SEQUENCE else last_id + 1
@@ -373,12 +377,12 @@ def xtrim(database: Database, args: list[bytes]) -> bytes:
     """Delete the oldest entries of a stream, beyond a length or below an ID. With `~`, up to 100 more may stay. Returns
     the number of deleted entries."""
     options = _TrimmingOptions()
-    place = 2
-    while place < len(args):
-        end = options.read(args, place)
-        if end == place:
+    position = 2
+    while position < len(args):
+        end = options.read(args, position)
+        if end == position:
             raise BadSyntax
-        place = end
+        position = end
     trimming = options.result(is_required=True)
     present = stream_at(database, args[1])
     if present is None:

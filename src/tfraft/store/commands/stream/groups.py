@@ -1,6 +1,6 @@
 """The commands for consumer groups, and for their pending entries: those that were delivered, but not acknowledged.
 
-XREADGROUP is in `reads`.
+XREADGROUP is in `reads.py`.
 """
 
 from itertools import islice
@@ -25,8 +25,9 @@ _NO_STREAM: Final = (
     b"ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM "
     b"option to create an empty stream automatically."
 )
-_NUMBERS: Final = (b"IDLE", b"TIME", b"RETRYCOUNT")
-_USUAL_COUNT: Final = 100
+_NUMERIC_OPTIONS: Final = (b"IDLE", b"TIME", b"RETRYCOUNT")
+# For XAUTOCLAIM: the default COUNT, the pending entries examined per requested entry, and the highest COUNT.
+_DEFAULT_COUNT: Final = 100
 _ATTEMPTS_PER_ENTRY: Final = 10
 _MAX_COUNT: Final = MAX_INTEGER // 16
 
@@ -95,19 +96,19 @@ def _parse_options(args: list[bytes], may_create: bool) -> tuple[bool, int]:
     """Whether there is MKSTREAM, and the number after ENTRIESREAD."""
     creates = False
     entries_read = UNKNOWN
-    place = 5
-    while place < len(args):
-        name = args[place].upper()
+    position = 5
+    while position < len(args):
+        name = args[position].upper()
         if name == b"MKSTREAM" and may_create:
             creates = True
-        elif name == b"ENTRIESREAD" and place + 1 < len(args):
-            place += 1
-            entries_read = to_integer(args[place])
+        elif name == b"ENTRIESREAD" and position + 1 < len(args):
+            position += 1
+            entries_read = to_integer(args[position])
             if entries_read < UNKNOWN:
                 raise CommandFailed(b"ERR value for ENTRIESREAD must be positive or -1")
         else:
             raise wrong_subcommand(args)
-        place += 1
+        position += 1
     return creates, entries_read
 
 
@@ -363,27 +364,27 @@ def _parse_claim(consumer: bytes, options: list[bytes], now_ms: int) -> _Claim:
     last_id = 0
     is_forced = False
     only_ids = False
-    place = 0
-    while place < len(options):
-        name = options[place].upper()
-        words = options[place + 1 : place + 2]
+    position = 0
+    while position < len(options):
+        name = options[position].upper()
+        words = options[position + 1 : position + 2]
         if name == b"FORCE":
             is_forced = True
         elif name == b"JUSTID":
             only_ids = True
-        elif name in _NUMBERS and words:
+        elif name in _NUMERIC_OPTIONS and words:
             number = to_integer(words[0], b"ERR Invalid %b option argument for XCLAIM" % name)
             if name == b"RETRYCOUNT":
                 deliveries = number
             else:
                 delivered_ms = number if name == b"TIME" else now_ms - number
-            place += 1
+            position += 1
         elif name == b"LASTID" and words:
             last_id = to_id(words[0])
-            place += 1
+            position += 1
         else:
-            raise CommandFailed(b"ERR Unrecognized XCLAIM option '%b'" % c_string(options[place]))
-        place += 1
+            raise CommandFailed(b"ERR Unrecognized XCLAIM option '%b'" % c_string(options[position]))
+        position += 1
     if not 0 <= delivered_ms <= now_ms:
         delivered_ms = now_ms  # Clients may compute it with a clock that is ahead.
     return _Claim(
@@ -432,14 +433,14 @@ def xautoclaim(database: Database, args: list[bytes]) -> bytes:
 
 def _parse_count(options: list[bytes]) -> tuple[int, bool]:
     """The maximum number of entries, and whether there is JUSTID."""
-    count = _USUAL_COUNT
+    count = _DEFAULT_COUNT
     only_ids = False
-    place = 0
-    while place < len(options):
-        name = options[place].upper()
-        if name == b"COUNT" and place + 1 < len(options):
-            place += 1
-            number = parse_integer(options[place])
+    position = 0
+    while position < len(options):
+        name = options[position].upper()
+        if name == b"COUNT" and position + 1 < len(options):
+            position += 1
+            number = parse_integer(options[position])
             if number is None or not 1 <= number <= _MAX_COUNT:
                 raise CommandFailed(b"ERR COUNT must be > 0")
             count = number
@@ -447,7 +448,7 @@ def _parse_count(options: list[bytes]) -> tuple[int, bool]:
             only_ids = True
         else:
             raise BadSyntax
-        place += 1
+        position += 1
     return count, only_ids
 
 

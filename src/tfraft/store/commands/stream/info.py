@@ -16,7 +16,7 @@ from tfraft.store.types.stream_value import StreamValue
 
 command = Declarations("stream")
 
-_USUAL_COUNT: Final = 10
+_DEFAULT_COUNT: Final = 10
 
 
 @command(
@@ -34,28 +34,31 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
     if not options:
         first = value.entries_between(0, MAX_ID, 1)
         last = value.entries_backwards(0, MAX_ID, 1)
-        fields = _about(value)
+        fields = _general_fields(value)
         fields[b"groups"] = replies.integer(len(value.groups))
         fields[b"first-entry"] = entry_reply(first[0]) if first else replies.NIL
         fields[b"last-entry"] = entry_reply(last[0]) if last else replies.NIL
         return replies.named(fields)
     match [word.upper() for word in options]:
         case [b"FULL"]:
-            count = _USUAL_COUNT
+            count = _DEFAULT_COUNT
         case [b"FULL", b"COUNT", _]:
             count = to_integer(options[2])
         case _:
             raise wrong_subcommand(args)
     if count < 0:
-        count = _USUAL_COUNT
+        count = _DEFAULT_COUNT
     limit = None if count == 0 else count
     groups = [_full_group(database, value, name, limit) for name in sorted(value.groups)]
     entries = entries_reply(value.entries_between(0, MAX_ID, limit))
-    return replies.named({**_about(value), b"entries": entries, b"groups": replies.array(groups)})
+    return replies.named({**_general_fields(value), b"entries": entries, b"groups": replies.array(groups)})
 
 
-def _about(value: StreamValue) -> dict[bytes, bytes]:
-    """The radix tree of Redis has one key for up to 100 entries. These numbers are only exact for a single one."""
+def _general_fields(value: StreamValue) -> dict[bytes, bytes]:
+    """The general fields of XINFO STREAM.
+
+    There is no radix tree here, so its numbers are estimated: Redis has one tree key for up to 100 entries. They are
+    exact only for a tree with a single key."""
     keys = (len(value.entries) + STEP - 1) // STEP  # Rounded up.
     return {
         b"length": replies.integer(len(value.entries)),

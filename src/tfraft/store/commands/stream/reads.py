@@ -1,6 +1,7 @@
 """XREAD and XREADGROUP: entries after an ID from several streams.
 
-The replies in RESP3 are maps. Those of the twins, for RESP2, are arrays of pairs.
+The replies in RESP3 are maps. For RESP2 clients, the twins (see `AS_TWIN` in `store/command.py`) reply with arrays of
+pairs.
 """
 
 from functools import partial
@@ -38,6 +39,7 @@ _UNBALANCED: Final = {
     False: b"ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.",
     True: b"ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
 }
+"""The error for an odd number of words after STREAMS, by whether the command is XREADGROUP."""
 _MEANINGLESS: Final = (
     b"ERR The %b ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by "
     b"specifying a proper ID, or use the > ID to get new messages. The %b ID would just return an empty result set."
@@ -67,19 +69,19 @@ def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) 
     words = iter(args[1:])
     for word in words:
         name = word.upper()
-        left = length_hint(words)  # The number of words after this one.
+        words_left = length_hint(words)  # The number of words after this one.
         match name:
-            case b"COUNT" if left:
+            case b"COUNT" if words_left:
                 number = to_integer(next(words))
                 count = number if number > 0 else None
-            case b"BLOCK" if left:
+            case b"BLOCK" if words_left:
                 timeout_ms = _parse_timeout(next(words))
-            case b"STREAMS" if left:
-                if left % 2:
+            case b"STREAMS" if words_left:
+                if words_left % 2:
                     raise CommandFailed(redis70.UNBALANCED if as_redis70 else _UNBALANCED[is_in_group])
                 if is_in_group and group is None:
                     raise CommandFailed(b"ERR Missing GROUP option for XREADGROUP")
-                keys = list(islice(words, left // 2))
+                keys = list(islice(words, words_left // 2))
                 return StreamRead(
                     keys=keys,
                     ids=list(words),
@@ -89,7 +91,7 @@ def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) 
                     consumer=consumer,
                     needs_acknowledgement=needs_acknowledgement,
                 )
-            case b"GROUP" if left >= 2:
+            case b"GROUP" if words_left >= 2:
                 _check_group_option(name, is_in_group)
                 group = next(words)
                 consumer = next(words)
@@ -116,36 +118,36 @@ def _parse_timeout(text: bytes) -> int:
 def _wait(args: list[bytes], is_in_group: bool) -> Wait | None:
     """What a client waits for if there are no entries; None without BLOCK, or if the arguments are invalid."""
     try:
-        wanted = _parse_read(args, is_in_group)
+        request = _parse_read(args, is_in_group)
     except CommandFailed:
         return None
-    awaited = StreamValue.type_name if wanted.group is None else awaited_in(wanted.group)
-    return None if wanted.timeout_ms is None else Wait(wanted.keys, wanted.timeout_ms, awaited)
+    awaited = StreamValue.type_name if request.group is None else awaited_in(request.group)
+    return None if request.timeout_ms is None else Wait(request.keys, request.timeout_ms, awaited)
 
 
 def _with_last_ids(database: Database, args: list[bytes]) -> list[bytes]:
     """The arguments of XREAD with the last ID of each stream instead of `$`."""
-    wanted = _parse_read(args, is_in_group=False)
-    streams = zip(wanted.keys, wanted.ids, strict=True)
+    request = _parse_read(args, is_in_group=False)
+    streams = zip(request.keys, request.ids, strict=True)
     ids = [format_id(_start(database, key, word, None)) if word == b"$" else word for key, word in streams]
     return [*args[: -len(ids)], *ids]
 
 
 def _hand_back(database: Database, args: list[bytes], reply: bytes) -> None:
     """Pass the new entries in a reply of XREADGROUP to RETURNED, unless they were acknowledged or claimed since."""
-    wanted = _parse_read(args, is_in_group=True)
-    if set(wanted.ids) != {b">"}:  # The consumer reads its pending entries, so it will find these, too.
+    request = _parse_read(args, is_in_group=True)
+    if set(request.ids) != {b">"}:  # The consumer reads its pending entries, so it will find these, too.
         return
     found = cast(Any, replies.parse(reply))
     streams = found if is_twin(args) else zip(found[::2], found[1::2], strict=True)
     for key, entries in streams:
         value = database.for_change(key)
-        if not isinstance(value, StreamValue) or wanted.group not in value.groups:
+        if not isinstance(value, StreamValue) or request.group not in value.groups:
             continue
-        group = value.groups[wanted.group]
+        group = value.groups[request.group]
         still_pending = [group.find(to_id(id_text)) for id_text, _ in entries]
         for entry_id, consumer, delivered_ms, deliveries in filter(None, still_pending):
-            if consumer == wanted.consumer and deliveries == 1:
+            if consumer == request.consumer and deliveries == 1:
                 group.note_delivery(RETURNED, database.time_ms)
                 group.put((entry_id, RETURNED, delivered_ms, 0))
                 database.put_back(key, value)
@@ -186,18 +188,18 @@ def xreadgroup(database: Database, args: list[bytes]) -> bytes:
 
 def _read(database: Database, args: list[bytes], is_in_group: bool) -> bytes:
     """The entries after the given IDs, or nil if there are none."""
-    wanted = _parse_read(args, is_in_group, redis70.applies(database))
+    request = _parse_read(args, is_in_group, redis70.applies(database))
     in_resp2 = is_twin(args)
-    check_end(database, wanted.timeout_ms or 0)
-    starts = [_start(database, key, word, wanted.group) for key, word in zip(wanted.keys, wanted.ids, strict=True)]
+    check_end(database, request.timeout_ms or 0)
+    starts = [_start(database, key, word, request.group) for key, word in zip(request.keys, request.ids, strict=True)]
     found: list[tuple[bytes, bytes]] = []
-    for key, start in zip(wanted.keys, starts, strict=True):
-        if wanted.group is None:
-            reply = _entries_after(database, key, start, wanted.count)
+    for key, start in zip(request.keys, starts, strict=True):
+        if request.group is None:
+            reply = _entries_after(database, key, start, request.count)
         elif start == _NEW:
-            reply = _new_entries(database, key, wanted.group, wanted)
+            reply = _new_entries(database, key, request.group, request)
         else:
-            reply = _history(database, key, wanted.group, start, wanted, in_resp2)
+            reply = _history(database, key, request.group, start, request, in_resp2)
         if reply is not None:
             found.append((key, reply))
     if not found:
@@ -238,57 +240,57 @@ def _entries_after(database: Database, key: bytes, start: int, count: int | None
     return entries_reply(entries) if entries else None
 
 
-def _new_entries(database: Database, key: bytes, group_name: bytes, wanted: StreamRead) -> bytes | None:
+def _new_entries(database: Database, key: bytes, group_name: bytes, request: StreamRead) -> bytes | None:
     """Deliver entries that the group has not read yet."""
     present = existing_stream(database, key)
     has_returned = RETURNED in present.groups[group_name].consumers and database.shared.version >= SERVED_WAITERS_SINCE
-    if has_returned and (returned := _returned_entries(database, key, group_name, wanted)) is not None:
+    if has_returned and (returned := _returned_entries(database, key, group_name, request)) is not None:
         return returned
-    entries = present.entries_between(present.groups[group_name].last_id + 1, MAX_ID, wanted.count)
+    entries = present.entries_between(present.groups[group_name].last_id + 1, MAX_ID, request.count)
     if not entries and redis70.applies(database):
         return None
     value = stream_for_change(database, key)
     group = value.groups[group_name]
-    note_consumer(database, key, group, wanted.consumer)
+    note_consumer(database, key, group, request.consumer)
     if not entries:
         return None
     if redis70.applies(database):
         redis70.note_read(value, group, entries)
     else:
         value.note_read(group, entries)
-    if wanted.needs_acknowledgement:
-        group.note_delivery(wanted.consumer, database.time_ms)
-        group.put_new([(entry_id, wanted.consumer, database.time_ms, 1) for entry_id, _ in entries])
+    if request.needs_acknowledgement:
+        group.note_delivery(request.consumer, database.time_ms)
+        group.put_new([(entry_id, request.consumer, database.time_ms, 1) for entry_id, _ in entries])
     return entries_reply(entries)
 
 
-def _returned_entries(database: Database, key: bytes, group_name: bytes, wanted: StreamRead) -> bytes | None:
+def _returned_entries(database: Database, key: bytes, group_name: bytes, request: StreamRead) -> bytes | None:
     """Deliver the entries that RETURNED holds, and remove it after the last one. Deleted entries are dropped."""
     value = stream_for_change(database, key)
     group = value.groups[group_name]
     entries: list[Entry] = []
     for entry_id in list(group.pending_of(RETURNED)):
-        if len(entries) == wanted.count:
+        if len(entries) == request.count:
             return entries_reply(entries)
         group.acknowledge(entry_id)
         if (entry := value.find(entry_id)) is not None:
             entries.append(entry)
-            group.note_delivery(wanted.consumer, database.time_ms)
-            if wanted.needs_acknowledgement:
-                group.put((entry_id, wanted.consumer, database.time_ms, 1))
+            group.note_delivery(request.consumer, database.time_ms)
+            if request.needs_acknowledgement:
+                group.put((entry_id, request.consumer, database.time_ms, 1))
     database.free(group.remove_consumer(RETURNED))
     return entries_reply(entries) if entries else None
 
 
 def _history(
-    database: Database, key: bytes, group_name: bytes, start: int, wanted: StreamRead, in_resp2: bool
+    database: Database, key: bytes, group_name: bytes, start: int, request: StreamRead, in_resp2: bool
 ) -> bytes:
     """Deliver pending entries of the consumer again. Deleted ones have null instead of fields."""
     value = stream_for_change(database, key)
     group = value.groups[group_name]
-    note_consumer(database, key, group, wanted.consumer)
+    note_consumer(database, key, group, request.consumer)
     found: list[bytes] = []
-    for entry_id in islice(group.pending_of(wanted.consumer, start + 1), wanted.count):
+    for entry_id in islice(group.pending_of(request.consumer, start + 1), request.count):
         entry = value.find(entry_id)
         if entry is None:
             found.append(replies.array([id_reply(entry_id), replies.NULL_ARRAY if in_resp2 else replies.NIL]))
