@@ -40,7 +40,7 @@ from typing import Any
 OTHER_CLUSTER = "this is a server of cluster"
 """The start of the reason with which a server refuses a call that is meant for another cluster."""
 REQUIRES_ROLE = "this requires the role"
-"""The start of the reason with which a server refuses a user who may not make the call."""
+"""The start of the reason with which a server refuses a user who lacks the permission for the call."""
 TOO_LATE_TO_BEGIN = "the server is overloaded, and could not begin the request in time"
 """The start of the reason with which a server refuses a request whose caller is about to give up."""
 OVERTAKEN = "a later request of the session has been executed"
@@ -61,8 +61,8 @@ REFUSAL_REPLIES = (
 )
 """The starts of the replies by which a server says that a command, or even a script, was not executed."""
 AFTER_WRITES = b" (returned by a script that has written)\r\n"
-"""Ends such a reply if a script has returned it after writing. The leader adds it, so that no script can deny its own
-writes."""
+"""The leader appends this to one of the `REFUSAL_REPLIES` if a script has returned that reply after writing. So no
+script can pretend that it was not executed."""
 
 
 class TfRaftError(Exception):

@@ -1,4 +1,7 @@
-"""Checks that an object from a user has the methods of a port, before a node relies on them."""
+"""Checks that an object from a user has the methods of a port, before a node relies on them.
+
+A *port* is one of the interfaces in `ports.py`, such as `StateMachine`.
+"""
 
 import inspect
 from collections.abc import Mapping

@@ -276,3 +276,4 @@ class StateMachine(Protocol):
 
 
 PIECE_BYTES: Final = 64 * 1024
+"""The usual size of the pieces in which snapshots are created and read."""

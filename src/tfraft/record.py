@@ -18,7 +18,8 @@ T = TypeVar("T")
 def record(cls: type[T]) -> type[T]:
     """Make `cls` a value type, with slots, and with equality, hash and `repr` based on its fields."""
     value: Any = dataclass(slots=True, eq=False, repr=False)(cls)
-    # `dataclass` would generate them by compiling source text, and a server has more than a hundred records.
+    # `dataclass` would generate these three methods by compiling source text. That would slow down the start of a
+    # server, which has more than a hundred records.
     equals, hash_of = _equality([field.name for field in fields(value) if field.compare])
     value.__eq__ = equals
     value.__hash__ = hash_of
@@ -49,7 +50,8 @@ def _equality(names: list[str]) -> tuple[Callable[[Any, object], bool], Callable
 
 
 def _representation(names: list[str]) -> Callable[[Any], str]:
-    """The `__repr__` method for a type with these fields. Secret fields are left out."""
+    """The `__repr__` method for a type with these fields. The caller leaves out fields with `repr=False`, such as
+    secrets."""
 
     def __repr__(self: Any) -> str:
         values = ", ".join(f"{name}={getattr(self, name)!r}" for name in names)

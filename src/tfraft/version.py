@@ -1,4 +1,9 @@
-"""The versions of the package and of clusters. Reading the package metadata would take a tenth of a node's start."""
+"""The version of the package, and the cluster versions.
+
+The *cluster version* is a number in the log. It makes all servers start a new behaviour at the same log index.
+
+`__version__` is written here, because reading the package metadata would take a tenth of a node's start time.
+"""
 
 from typing import Final
 
@@ -9,16 +14,16 @@ CLUSTER_VERSION: Final = 6
 only adds commands needs no change here: it follows from their `since`. docs/reference/versions.md lists them all."""
 
 LAST_UNLOGGED_VERSION: Final = 2
-"""Servers that support only this cluster version, or the one before, cannot read an entry with a version."""
+"""Servers that support only this cluster version, or the one before, cannot read a log entry of kind VERSION."""
 
-# --- The cluster version with which each feature began. `store/compat/` has what came before. ---
+# --- The cluster version with which each feature began. `store/compat/` has the earlier behaviour. ---
 
 SCRIPT_EFFECTS_SINCE: Final = 3
 """The log contains the effects of scripts, instead of the scripts."""
 SERVED_WAITERS_SINCE: Final = 3
 """Clients that wait, as with BLPOP, are served in the entry that pushes."""
 BUSY_NOTICES_SINCE: Final = 3
-"""Servers tell each other when they are busy with a long command."""
+"""Servers notify each other when they are busy with a long command."""
 
 REDIS_74_SINCE: Final = 4
 """Commands behave as in Redis 7.4, instead of 7.0."""
@@ -33,9 +38,9 @@ FENCED_LOCKS_SINCE: Final = 4
 HELD_QUERIES_SINCE: Final = 4
 """Nodes hold the queries of watches, locks and waiting Python clients."""
 IN_ORDER_SINCE: Final = 4
-"""A command in a session can be marked to be refused after a later one."""
+"""A command in a session can be marked so that it is refused if a later command of the session has been executed."""
 READING_SCRIPTS_SINCE: Final = 4
-"""The leader answers a call of a script that cannot write as a query."""
+"""The leader executes a read-only script as a query."""
 CHAINS_SINCE: Final = 4
 """The leader keeps overlapping batches of forwarded writes in order."""
 

@@ -12,7 +12,7 @@ _POLYNOMIAL: Final = 0x82F63B78
 
 
 def crc32c(data: bytes | memoryview, before: int = 0) -> int:
-    """The checksum of `data`; to continue an earlier one, pass it as `before`."""
+    """The checksum of `data`; to continue an earlier checksum, pass that as `before`."""
     return _extend(before, data)
 
 
@@ -28,10 +28,10 @@ def extend_by_table(before: int, data: bytes | memoryview) -> int:
 @cache
 def _table() -> list[int]:
     """How each value of a byte changes the checksum."""
-    return [_shifted(byte) for byte in range(256)]
+    return [_table_entry(byte) for byte in range(256)]
 
 
-def _shifted(value: int) -> int:
+def _table_entry(value: int) -> int:
     for _ in range(8):
         lowest_bit = value & 1
         value >>= 1
@@ -40,7 +40,7 @@ def _shifted(value: int) -> int:
     return value
 
 
-def _fastest() -> Callable[[int, bytes | memoryview], int]:
+def _fastest_implementation() -> Callable[[int, bytes | memoryview], int]:
     try:
         from google_crc32c import extend
     except ModuleNotFoundError:
@@ -49,4 +49,4 @@ def _fastest() -> Callable[[int, bytes | memoryview], int]:
     return compiled
 
 
-_extend: Final = _fastest()
+_extend: Final = _fastest_implementation()

@@ -1,9 +1,9 @@
-"""One encoding for all that a user's adapter sends or stores. No I/O here.
+"""`to_bytes` and `from_bytes`: the encoding for users who write their own network or storage adapter. No I/O here.
 
     value   kind (1 byte) · the format that our own adapters use for that kind
 
-Users keep these bytes on disk, so a kind never changes its number or its format. Addresses may have any form, as each
-network has its own.
+Users keep these bytes on disk, so a kind never changes its number or its format. Addresses are not checked, as each
+network has its own address format.
 """
 
 from collections.abc import Callable

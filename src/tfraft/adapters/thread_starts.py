@@ -1,8 +1,8 @@
 """Keeps a server from freezing when it starts a thread without enough memory.
 
-`Thread.start` waits until the new thread has begun. If that runs out of memory first, it waits forever, and so does the
-event loop. asyncio and libraries start threads, too, so a server sets the limit for its whole process. A node inside
-an application sets it only for the threads that it starts while it runs.
+`Thread.start` waits until the new thread has begun. If the new thread runs out of memory first, `start` waits forever,
+and so does the event loop. This module adds a time limit. asyncio and libraries start threads, too, so a server applies
+the limit to its whole process. A node inside an application applies it only to its own threads.
 """
 
 import threading
@@ -10,7 +10,8 @@ from typing import Final
 
 STEP_S: Final = 0.1
 STEPS: Final = 100
-"""Steps are counted instead of seconds, since the process may be suspended meanwhile."""
+"""The limit is `STEPS` waits of `STEP_S` each. Waits are counted instead of seconds, since the process may be suspended
+meanwhile."""
 _start: Final = threading.Thread.start
 
 

@@ -2,7 +2,11 @@
 
     backup = await take_backup(["10.0.0.1:7001"], place_of("./monday.backup"))
 
-It contains every write that was acknowledged before the call. Each concurrent write is included entirely or not at all.
+The backup contains every write that was acknowledged before the call. Each concurrent write is included entirely or not
+at all.
+
+A *place* is the destination, a file or a URL (`adapters/state/backup_places.py`). The server streams the snapshot in
+*parts*: first its description, then its bytes (`backup_stream.py`).
 """
 
 import asyncio
@@ -17,7 +21,7 @@ from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S
 from tfraft.adapters.network.grpc.server import Identification, identify
 from tfraft.adapters.state.backup_file import Backup
 from tfraft.adapters.state.backup_places import BackupPlace, BackupSink
-from tfraft.backup.backup_stream import backup_bytes, describe_backup, followers_first
+from tfraft.backup.backup_stream import backup_bytes, followers_first, read_description
 from tfraft.errors import RoleMissing, Unavailable
 from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, Survey
 
@@ -30,32 +34,35 @@ async def take_backup(
 ) -> Backup:
     """Write a backup of the cluster at `addresses` to `place`, completely or not at all; returns its description.
 
-    Followers are asked first, to spare the leader. Raises `Unavailable` if no server can provide a backup,
-    `StorageFailed` or `SettingError` if it cannot be written, the latter also for `addresses` of several clusters."""
+    Followers are asked first, to spare the leader. `patience_s` is the timeout for each part of the stream.
+
+    Raises `Unavailable` if no server can provide a backup, and `RoleMissing` if the user lacks the permission. Raises
+    `StorageFailed` or `SettingError` if the backup cannot be written. Raises `SettingError` if the addresses belong to
+    different clusters."""
     survey = Survey(addresses, credentials=credentials)
     try:
-        status = await survey.first_query()
+        cluster = await survey.first_query()
         survey.require_one_cluster()
-        reasons = [] if status.statuses else [survey.failure_reason]
-        for server_id in followers_first(status):
-            address = status.addresses[server_id]
+        failures = [] if cluster.statuses else [survey.failure_reason]
+        for server_id in followers_first(cluster):
+            address = cluster.addresses[server_id]
             try:
                 identification = await identify(address, FIRST_CONTACT_TIMEOUT_S, credentials)
                 return await _backup_of(identification, survey.admin(address), place, patience_s)
-            except RoleMissing:
+            except RoleMissing:  # The user lacks the permission, so trying other servers is pointless.
                 raise
             except Unavailable as error:
-                reasons.append(f"{server_id}: {error}")
+                failures.append(f"{server_id}: {error}")
     finally:
         await survey.close()
-    raise Unavailable(f"there is no backup: {'; '.join(reasons)}")
+    raise Unavailable(f"there is no backup: {'; '.join(failures)}")
 
 
 async def _backup_of(
-    identification: Identification, admin: AdminClient, place: BackupPlace, patience_s: float
+    identification: Identification, admin: AdminClient, place: BackupPlace, part_timeout_s: float
 ) -> Backup:
-    async with aclosing(admin.backup(patience_s)) as parts:
-        backup = await describe_backup(parts, identification.cluster_id, identification.server_id)
+    async with aclosing(admin.backup(part_timeout_s)) as parts:
+        backup = await read_description(parts, identification.cluster_id, identification.server_id)
         await _store(backup_bytes(backup, parts), place)
         return backup
 
@@ -64,7 +71,8 @@ async def _store(pieces: AsyncIterator[bytes], place: BackupPlace) -> None:
     """Write all pieces, or nothing. A thread writes them in order, without blocking the event loop."""
     loop = asyncio.get_running_loop()
     with ThreadPoolExecutor(1, thread_name_prefix="backup") as thread:
-        # Cancelling `await` does not stop work in the thread, so only the thread knows whether a sink exists.
+        # The thread puts the open file (the sink) into this list, so that `_abort` finds it even if we are cancelled
+        # while `place.create` is running.
         sinks: list[BackupSink] = []
 
         def on_thread(work: Callable[[], None]) -> asyncio.Future[None]:
@@ -76,7 +84,8 @@ async def _store(pieces: AsyncIterator[bytes], place: BackupPlace) -> None:
                 await on_thread(partial(sinks[0].write, piece))
             await on_thread(lambda: sinks[0].commit())
         except BaseException:
-            # Shielded from another cancellation: a file of fsspec that is merely dropped would complete its upload.
+            # The abort must run even if we are cancelled again. Otherwise fsspec, the library for cloud storage, would
+            # complete the upload of the partial file when that is garbage-collected.
             await asyncio.shield(on_thread(partial(_abort, sinks)))
             raise
 

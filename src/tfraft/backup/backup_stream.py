@@ -20,21 +20,21 @@ Parts = AsyncGenerator[Snapshot | bytes, None]
 async def stream_backup(cluster: Cluster) -> tuple[Backup, AsyncGenerator[bytes, None]]:
     """Start a backup; returns its description, once a server has taken the snapshot, and the bytes of its file.
 
-    Followers are asked first. Raises `Unavailable` if no server can provide it. The byte stream raises it, too, if the
-    server fails in between; then the backup is incomplete."""
+    Followers are asked first. Raises `Unavailable` if no server can provide it. The byte stream also raises
+    `Unavailable` if the server fails later; then the backup is incomplete."""
     health = await request_health(cluster)
     answering = {server_id: status for server_id, status in health.statuses.items() if status is not None}
-    reasons = [] if answering else ["no server answers"]
+    failures = [] if answering else ["no server answers"]
     addresses = {member.server_id: member.address for member in health.members}
     for server_id in followers_first(ClusterStatus(addresses, answering)):
         parts = cluster.backup(server_id)
         try:
             # A cluster in memory has no id, and cannot be confused with another one.
-            backup = await describe_backup(parts, answering[server_id].cluster_id or cluster.info.kind, server_id)
+            backup = await read_description(parts, answering[server_id].cluster_id or cluster.info.kind, server_id)
             return backup, backup_bytes(backup, parts)
         except Unavailable as error:
-            reasons.append(f"{server_id}: {error}")
-    raise Unavailable(f"there is no backup: {'; '.join(reasons)}")
+            failures.append(f"{server_id}: {error}")
+    raise Unavailable(f"there is no backup: {'; '.join(failures)}")
 
 
 def followers_first(status: ClusterStatus) -> list[ServerId]:
@@ -44,8 +44,8 @@ def followers_first(status: ClusterStatus) -> list[ServerId]:
     return sorted(answering, key=lambda server_id: leader is not None and server_id == leader.server_id)
 
 
-async def describe_backup(parts: Parts, cluster_id: str, server_id: ServerId) -> Backup:
-    """Read the first of `parts`, and return the description of the backup."""
+async def read_description(parts: Parts, cluster_id: str, server_id: ServerId) -> Backup:
+    """Consume the first of `parts`, and return the description of the backup."""
     snapshot = await anext(parts)
     assert isinstance(snapshot, Snapshot), "the first part describes the others"
     return Backup(cluster_id, server_id, int(time.time() * 1000), __version__, snapshot)

@@ -1,4 +1,8 @@
-"""Reads and verifies the logs in a data directory, of `tf-raft serve` or `tf-raft start`, while no server uses them."""
+"""Reads and verifies the logs in a data directory while no server uses them.
+
+The directory may belong to `tf-raft serve` (one server) or `tf-raft start` (a local cluster). For the terms segment,
+save and base, see `adapters/state/wal.py`.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -33,7 +37,7 @@ from tfraft.store.transactions import apart
 
 @record
 class StoredLog:
-    """The location of a server's log, a directory with segments or a file, and its cluster id if that is known."""
+    """The log of one server. `path` is a directory with segments, or a JSON file. `cluster_id` is empty if unknown."""
 
     server_id: ServerId
     kind: StateKind
@@ -47,8 +51,8 @@ class StoredLog:
 class LogFinding:
     """The result of `verify` for one log. If it is damaged, all other fields describe the part before the damage.
 
-    `problems` are sentences, empty if a server can start from this log; `remarks` describe normal effects of a crash.
-    `damage` is the position of the first damage, as segment, offset and index."""
+    `problems` are error messages; there are none if a server can start from this log. `remarks` describe normal effects
+    of a crash. `damage` is the position of the first damage, as segment, offset and index."""
 
     server_id: ServerId
     segments: int = 0
@@ -123,7 +127,7 @@ def verify(log: StoredLog) -> LogFinding:
     cannot be read at all."""
     if log.kind is StateKind.WAL:
         return _finding_of_log(log.server_id, verify_wal(log.path))
-    with _document(log) as text:
+    with _locked_json_text(log) as text:
         try:
             saved = decode_document(text, str(log.path), STORE_CODEC).saved
         except CorruptState as error:
@@ -205,7 +209,7 @@ def entries_of(log: StoredLog, first: int = 1, last: int | None = None) -> Itera
                 place = f"{segment_name(entry.segment)}:{entry.offset}"
                 yield readable_entry(entry.index, entry.term, entry.kind, entry.data, place)
         return
-    with _document(log) as text:
+    with _locked_json_text(log) as text:
         saved = decode_document(text, str(log.path), STORE_CODEC).saved
     for index, saved_entry in enumerate(saved.entries, saved.base.index + 1):
         if first <= index and (last is None or index <= last):
@@ -285,7 +289,7 @@ def _members(configuration: Configuration) -> list[bytes]:
 
 
 @contextmanager
-def _document(log: StoredLog) -> Iterator[bytes]:
+def _locked_json_text(log: StoredLog) -> Iterator[bytes]:
     """The contents of a JSON state file, locked until the end of the block."""
     lock = DirectoryLock(log.path.parent, lock_name(log.server_id))
     try:

@@ -29,15 +29,15 @@ from tfraft.errors import CorruptState, DataError
 from tfraft.record import record
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile
 
-_REPAIR: Final = "its log was damaged and set aside, and has not recovered the missing entries"
+_REPAIR_REASON: Final = "its log was damaged and set aside, and has not recovered the missing entries"
 
 
 @record
 class Remains:
     """What is left at one server. `known_committed` is the highest index that is known to be committed.
 
-    `damage` is the position of any damage in the log: only the entries before it are left. `torn` is that
-    of an incomplete last record."""
+    `damage` is the position of any damage in the log: only the entries before it are left. `torn` is the position of an
+    incomplete last record."""
 
     cluster_id: str
     server_id: ServerId
@@ -66,7 +66,7 @@ class Remains:
 
 @record
 class Recovered:
-    """The result: `new` describes the log, `cluster_id` is that of the new cluster."""
+    """The result of a recovery: the id of the new cluster, and its term and configuration in `new`."""
 
     cluster_id: str
     new: NewCluster
@@ -76,10 +76,10 @@ class Recovery:
     """The locked data directory of a server that is not running. Create it with `open`."""
 
     def __init__(self, home: ServerDirectory, file: ServerFile) -> None:
-        self._home = home
+        self._directory = home
         self._file = file
         self._log = home.path / file.server_id
-        self.remains = self._examined(verify(self._log))
+        self.remains = self._remains_from(verify(self._log))
 
     @classmethod
     def open(cls, data_dir: Path, server_id: ServerId) -> Self:
@@ -102,10 +102,11 @@ class Recovery:
         """Make the server, at `address`, the only member of a new cluster, durably. Blocks: do not call it in an event
         loop.
 
-        After a crash in between, `tf-raft serve` refuses the directory, and this can be repeated: the cluster id of the
-        directory is changed first and that of the log last, and a server runs only if they are equal."""
+        If a crash interrupts this call, `tf-raft serve` refuses the directory, and the call can be repeated. The
+        cluster id is changed first in the directory and last in the log, and a server runs only if the two ids are
+        equal."""
         cluster_id = related_id(self._file.cluster_id, uuid4().hex)
-        path = self._home.path / SERVER_FILE
+        path = self._directory.path / SERVER_FILE
         with as_data_error(path, "written"):
             new_file = replace(self._file, cluster_id=cluster_id, join=(), started=True)
             replace_file(Files(), path, new_file.encode())
@@ -116,7 +117,7 @@ class Recovery:
 
     def close(self) -> None:
         """Release the directory."""
-        self._home.close()
+        self._directory.close()
 
     def __enter__(self) -> Self:
         return self
@@ -126,13 +127,13 @@ class Recovery:
     ) -> None:
         self.close()
 
-    def _examined(self, report: LogReport) -> Remains:
-        others = [problem for problem in report.problems if problem != str(report.damage)]
-        if others:
-            raise CorruptState(others[0])
+    def _remains_from(self, report: LogReport) -> Remains:
+        other_problems = [problem for problem in report.problems if problem != str(report.damage)]
+        if other_problems:
+            raise CorruptState(other_problems[0])
         if report.repair_note is not None:
-            raise DataError(f"{self._log} cannot start a new cluster: {_REPAIR}. Choose another server")
-        configuration, last_index = self._last_of_log(report)
+            raise DataError(f"{self._log} cannot start a new cluster: {_REPAIR_REASON}. Choose another server")
+        configuration, last_index = self._last_configuration_and_index(report)
         if not configuration.members:
             raise DataError(f"{self._file.server_id} has not joined its cluster yet: there is nothing to recover")
         committed = report.base if report.snapshot is None else report.snapshot.base
@@ -150,10 +151,11 @@ class Recovery:
             torn="" if report.torn is None else report.torn.place,
         )
 
-    def _last_of_log(self, report: LogReport) -> tuple[Configuration, int]:
+    def _last_configuration_and_index(self, report: LogReport) -> tuple[Configuration, int]:
         """The last configuration and the last index, from the log and the snapshot.
 
-        If the log does not reach up to the snapshot, which then came from a leader, the log is ignored (§5.3)."""
+        If the log lacks the last entry of the snapshot, then the snapshot came from a leader, and the log is ignored
+        (§5.3)."""
         configuration = report.base.configuration
         terms = {report.base.index: report.base.term}
         base = report.base if report.snapshot is None else report.snapshot.base

@@ -3,7 +3,7 @@
     restored = await restore(place_of("./monday.backup"), Path("./n1"), "n1", "10.0.0.1:7001")
 
 The new cluster has the state of the backup, including client sessions, and a new id. Servers of the old cluster cannot
-interfere with it, and their ids can be used again.
+interfere with the new one, and their ids can be used again.
 """
 
 import asyncio
@@ -43,8 +43,8 @@ class Restored:
 
 
 def check(place: BackupPlace, machine: StateMachine | None = None) -> Backup:
-    """Read and check the whole backup at `place`; returns its description. `machine`, by default a `Store`, is given
-    its state.
+    """Read and check the whole backup at `place`; returns its description. The backup's state is restored into
+    `machine`, by default a new `Store`.
 
     Raises `DataError` if it cannot be read, `CorruptState` if it is damaged or of another state machine,
     `ForeignData` if its format is newer."""
@@ -119,8 +119,8 @@ def refuse_used(data_dir: Path) -> None:
 async def _write(restored: Restored, place: BackupPlace, directory: Path) -> None:
     server_id = restored.server_id
     old = restored.backup.snapshot
-    alone = Configuration.of({server_id: restored.address})
-    base = Base(old.base.index, old.base.term, alone, old.base.index)
+    only_this_server = Configuration.of({server_id: restored.address})
+    base = Base(old.base.index, old.base.term, only_this_server, old.base.index)
     state, snapshots = create_storage(StateKind.WAL, server_id, directory, restored.cluster_id, MemoryDisk())
     try:
         await asyncio.to_thread(state.load)
@@ -133,19 +133,19 @@ async def _write(restored: Restored, place: BackupPlace, directory: Path) -> Non
 
 
 async def _write_snapshot(snapshots: SnapshotStore, snapshot: Snapshot, place: BackupPlace) -> None:
-    """Store the data of the backup as this snapshot. The checksum shows whether they have changed since the check."""
+    """Store the data of the backup as this snapshot. The checksum detects a backup that has changed since `check`."""
     writer = snapshots.create(snapshot.base)
     data = BackupReader(place.read(), place.name).data()
     while (piece := await asyncio.to_thread(next, data, None)) is not None:
-        await _complete(partial(writer.write, piece))
-    await _complete(partial(writer.finish, snapshot))
+        await _wait_for_callback(partial(writer.write, piece))
+    await _wait_for_callback(partial(writer.finish, snapshot))
 
 
 async def _write_log(state: StateManager, base: Base) -> None:
-    await _complete(partial(state.save, Save(base.term, None, base=base)))
+    await _wait_for_callback(partial(state.save, Save(base.term, None, base=base)))
 
 
-async def _complete(start: Callable[[Callable[[object], None]], None]) -> None:
+async def _wait_for_callback(start: Callable[[Callable[[object], None]], None]) -> None:
     """Start an operation that passes its outcome to a callback, and wait for it. An error is raised."""
     future: asyncio.Future[object] = asyncio.get_running_loop().create_future()
     start(future.set_result)

@@ -167,7 +167,7 @@ async def _announced_start(host: HostSettings, server: TcpServer) -> AsyncIterat
     )
     if port_of(host.listen):
         starting.announce()
-    server.predecessor = starting
+    server.startup_placeholder = starting
     try:
         yield
     finally:

@@ -16,7 +16,7 @@ which is more than the safety margin of a lease."""
 
 def processor_clock() -> Callable[[], float]:
     """A clock for the processor time of the calling thread, which other threads can read."""
-    if not hasattr(time, "pthread_getcpuclockid"):  # macOS only has one for the whole process.
+    if not hasattr(time, "pthread_getcpuclockid"):  # macOS has such a clock only for the whole process.
         return time.process_time
     return partial(time.clock_gettime, time.pthread_getcpuclockid(threading.get_ident()))
 

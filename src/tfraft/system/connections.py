@@ -16,6 +16,7 @@ SELECT_LIMIT: Final = 512
 """Python's `select` on Windows raises ValueError for more sockets."""
 _POLL_INTERVAL_S: Final = 0.005
 _FIRST_WINSOCK_ERROR: Final = 10_000
+"""The socket errors of Windows have numbers from this one on."""
 
 
 def reason_of(error: OSError) -> str:
@@ -28,7 +29,7 @@ def reason_of(error: OSError) -> str:
 
 
 def descriptor_limit() -> int | None:
-    """The number of files and sockets that a node may plan with; None if there is no limit."""
+    """The number of files and sockets that a node may use; None if there is no limit."""
     if sys.platform == "win32":
         return SELECT_LIMIT
     limit = os.sysconf("SC_OPEN_MAX")
@@ -38,7 +39,7 @@ def descriptor_limit() -> int | None:
 def report_refusal_at_once(sock: socket.socket, ip: str) -> None:
     """Prepare `sock` for connecting to `ip`. Windows repeats a refused attempt, which takes two seconds.
 
-    Only for this machine: on a network, the same repetitions make up for lost packets."""
+    The retries are turned off only for loopback addresses: on a network, they make up for lost packets."""
     if sys.platform == "win32" and ip_address(ip).is_loopback:
         windows_sockets.connect_only_once(sock)
 

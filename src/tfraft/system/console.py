@@ -11,11 +11,11 @@ if sys.platform == "win32":
     from tfraft.system import windows_console
 
 HAS_VT100_TERMINAL: Final = sys.platform != "win32"
-"""Whether escape sequences are all that a prompt needs. The console of Windows has functions of its own."""
+"""Whether a prompt can control the terminal with escape sequences alone. The Windows console has its own API."""
 
 
 def prepare_output() -> None:
-    """Let the standard streams of this process show every character, and colours.
+    """Configure the standard streams of this process for all of Unicode, and for colours.
 
     On Windows, pipes and files would get a code page without characters such as ✓, and `cmd` would print escape
     sequences as text."""

@@ -84,7 +84,8 @@ def sync_directory(path: Path) -> None:
 
 
 _NO_FULL_SYNC: Final = ("ENOTSUP", "EOPNOTSUPP", "ENOTTY", "ENODEV", "EINVAL", "EBADF")
-"""How network file systems, devices and pipes refuse F_FULLFSYNC. After other errors, data may be lost."""
+"""The errors with which network file systems, devices and pipes refuse F_FULLFSYNC. After other errors, data may be
+lost."""
 
 
 def sync(file: int) -> None:
@@ -113,7 +114,7 @@ def sync_data(file: int) -> None:
 
 
 def allocate(file: int, offset: int, count: int) -> bool:
-    """Add `count` bytes that read as zeros, without writing them. False if the system cannot do that, as macOS."""
+    """Add `count` bytes that read as zeros, without writing them. False if the system cannot do that, like macOS."""
     if not hasattr(os, "posix_fallocate"):
         return False
     try:
@@ -137,7 +138,8 @@ def lock(file: int) -> None:
 
 @contextmanager
 def changing(path: Path) -> Iterator[None]:
-    """Wait until no other process is in such a block for `path`. The block may create or replace the file."""
+    """Hold a lock on `path` during the block, after waiting for other processes to release it. The block may create or
+    replace the file."""
     if sys.platform == "win32":
         with windows_files.changing(path):
             yield
@@ -169,7 +171,8 @@ def open_descriptors() -> list[int]:
 
 
 _FILES_WITHOUT_HARD_LIMIT: Final = (61_440, 24_576, 10_240)
-"""macOS reports no hard limit, but refuses more than `kern.maxfilesperproc`, whose default is at least the last."""
+"""The limits to try. macOS reports no hard limit, but refuses more than `kern.maxfilesperproc`, which by default is at
+least 10,240."""
 
 
 def raise_file_limit() -> None:

@@ -17,11 +17,13 @@ T = TypeVar("T")
 
 
 class WindowsLoop(asyncio.SelectorEventLoop):
-    """The default loop of Windows stops listening after a client's early reset (python/cpython#93821), and has no
-    `add_reader`. This one needs a socket for Ctrl-C to end its wait.
+    """The event loop for Windows, based on `select`.
 
-    Its clock is exact. asyncio runs timers early by the resolution of `time.monotonic`, which is 15.6 ms on Windows:
-    shorter pauses would not happen at all."""
+    The default loop of Windows stops listening after a client's early reset (python/cpython#93821), and has no
+    `add_reader`. Ctrl-C does not interrupt `select`, so this loop makes signals write to a socket.
+
+    This loop also has an exact clock. asyncio runs timers early by the resolution of its clock, which for
+    `time.monotonic` is 15.6 ms on Windows: shorter pauses would not happen at all."""
 
     time = staticmethod(exact_s)
 

@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 
 class MemorySizes(NamedTuple):
-    """The bytes of a process: its address space, what is resident of it, and what of that belongs to files."""
+    """The memory of a process in bytes. `mapped` is its address space, `resident` the part that is in RAM, and `shared`
+    the part of `resident` that belongs to files."""
 
     mapped: int
     resident: int
@@ -20,7 +21,9 @@ def program_symbols() -> ctypes.CDLL:
 
 
 def memory_sizes() -> MemorySizes:
-    """The sizes of this process. A leader with a memory limit asks before each script, so Linux gets a shortcut."""
+    """The memory sizes of this process.
+
+    A leader with a memory limit calls this before each script, so on Linux it reads /proc directly."""
     if sys.platform == "win32":
         return _sizes_from_psutil()
     try:

@@ -17,19 +17,21 @@ T = TypeVar("T")
 
 
 class NodeLoop(Loop):
-    """uvloop whose `time()` is always current. Its own is taken at the beginning of a turn, in whole milliseconds: a
-    lease (§6.4.1) that ran out during a long turn would still seem valid.
+    """uvloop whose `time()` is always current. uvloop reads its own clock only at the beginning of an iteration, in
+    whole milliseconds: a lease (§6.4.1) that ran out during a long iteration would still seem valid.
 
-    `time()` is called for every message and every turn, and a Python method would take longer than the clock itself."""
+    `time()` is called for every message and every iteration. It is the clock function itself, because a Python method
+    around it would take longer than reading the clock."""
 
     time = staticmethod(exact_s)
 
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
-        """Use a thread of Python. Once those of libuv have been started, a forked child crashes when it exits."""
+        """Resolve the name in a Python thread. Once libuv has started its own threads, a forked child crashes when it
+        exits."""
         return await asyncio.to_thread(socket.getaddrinfo, host, port, **options)
 
 
 def run(work: Coroutine[Any, Any, T]) -> T:
-    """Run `work` to its end on such a loop and return its result."""
+    """Run `work` to its end on a `NodeLoop`, and return its result."""
     with asyncio.Runner(loop_factory=NodeLoop) as runner:
         return runner.run(work)

@@ -4,11 +4,11 @@ import os
 from typing import Final
 
 _GRPC_VARIABLES: Final = {
-    # By default it writes to stderr when a connection ends abnormally.
+    # By default gRPC writes to stderr when a connection ends abnormally.
     "GRPC_VERBOSITY": "NONE",
-    # By default it restarts its threads in every forked child, even in one that only executes another program.
+    # By default gRPC restarts its threads in every forked child, even in one that only executes another program.
     "GRPC_ENABLE_FORK_SUPPORT": "0",
-    # By default it resolves names itself, from DNS and /etc/hosts. The system supports more, such as pi1.local (mDNS).
+    # By default gRPC resolves names itself, from DNS and /etc/hosts. The system supports more, such as mDNS.
     "GRPC_DNS_RESOLVER": "native",
 }
 _added_variables: Final[set[str]] = set()

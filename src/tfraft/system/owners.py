@@ -42,5 +42,5 @@ def is_open_to_others(status: os.stat_result) -> bool:
     """Whether the mode of a file lets other users than its owner access it.
 
     A file that belongs to root may be readable for its group, because secrets are passed to containers that way."""
-    of_group = stat.S_IWGRP if status.st_uid == 0 else stat.S_IRWXG
-    return sys.platform != "win32" and bool(status.st_mode & (stat.S_IRWXO | of_group))
+    forbidden_group_bits = stat.S_IWGRP if status.st_uid == 0 else stat.S_IRWXG
+    return sys.platform != "win32" and bool(status.st_mode & (stat.S_IRWXO | forbidden_group_bits))

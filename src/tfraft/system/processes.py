@@ -18,7 +18,7 @@ if sys.platform == "win32":
 
 
 def start_child(words: Sequence[str], **options: Any) -> "subprocess.Popen[bytes]":
-    """Start a process, with the `options` of `Popen`. On Windows, it ends with this one, however that ends."""
+    """Start a process, with the `options` of `Popen`. On Windows, the child ends whenever this process ends."""
     if sys.platform == "win32":
         return windows_processes.JobProcess(words, **options)
     return subprocess.Popen(words, start_new_session=True, **options)
@@ -52,7 +52,8 @@ def set_paused(process: asyncio.subprocess.Process, is_paused: bool) -> None:
 
 
 def read_standard_input(on_data: Callable[[bytes], None]) -> None:
-    """Let the running loop call `on_data` with what arrives in this pipe, and with nothing at its end."""
+    """Let the running loop call `on_data` with the data that arrive on standard input, and with empty bytes at its
+    end."""
     loop = asyncio.get_running_loop()
     if sys.platform == "win32":
         windows_processes.read_standard_input(loop, on_data)

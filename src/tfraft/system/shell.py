@@ -1,8 +1,8 @@
 """Programs and command lines, as the shell of this system finds and reads them.
 
-Windows has two shells. A command that we print has the form that both cmd and PowerShell accept, which is double quotes
-around each word with a special character. There is no such form for a program in quotes, or for a word in which one of
-them would still expand something. Only then does it matter from which shell this process was started.
+Windows has two shells. A command that we print puts double quotes around each word with a special character, which both
+cmd and PowerShell accept. No common form exists for a quoted program name, or for a word in which one of the shells
+would still expand something. Only in those cases do we look up which shell has started this process.
 """
 
 import os
@@ -20,17 +20,20 @@ PROGRAM_SUFFIX: Final = ".exe" if IS_WINDOWS else ""
 
 _BATCH_SUFFIXES: Final = (".bat", ".cmd")
 _PROGRAM_SUFFIXES: Final = (".com", ".exe", *_BATCH_SUFFIXES)
-"""What Windows can start. PATHEXT also lists documents, such as .js."""
+"""The files that Windows can start. PATHEXT also lists documents, such as .js."""
 _PLAIN: Final = re.compile(r"(?!-[^-]*[.:])[\w./\\:+~-]+")
-"""PowerShell splits a word such as -a.b in two."""
+"""A word that needs no quotes. The lookahead excludes words such as -a.b, which PowerShell splits in two."""
 _SPECIAL_IN_QUOTES: Final = re.compile(r'["“”„$`]|%.*%')
+"""What PowerShell or cmd would still interpret inside double quotes."""
+# A part of a word: text in single quotes, text in double quotes, a quote that is never closed, or unquoted text.
 _WORD_PART: Final = re.compile(
     r"""(?<!\S)'(?P<single>[^']*)' | "(?P<double>[^"]*)" | (?P<open>"|(?<!\S)') | (?P<bare>[^\s"]+)""", re.VERBOSE
 )
 
 
 def which(program: str) -> str | None:
-    """The path of a program. On Windows, `shutil.which` would take the student's node.js or node.exe for `node`."""
+    """The path of a program. On Windows, `shutil.which` is not used: it searches the current directory, where it could
+    take a student's file node.js or node.exe for the program `node`."""
     if not IS_WINDOWS:
         return shutil.which(program)
     names = [program + suffix for suffix in _PROGRAM_SUFFIXES]
@@ -63,7 +66,8 @@ def split_command(command: str) -> list[str]:
 
 
 def split_on_windows(command: str) -> list[str]:
-    """A backslash is an ordinary character, and so is an apostrophe inside a word, as in C:\\Users\\O'Brien."""
+    """Split `command` into words. A backslash is an ordinary character, and so is an apostrophe inside a word, as in
+    C:\\Users\\O'Brien."""
     words: list[str] = []
     end = -1
     for part in _WORD_PART.finditer(command):

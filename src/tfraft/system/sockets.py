@@ -35,12 +35,13 @@ def is_port_taken(error: OSError) -> bool:
 def hold_port(host: str, port: int = 0) -> tuple[socket.socket, int]:
     """A socket that keeps the system from giving a TCP port to others, and that port; 0 selects a free one.
 
-    The socket is bound but never listens, so a server can still listen there. macOS and Windows do not allow that:
-    there the socket is closed already, and the port is only known to be free. Raises OSError if it is in use."""
+    The socket is bound but never listens, so a server can still listen there. macOS and Windows do not allow that. On
+    those systems the returned socket is already closed, and the port is only known to be free. Raises OSError if it is
+    in use."""
     holder = bound_socket(host, port)
     port = holder.getsockname()[1]
     try:
-        bound_socket(host, port).close()
+        bound_socket(host, port).close()  # Tests whether a server could bind the port.
     except OSError:
         holder.close()
     return holder, port
@@ -78,9 +79,12 @@ def user_of(port: int) -> str:
 
 
 def limit_unacknowledged_time(sock: socket.socket, unacknowledged_ms: int) -> None:
-    """Set TCP_USER_TIMEOUT, or turn it off while the other machine answers, but its process does not read."""
+    """Set TCP_USER_TIMEOUT, the time after which a connection with unacknowledged data is closed.
+
+    The timeout is turned off while the other machine answers, but its process does not read."""
     if sys.platform == "linux" and hasattr(socket, "TCP_USER_TIMEOUT"):
         with suppress(OSError):
+            # The first five fields of Linux's `struct tcp_info` have one byte each.
             _, _, retransmissions, open_probes, backoff = sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 5)
             is_window_full = backoff and not retransmissions and open_probes <= 2
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 0 if is_window_full else unacknowledged_ms)
@@ -98,7 +102,7 @@ def unacknowledged_bytes(sock: socket.socket) -> int:
 
 
 def set_keepalive(sock: socket.socket, idle_s: int, interval_s: int, probes: int, unacknowledged_ms: int) -> None:
-    """Enable TCP keepalive with as many of these settings as the system has. Only Linux has the last."""
+    """Enable TCP keepalive with as many of these settings as the system has. Only Linux has `unacknowledged_ms`."""
     # macOS refuses all options once the other side has reset the connection, which the next read then reports.
     with suppress(OSError):
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)

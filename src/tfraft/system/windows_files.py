@@ -42,9 +42,10 @@ _INVALID_HANDLE_VALUE: Final = HANDLE(-1).value
 _ERROR_SHARING_VIOLATION: Final = 32
 
 _LOCKED_BYTE: Final = 1 << 20
-"""A locked byte cannot be read, so it lies beyond the process id in the file."""
-_PATIENCE_S: Final = 2.0
-_RETRY_S: Final = 0.01
+"""The offset of the byte that `lock` locks. A locked byte cannot be read, so it lies beyond the process id in the
+file."""
+_RETRY_TIMEOUT_S: Final = 2.0
+_RETRY_INTERVAL_S: Final = 0.01
 _COPIED_AT_ONCE_BYTES: Final = 1 << 20
 
 _create_file: Final = ctypes.WinDLL("kernel32", use_last_error=True).CreateFileW
@@ -54,16 +55,16 @@ _create_file.restype = HANDLE
 _opened: Final[set[int]] = set()
 """The descriptors from `open_file` that have not been passed to `close`."""
 _locks: Final[dict[int, RLock]] = {}
-"""By descriptor. Their numbers are reused, so this stays small."""
+"""The lock of each descriptor. Descriptor numbers are reused, so the table stays small."""
 
 
-def _patiently(call: Callable[[], T]) -> T:
+def _retry_while_in_use(call: Callable[[], T]) -> T:
     """Repeat a call while a virus scanner, an indexer or an editor has the file open."""
-    ends_s = time.monotonic() + _PATIENCE_S
+    ends_s = time.monotonic() + _RETRY_TIMEOUT_S
     while time.monotonic() < ends_s:
         with suppress(PermissionError):
             return call()
-        time.sleep(_RETRY_S)
+        time.sleep(_RETRY_INTERVAL_S)
     return call()
 
 
@@ -86,10 +87,11 @@ def open_file(path: Path, flags: int) -> int:
         disposition = _OPEN_ALWAYS
     else:
         disposition = _OPEN_EXISTING
-    # FILE_FLAG_OPEN_REPARSE_POINT would not refuse a link but open it, and the files of OneDrive are such points too.
+    # FILE_FLAG_OPEN_REPARSE_POINT would not refuse a link but open it, and the files of OneDrive are reparse points
+    # too.
     if os.path.islink(path):
         raise OSError(errno.EEXIST if flags & os.O_EXCL else errno.ELOOP, "It is a symbolic link", os.fspath(path))
-    file = _patiently(lambda: _open(path, disposition, _FILE_ATTRIBUTE_NORMAL))
+    file = _retry_while_in_use(lambda: _open(path, disposition, _FILE_ATTRIBUTE_NORMAL))
     _opened.add(file)
     return file
 
@@ -103,7 +105,7 @@ def close(file: int) -> None:
 
 def remove(path: Path) -> None:
     """Delete a file, if it exists."""
-    _patiently(lambda: path.unlink(missing_ok=True))
+    _retry_while_in_use(lambda: path.unlink(missing_ok=True))
 
 
 def replace(source: Path, target: Path) -> None:
@@ -113,13 +115,13 @@ def replace(source: Path, target: Path) -> None:
         try:
             os.replace(source, target)
         except PermissionError:
-            _release(target)
+            _redirect_descriptors(target)
             os.replace(source, target)
 
-    _patiently(attempt)
+    _retry_while_in_use(attempt)
 
 
-def _release(path: Path) -> None:
+def _redirect_descriptors(path: Path) -> None:
     """Point our descriptors of this file to copies."""
     try:
         status = path.stat()
@@ -140,7 +142,8 @@ def _point_to_copy(file: int) -> None:
 
 
 def sync_directory(path: Path) -> None:
-    """Windows flushes only what is open for writing, which a directory such as the root of a drive refuses."""
+    """Sync a directory, if possible. Windows requires opening it for writing, which is refused for some directories,
+    such as the root of a drive."""
     with suppress(PermissionError):
         directory = _open(path, _OPEN_EXISTING, _FILE_FLAG_BACKUP_SEMANTICS)
         try:
@@ -154,7 +157,7 @@ def _lock_of(file: int) -> RLock:
 
 
 @contextmanager
-def _at(file: int, offset: int) -> Iterator[None]:
+def _positioned_at(file: int, offset: int) -> Iterator[None]:
     """Keep other threads away from the descriptor, and move its position for the time of the block."""
     with _lock_of(file):
         position = os.lseek(file, 0, os.SEEK_CUR)
@@ -167,19 +170,19 @@ def _at(file: int, offset: int) -> Iterator[None]:
 
 def pread(file: int, length: int, offset: int) -> bytes:
     """Like `os.pread`."""
-    with _at(file, offset):
+    with _positioned_at(file, offset):
         return os.read(file, length)
 
 
 def pwrite(file: int, data: bytes | memoryview, offset: int) -> int:
     """Like `os.pwrite`."""
-    with _at(file, offset):
+    with _positioned_at(file, offset):
         return os.write(file, data)
 
 
 def lock(file: int) -> None:
     """See `files.lock`."""
-    with _at(file, _LOCKED_BYTE):
+    with _positioned_at(file, _LOCKED_BYTE):
         try:
             msvcrt.locking(file, msvcrt.LK_NBLCK, 1)
         except OSError:  # For a valid descriptor, the only documented error is that the byte is locked.
@@ -191,17 +194,17 @@ def changing(path: Path) -> Iterator[None]:
     """See `files.changing`.
 
     Windows cannot replace an open file, so the lock is a separate file, which is opened for exclusive access."""
-    file = _wait_for_unshared(path.with_name(f"{path.name}.lock"))
+    file = _open_exclusively(path.with_name(f"{path.name}.lock"))
     try:
         yield
     finally:
         os.close(file)
 
 
-def _wait_for_unshared(path: Path) -> int:
+def _open_exclusively(path: Path) -> int:
     while True:
         try:
-            return _patiently(lambda: _open(path, _OPEN_ALWAYS, _FILE_FLAG_DELETE_ON_CLOSE, _SHARE_NOTHING))
+            return _retry_while_in_use(lambda: _open(path, _OPEN_ALWAYS, _FILE_FLAG_DELETE_ON_CLOSE, _SHARE_NOTHING))
         except PermissionError as error:
             if error.winerror != _ERROR_SHARING_VIOLATION:
                 raise

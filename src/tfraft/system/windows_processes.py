@@ -46,7 +46,7 @@ class _JobLimits(ctypes.Structure):
     )
 
 
-def _function(name: str, result_type: Any, *argument_types: Any) -> Callable[..., Any]:
+def _kernel32_function(name: str, result_type: Any, *argument_types: Any) -> Callable[..., Any]:
     """A function of kernel32 that returns 0 for an error, which is then raised as OSError."""
     function = getattr(_kernel32, name)
     function.restype = result_type
@@ -61,12 +61,12 @@ def _function(name: str, result_type: Any, *argument_types: Any) -> Callable[...
     return call
 
 
-_create_job: Final = _function("CreateJobObjectW", HANDLE, LPVOID, LPCWSTR)
-_set_job_information: Final = _function("SetInformationJobObject", BOOL, HANDLE, ctypes.c_int, LPVOID, DWORD)
-_assign_to_job: Final = _function("AssignProcessToJobObject", BOOL, HANDLE, HANDLE)
-_terminate_job: Final = _function("TerminateJobObject", BOOL, HANDLE, UINT)
-_open_process: Final = _function("OpenProcess", HANDLE, DWORD, BOOL, DWORD)
-_close_handle: Final = _function("CloseHandle", BOOL, HANDLE)
+_create_job: Final = _kernel32_function("CreateJobObjectW", HANDLE, LPVOID, LPCWSTR)
+_set_job_information: Final = _kernel32_function("SetInformationJobObject", BOOL, HANDLE, ctypes.c_int, LPVOID, DWORD)
+_assign_to_job: Final = _kernel32_function("AssignProcessToJobObject", BOOL, HANDLE, HANDLE)
+_terminate_job: Final = _kernel32_function("TerminateJobObject", BOOL, HANDLE, UINT)
+_open_process: Final = _kernel32_function("OpenProcess", HANDLE, DWORD, BOOL, DWORD)
+_close_handle: Final = _kernel32_function("CloseHandle", BOOL, HANDLE)
 
 
 class JobProcess(subprocess.Popen[bytes]):
@@ -74,7 +74,7 @@ class JobProcess(subprocess.Popen[bytes]):
 
     def __init__(self, words: Sequence[str], **options: Any) -> None:
         self._job = _create_job(None, None)
-        # Not at the exit of Python, since other handlers may then still stop the process cleanly.
+        # The job is not closed when Python exits, since other exit handlers may then still stop the process cleanly.
         weakref.finalize(self, _close_handle, self._job).atexit = False
         limits = _JobLimits(limit_flags=_KILL_ON_JOB_CLOSE)
         _set_job_information(self._job, _EXTENDED_LIMIT_INFORMATION, ctypes.byref(limits), ctypes.sizeof(limits))
@@ -117,11 +117,14 @@ class _Input:
 
 
 class ThreadedProcess:
-    """What we use of `asyncio.subprocess.Process`, for a Python. Only one loop of Windows supports that."""
+    """A Python child process, with the part of the interface of `asyncio.subprocess.Process` that we use.
+
+    Threads read its output and wait for its end, because on Windows only asyncio's default loop supports
+    subprocesses."""
 
     def __init__(self, words: Sequence[str], stderr: IO[bytes]) -> None:
-        # In a virtual environment, python.exe only starts the real one, which has another pid. `multiprocessing` avoids
-        # that in the same way.
+        # In a virtual environment, python.exe only starts the real interpreter, which has another pid.
+        # `multiprocessing` avoids that in the same way.
         self._popen = JobProcess(
             words,
             executable=getattr(sys, "_base_executable", sys.executable),
@@ -151,7 +154,7 @@ class ThreadedProcess:
         self._popen.end_job()
 
     def set_paused(self, is_paused: bool) -> None:
-        """Windows counts suspensions, so a repeated call is ignored."""
+        """Suspend or resume the process. Windows counts suspensions, so a repeated call is ignored."""
         if is_paused == self._is_paused or self._popen.returncode is not None:
             return
         self._is_paused = is_paused

@@ -1,4 +1,4 @@
-"""Processes that do a part of a command's work, and end with it."""
+"""Worker processes, which do a part of a command's work, and end when the command ends."""
 
 import os
 import signal
@@ -17,7 +17,7 @@ from tfraft.system.processes import kill_descendants, start_child
 CHILDREN_CAN_APPEND: Final = not IS_WINDOWS
 """Whether a child writes to the end of an inherited file that was opened for appending, also after a truncation."""
 _MAX_POOL_ON_WINDOWS: Final = 61
-"""`ProcessPoolExecutor` refuses more."""
+"""On Windows, `ProcessPoolExecutor` refuses more workers."""
 
 
 @contextmanager
@@ -34,14 +34,14 @@ def running_worker(words: Sequence[str], **options: Any) -> Iterator["subprocess
 
 
 def worker_pool(workers: int) -> ProcessPoolExecutor:
-    """Copies of this process. Windows cannot make copies, so its workers import what they need."""
+    """A pool of forked workers. Windows cannot fork, so there each worker is a new Python process."""
     if IS_WINDOWS:
         return ProcessPoolExecutor(min(workers, _MAX_POOL_ON_WINDOWS), get_context("spawn"), _end_with_parent)
     return ProcessPoolExecutor(workers, get_context("fork"), _end_with_parent)
 
 
 def _end_with_parent() -> None:
-    """A worker would wait forever for further work if its parent is killed."""
+    """Make this worker exit when its parent ends. After the parent was killed, it would otherwise wait forever."""
 
     def wait() -> None:
         if (parent := parent_process()) is not None:

@@ -2,9 +2,10 @@
 
 import unicodedata
 
-# Joiners are invisible, too, but harmless, and needed to write Persian, Hindi and family emoji correctly.
+# The two zero-width joiners are not escaped. They are invisible, but harmless, and needed to write Persian, Hindi and
+# family emoji correctly.
 _JOINERS = "\u200c\u200d"
-_SHORT = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
+_SHORT_ESCAPES = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
 _QUOTES = frozenset("\"'")
 
 
@@ -20,13 +21,15 @@ class _Escapes(dict[int, str]):
 
 def _is_printable(character: str) -> bool:
     """Whether a terminal only displays the character; format characters such as U+202E affect others."""
+    # The categories: control, format, surrogate, line separator and paragraph separator.
     return character in _JOINERS or unicodedata.category(character) not in ("Cc", "Cf", "Cs", "Zl", "Zp")
 
 
 def _hexadecimal(character: str) -> str:
-    """The escaped bytes of `character`; a surrogate escape is the byte that it stands for."""
+    """The escaped bytes of `character`; a surrogate from U+DC80 to U+DCFF stands for a byte that was not valid
+    UTF-8."""
     errors = "surrogateescape" if "\udc80" <= character <= "\udcff" else "surrogatepass"
-    return _SHORT.get(character) or "".join(f"\\x{byte:02x}" for byte in character.encode("utf-8", errors))
+    return _SHORT_ESCAPES.get(character) or "".join(f"\\x{byte:02x}" for byte in character.encode("utf-8", errors))
 
 
 _ESCAPES = _Escapes()
@@ -51,5 +54,5 @@ def quoted(data: bytes) -> str:
 def as_word(data: bytes) -> str:
     """`data` as one would type it: in quotes only if necessary."""
     text = shown(data)
-    bare = bool(text) and not any(character.isspace() or character in _QUOTES for character in text)
-    return text if bare and text.encode() == data else quoted(data)
+    is_one_word = bool(text) and not any(character.isspace() or character in _QUOTES for character in text)
+    return text if is_one_word and text.encode() == data else quoted(data)

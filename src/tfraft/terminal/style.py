@@ -6,6 +6,7 @@ from typing import Protocol
 from tfraft.record import record
 
 _CODES = {"dim": "2", "bold": "1", "red": "31", "green": "32", "yellow": "33", "cyan": "36"}
+"""The ANSI code of each style."""
 
 
 class Stream(Protocol):

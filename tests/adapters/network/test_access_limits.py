@@ -28,7 +28,7 @@ def test_client_that_has_left_is_not_disconnected():
     handshakes.enter("a", first)
     handshakes.leave("a", first)
     handshakes.leave("a", first)
-    assert (handshakes.make_room(), handshakes.count, displaced) == (False, 0, [])
+    assert (handshakes.evict_one(), handshakes.count, displaced) == (False, 0, [])
 
 
 def test_log_limit_suppresses_repeated_warnings() -> None:

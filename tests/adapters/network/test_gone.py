@@ -67,10 +67,10 @@ def test_links_that_end_in_quick_succession_are_reopened_after_a_pause():
     async def story():
         watch = GoneWatch()
         watch.on_gone = print
-        assert watch.skips_pause()
-        assert not watch.skips_pause()
+        assert watch.try_skip_pause()
+        assert not watch.try_skip_pause()
         await asyncio.sleep(2 * SKIP_EVERY_S)
-        assert watch.skips_pause()
+        assert watch.try_skip_pause()
 
     run_virtually(story())
 

@@ -104,7 +104,7 @@ def test_outbox_counts_dropped_messages_by_reason(monkeypatch: pytest.MonkeyPatc
     for _ in range(5):
         made.put(vote(1))
     made.clear()
-    made.lose()
+    made.count_unreachable()
     assert [(labels, count) for _, labels, count in made.samples("n2")] == [
         ({"peer": "n2", "reason": "full"}, 3),
         ({"peer": "n2", "reason": "unreachable"}, 3),

@@ -10,7 +10,7 @@ from tests.support.budgets import is_waiting_for, shares_in, use_up
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, run
 from tfraft.adapters.network import reply_budget, request_budget
 from tfraft.adapters.network.request_budget import RequestBudget
-from tfraft.adapters.network.tcp import patience
+from tfraft.adapters.network.tcp import connection_budget
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_answer, write_request
 from tfraft.adapters.network.tcp.server import TcpServer
@@ -78,7 +78,7 @@ def test_peer_never_waits_for_memory(transport):
 
 
 def test_small_request_passes_large_ones_that_are_asked_for_again_when_there_is_memory(monkeypatch):
-    monkeypatch.setattr(patience, "PATIENCE_S", 0.05)
+    monkeypatch.setattr(connection_budget, "MAX_PAUSE_S", 0.05)
 
     async def story():
         budget = RequestBudget()
@@ -90,7 +90,7 @@ def test_small_request_passes_large_ones_that_are_asked_for_again_when_there_is_
             assert await client.request(SMALL, DEADLINE_S) == OK
             assert not writes.done()
             answer()
-            assert await writes == [patience.NO_ROOM, patience.NO_ROOM]
+            assert await writes == [connection_budget.RESEND, connection_budget.RESEND]
             assert handler.requests == [SMALL]
             await eventually(lambda: not shares_in(budget))
 
@@ -112,7 +112,7 @@ def test_stalled_client_is_asked_to_repeat_its_request_and_stays_connected(monke
             await eventually(lambda: any(share.held_bytes > MIB - 100 for share in shares_in(budget)))
             assert await other.request(LARGE, DEADLINE_S) == OK
             await stalled.send_all(large[-10:], frame(FrameKind.REQUEST, write_request(2, SMALL)))
-            assert await stalled.receive_frame() == (FrameKind.ANSWER, *write_answer(1, patience.NO_ROOM))
+            assert await stalled.receive_frame() == (FrameKind.ANSWER, *write_answer(1, connection_budget.RESEND))
             assert await stalled.receive_frame() == (FrameKind.ANSWER, *write_answer(2, OK))
 
     run(story())

@@ -89,7 +89,7 @@ def test_connection_without_a_welcome_is_closed_and_opened_again(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The machine may have crashed after accepting it, or a proxy answers for a stopped server."""
-    monkeypatch.setattr(requester, "_CONNECT_S", 0.4)
+    monkeypatch.setattr(requester, "_CONNECT_TIMEOUT_S", 0.4)
 
     async def story() -> None:
         met: list[RawConnection] = []
@@ -111,7 +111,7 @@ def test_connection_without_a_welcome_is_closed_and_opened_again(
             await eventually(lambda: len(met) == 3)
             assert ended == met[:2]
             asked = asyncio.create_task(peer.request(ClientQuery(b""), 3_600))
-            await asyncio.sleep(1.5 * requester._CONNECT_S)  # After the WELCOME the connection may stay open.
+            await asyncio.sleep(1.5 * requester._CONNECT_TIMEOUT_S)  # After the WELCOME the connection may stay open.
             assert len(met) == 3
             await peer.close()
             await asked

@@ -217,7 +217,7 @@ def test_login_may_take_longer_than_an_attempt_to_connect(tmp_path, monkeypatch)
         return await login(*args)
 
     monkeypatch.setattr(known, "login", slow_login)
-    monkeypatch.setattr(requester, "_CONNECT_S", 0.2)
+    monkeypatch.setattr(requester, "_CONNECT_TIMEOUT_S", 0.2)
 
     async def main():
         async with (

@@ -5,8 +5,9 @@ from typing import Final
 from tfraft.errors import Unavailable
 
 STILL_STARTING: Final = "the node is still starting"
-"""The reason that a server gives until it has a node. Clients of all releases take it for a missing answer."""
+"""A server's error text until its node exists. Clients of all releases treat this error like a missing answer."""
 LOADING: Final = "it is still loading its snapshot and its log"
+"""The explanation of `STILL_STARTING` for the user."""
 
 
 class StillStarting(Unavailable):

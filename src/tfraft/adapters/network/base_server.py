@@ -39,7 +39,7 @@ class BaseServer:
 
     @property
     def listens_at(self) -> str:
-        """The address it listens on. Port 0 is replaced by the actual port on the first start."""
+        """The address that this server listens on. Port 0 is replaced by the actual port on the first start."""
         return f"[{self._host}]:{self._port}" if ":" in self._host else f"{self._host}:{self._port}"
 
     @property
@@ -60,5 +60,6 @@ class BaseServer:
         self._identity.leader_info = standing
 
     def report_rivals(self, on_rival: Callable[[str], None]) -> None:
-        """Call `on_rival` with the address of each node of another cluster that takes this server for its member."""
+        """Call `on_rival` with the address of each *rival*: a node of another cluster that lists this server as a
+        member."""
         self._identity.on_rival = on_rival

@@ -1,4 +1,4 @@
-"""Connector: creates the connections of one node to its peers, and collects the reasons of those that refuse it."""
+"""Connector: creates the connections of one node to its peers, and reports why peers refuse the node."""
 
 from collections.abc import Callable
 from functools import partial

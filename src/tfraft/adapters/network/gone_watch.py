@@ -1,4 +1,8 @@
-"""GoneWatch: concludes from the connection to a peer that its process has ended (see `ports.notify_when_gone`)."""
+"""GoneWatch: detects that a peer is *gone*, which means that its process has ended (see `ports.notify_when_gone`).
+
+When a connection to the peer ends, its owner reconnects at once. If the peer's machine refuses, no process listens
+there any more. Followers can then replace a crashed leader without waiting for an election timeout.
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -8,7 +12,8 @@ from typing import Final
 SKIP_EVERY_S: Final = 0.1
 """At most one pause is skipped in this time, because a server that closes every link would cause a busy loop."""
 REPEAT_S: Final = 0.1
-"""A report is repeated after this time: the last messages of the peer may arrive after the first, and cancel it."""
+"""A report is repeated after this time: the peer's last messages may arrive after the first report, and cancel that
+report."""
 
 
 class GoneWatch:
@@ -27,8 +32,9 @@ class GoneWatch:
         self.stop()
         self._has_reported = False
 
-    def skips_pause(self) -> bool:
-        """Whether the link that has just ended should be reopened at once, to find out whether the peer is gone."""
+    def try_skip_pause(self) -> bool:
+        """Whether to reconnect without the usual pause, to find out whether the peer is gone. Records the time if
+        so."""
         now = asyncio.get_running_loop().time()
         if self.on_gone is None or now < self._skipped_at + SKIP_EVERY_S:
             return False

@@ -1,7 +1,7 @@
 """Simulated network faults of one node: partitions, delays and message loss, over any network.
 
 `Links` wrap the node's outgoing connections, so they affect only what the node sends. Each node of a cluster gets the
-same `Network`, and `link_faults` computes its effect on each link.
+same `Network`, the description of all faults (`trace/step.py`), and `link_faults` computes its effect on each link.
 """
 
 import asyncio
@@ -25,8 +25,8 @@ class LinkFaults:
     """The faults of the link from one node to another.
 
     A `blocked` link loses everything, including messages that are being delayed. A change of `delay_s` applies to such
-    messages, too, and keeps their order. `loss` is the share of messages that is lost at random. Requests are not lost
-    in this way: their senders would only wait for a timeout and retry."""
+    messages, too, and keeps their order. `loss` is the fraction of messages that is lost at random. Requests are not
+    lost in this way: their senders would only wait for a timeout and retry."""
 
     blocked: bool = False
     delay_s: float = 0.0
@@ -47,8 +47,8 @@ def link_faults(network: Network, source: ServerId, target: ServerId) -> LinkFau
     return LinkFaults(
         blocked=not network.reaches(source, target),
         delay_s=sum(delays_s),
-        # Each loss drops its share of the messages that the others have left.
-        loss=1 - prod(1 - share for share in losses),
+        # A message arrives only if it survives each of the losses.
+        loss=1 - prod(1 - loss for loss in losses),
     )
 
 
@@ -63,12 +63,12 @@ class Links:
         self._open: set[_Link] = set()
 
     def wrap(self, factory: PeerFactory) -> PeerFactory:
-        """A factory for connections of `factory` that are subject to these faults."""
+        """Wrap `factory`, so that its connections are subject to these faults."""
 
         def connect(server_id: ServerId, address: str) -> PeerConnection:
             link = _Link(server_id, factory(server_id, address), self._open, self._rng)
             self._open.add(link)
-            self._set(link)
+            self._apply_faults(link)
             return link
 
         return connect
@@ -76,18 +76,19 @@ class Links:
     def set_faults(self, network: Network) -> None:
         """Replace all faults by those of `network`."""
         self._network = network
-        self._set(*self._open)
+        self._apply_faults(*self._open)
 
     def set_travel_time(self, travel_s: float) -> None:
-        """Delay all messages by this time, in addition to the faults. It makes them visible in slow motion."""
+        """Delay all messages by this time, in addition to the faults. The delay makes messages visible in slow
+        motion."""
         self._travel_s = travel_s
-        self._set(*self._open)
+        self._apply_faults(*self._open)
 
     def delivers_to(self, target: ServerId) -> bool:
         """Whether a message that is sent to `target` by other means would survive the faults."""
         return link_faults(self._network, self.source, target).copies(self._rng) > 0
 
-    def _set(self, *links: "_Link") -> None:
+    def _apply_faults(self, *links: "_Link") -> None:
         for link in links:
             faults = link_faults(self._network, self.source, link.server_id)
             link.set(replace(faults, delay_s=faults.delay_s + self._travel_s))
@@ -112,7 +113,7 @@ class _Link:
         if faults.blocked:
             self._delayed.clear()
         if self._delayed:
-            self._release()
+            self._send_due()
 
     def send(self, message: Message) -> None:
         if self._is_healthy:  # The fast path: production servers use this class, too.
@@ -122,7 +123,7 @@ class _Link:
         for _ in range(self._faults.copies(self._rng)):
             self._delayed.append((sent_at, message))
         if self._timer is None:
-            self._release()
+            self._send_due()
 
     @property
     def partial_reads(self) -> int:
@@ -138,7 +139,7 @@ class _Link:
     def samples(self) -> Iterable[Sample]:
         return self._connection.samples() if isinstance(self._connection, HasMetrics) else ()
 
-    def _release(self) -> None:
+    def _send_due(self) -> None:
         """Send the messages whose delay has passed, and schedule the next call.
 
         There is one timer for the oldest message, not one per message, so that the order is kept when the delay
@@ -151,7 +152,7 @@ class _Link:
             sent_at, message = self._delayed[0]
             due_at = sent_at + self._faults.delay_s
             if due_at > loop.time():
-                self._timer = loop.call_at(due_at, self._release)
+                self._timer = loop.call_at(due_at, self._send_due)
                 return
             self._delayed.popleft()
             self._connection.send(message)

@@ -11,8 +11,8 @@ from tfraft.node.reporting.counters import Sample
 
 MAX_WAITING_MESSAGES: Final = 4_096
 MAX_WAITING_BYTES: Final = 64 * 1024 * 1024
-"""Limits for each of the two queues of a peer; further messages are dropped. This is enough for a full window of the
-largest usual batches, and limits the memory used for a slow or dead follower."""
+"""Limits for each of the two queues of a peer; further messages are dropped. This is enough for all the batches of
+usual size that a leader sends without waiting for a reply, and limits the memory used for a slow or dead follower."""
 
 
 class Outbox:
@@ -33,7 +33,7 @@ class Outbox:
         if not queue.put(message):
             self._dropped["full"] += 1
 
-    def lose(self) -> None:
+    def count_unreachable(self) -> None:
         """Count a message that was not queued because the peer is unreachable."""
         self._dropped["unreachable"] += 1
 

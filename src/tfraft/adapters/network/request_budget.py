@@ -1,17 +1,19 @@
-"""Bounds the memory for the requests that are arriving or unanswered, for all clients of a server together.
+"""The request budget: limits the memory for arriving and unanswered requests, for all clients of a server together.
 
-A connection with at most `SMALL_BYTES` of them is not counted, and never waits. Beyond that it needs a `Share` of the
-budget, and is read in *steps*. The rest of its data waits in the socket and at the client.
+A connection whose requests take at most `SMALL_BYTES` is not counted, and never waits. A connection that needs more
+gets a `Share`, its entry in the budget, and is read in *steps*. A step is the permission to read another `STEP_BYTES`.
+Between two steps, the rest of the data waits in the socket and at the client.
 
 1. Steps go to the oldest share that waits, as long as the shares hold less than `BUDGET_BYTES`. A share that has got an
-   answer counts as new, so that an endless pipeline cannot keep the first place.
+   answer counts as new, so that an endless pipeline cannot stay first in the queue.
 2. A request frees its memory only after it has arrived completely. So if nothing is arriving or being executed, the
    oldest share gets a step beyond the budget.
 3. A client may be slow, or stop in the middle of a request or transaction. A share that does not use its step in time
    is *slow*: the first two rules ignore it, until all shares together hold `MAX_BYTES`.
-4. From there on, a client that keeps others waiting and sends nothing loses its requests.
+4. At `MAX_BYTES`, a client that keeps others waiting and sends nothing is *stalled*. Its requests are dropped.
 
-Time is counted in checks, not in seconds, so that clients do not seem slow when the server itself was delayed.
+Time is counted in checks, one per `CHECK_INTERVAL_S`. It is not measured in seconds, so that clients do not seem slow
+when the server itself was delayed.
 """
 
 import asyncio
@@ -36,19 +38,22 @@ STALLED_CHECKS: Final = 30
 
 
 class Share:
-    """The part of a `RequestBudget` that one connection holds. `on_step` is called when it no longer `is_waiting`, and
-    `on_stalled` must free its memory, for example by closing the connection."""
+    """The part of a `RequestBudget` that one connection holds.
+
+    `on_step` is called when a waiting connection may be read again. `on_stalled` is called if the client is stalled,
+    and must free the connection's memory, for example by closing it."""
 
     def __init__(self, on_step: Callable[[], None], on_stalled: Callable[[], None]) -> None:
         self.on_step = on_step
         self.on_stalled = on_stalled
         self.held_bytes = 0
         self.step_bytes = 0
-        """What is left of the current step."""
+        """How many more bytes may be read in the current step."""
         self.is_executing = False
-        """Whether it has requests that will be answered without the help of the client."""
-        self.has_begun = False
-        """Whether it has had a step. Only such shares count: the first reads of many clients could fill the budget."""
+        """Whether the connection has requests that will be answered without the help of the client."""
+        self.is_counted = False
+        """Set with the first step. Until then, the share does not count against the budget: the data that many clients
+        have sent before their first step could otherwise fill it."""
         self.checks_in_step = 0
         self.silent_checks = 0
 
@@ -59,7 +64,7 @@ class Share:
 
     @property
     def depends_on_client(self) -> bool:
-        """Whether it is up to the client to continue."""
+        """Whether the server is waiting for the client, and not the client for the server."""
         return not (self.is_waiting or self.is_executing)
 
     def count_received(self, size_bytes: int) -> None:
@@ -73,13 +78,13 @@ class RequestBudget:
 
     def __init__(self) -> None:
         self._shares: dict[Share, None] = {}
-        """The oldest comes first."""
+        """Used as an ordered set. The oldest share comes first."""
         self._is_scheduled = False
         self._timer: asyncio.TimerHandle | None = None
 
     def update(self, share: Share, held_bytes: int, *, is_executing: bool) -> None:
         """Add `share`, or record its new state. Afterwards, `is_waiting` says whether its connection must pause."""
-        if held_bytes < share.held_bytes:
+        if held_bytes < share.held_bytes:  # A request was answered: move the share to the end (rule 1).
             self._shares.pop(share, None)
         self._shares[share] = None
         share.held_bytes = held_bytes
@@ -98,7 +103,7 @@ class RequestBudget:
     def _next_share(self) -> Share | None:
         """The share that may have a step now, if any."""
         oldest = next((share for share in self._shares if share.is_waiting), None)
-        counted = [share for share in self._shares if share.has_begun]
+        counted = [share for share in self._shares if share.is_counted]
         if sum(share.held_bytes for share in counted) < MAX_BYTES:
             counted = [share for share in counted if share.checks_in_step < SLOW_CHECKS]
         has_room = sum(share.held_bytes + share.step_bytes for share in counted) < BUDGET_BYTES
@@ -125,7 +130,7 @@ class RequestBudget:
 
     def _check(self) -> None:
         self._timer = None
-        counted = [share for share in self._shares if share.has_begun]
+        counted = [share for share in self._shares if share.is_counted]
         total_bytes = sum(share.held_bytes for share in counted)
         for share in counted:
             if share.depends_on_client:
@@ -143,5 +148,5 @@ class RequestBudget:
 
 def _give_step(share: Share) -> None:
     share.step_bytes = STEP_BYTES
-    share.has_begun = True
+    share.is_counted = True
     share.checks_in_step = 0

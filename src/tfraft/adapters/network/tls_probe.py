@@ -1,7 +1,7 @@
 """Finds out why a server accepts connections, but ends them before it answers.
 
-The errors of gRPC do not tell a refused certificate from a process that has just ended, or from a proxy without a
-server behind it. So the probe connects again, with and without TLS. It sends no login.
+The errors of gRPC do not distinguish a refused certificate from a process that has just ended, or from a proxy without
+a server behind it. So the probe connects again, with and without TLS. It sends no login.
 """
 
 import asyncio
@@ -21,13 +21,14 @@ _REMEDIES: Final = {
     10: "renew it, for example with tf-raft cert",
     26: "it was made for a client: create one for a server with tf-raft cert ID --host HOST",
 }
-"""By the codes of OpenSSL: not valid yet, expired, and for another purpose."""
+"""The advice for each of OpenSSL's error codes: 9 is not valid yet, 10 is expired, 26 is made for another purpose."""
 _OTHER_AUTHORITY: Final = "give the server a certificate of your authority, or pass its authority with --tls-ca FILE"
 
 
 async def tls_problem(address: str, credentials: Credentials) -> str:
-    """Why TLS keeps us from the server at `address`, with the remedy in parentheses; empty if it does not, or if that
-    is unknown."""
+    """The TLS problem that prevents a connection to `address`, with the remedy in parentheses.
+
+    Empty if there is no such problem, or if the probe fails."""
     try:
         async with asyncio.timeout(TIMEOUT_S):
             if credentials.tls is not None:
@@ -39,18 +40,18 @@ async def tls_problem(address: str, credentials: Credentials) -> str:
 
 async def _problem_with_tls(address: str, tls: Tls, arguments: dict[str, Any]) -> str:
     try:
-        if await _answers(address, arguments):
+        if await _gets_answer(address, arguments):
             return ""
     except ssl.SSLCertVerificationError as error:
-        return _untrusted(error, arguments["server_hostname"])
+        return _describe_untrusted(error, arguments["server_hostname"])
     if await _uses_tls(address):
         return _why_we_are_refused(tls)
-    if await _answers(address, {}):
+    if await _gets_answer(address, {}):
         return "it does not use TLS   (start it with --tls-ca, --tls-cert and --tls-key, or connect without --tls-ca)"
     return ""
 
 
-async def _answers(address: str, arguments: dict[str, Any]) -> bool:
+async def _gets_answer(address: str, arguments: dict[str, Any]) -> bool:
     """Whether the server answers, rather than ending the connection. Raises SSLCertVerificationError."""
     try:
         return bool(await probe(address, arguments, TIMEOUT_S))
@@ -63,13 +64,13 @@ async def _answers(address: str, arguments: dict[str, Any]) -> bool:
 async def _uses_tls(address: str) -> bool:
     """Whether the server presents a certificate. No authority is trusted here, so the handshake ends at that point."""
     try:
-        await _answers(address, {"ssl": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), "server_hostname": "localhost"})
+        await _gets_answer(address, {"ssl": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), "server_hostname": "localhost"})
     except ssl.SSLCertVerificationError:
         return True
     return False
 
 
-def _untrusted(error: ssl.SSLCertVerificationError, host: str) -> str:
+def _describe_untrusted(error: ssl.SSLCertVerificationError, host: str) -> str:
     if error.verify_code in _WRONG_HOST:
         return f"its certificate is not valid for {host}   (create one with tf-raft cert ID --host {host})"
     remedy = _REMEDIES.get(error.verify_code, _OTHER_AUTHORITY)

@@ -8,4 +8,7 @@ snapshots               snapshot files, used with either
 backup_file             the format of backups, which backup_places writes to files and URLs
 base_json, replay       shared: a base as JSON, and the state that results from a series of saves
 files, lock             atomic file replacement, and exclusive access
+
+A *save* is one atomic update of term, vote and entries (`core/effects.py`). The *base* is the point after which the log
+begins, because a snapshot covers the entries up to it (`core/base.py`).
 """

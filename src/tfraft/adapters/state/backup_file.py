@@ -1,6 +1,6 @@
 """The format of a backup file; no I/O.
 
-The file has the structure of `sealed_file`, with the data of a snapshot and a JSON header:
+The file has the structure described in `sealed_file.py`, with the data of a snapshot and a JSON header:
 
     {"format":1,"cluster_id":"5a0c…","server_id":"n2","created_ms":1767225600000,"version":"1.0.0",
      "base":{"index":7,"term":2,"configuration":{"voters":{"n1":"10.0.0.1:7001"}},"configuration_index":3},
@@ -28,15 +28,15 @@ MAX_HEADER_BYTES: Final = 1 << 20
 """Maximum size of a header; real ones are far smaller, since a configuration has a few servers."""
 
 _MAGIC: Final = b"tf-raft backup\n\0"
-_WHAT: Final = "backup of tf-raft"
+_FILE_KIND: Final = "backup of tf-raft"
 
 
 @record
 class Backup:
-    """Describes a backup: a snapshot of a cluster, and the server and time it was taken from.
+    """Describes a backup: a snapshot of a cluster, the server that took it, and the time.
 
-    `created_ms` are milliseconds since 1970 by the clock of the process that made the backup, `version` is its tf-raft
-    version."""
+    `created_ms` are milliseconds since 1970 by the clock of the process that made the backup, and `version` is the
+    tf-raft version of that process."""
 
     cluster_id: str
     server_id: ServerId
@@ -94,14 +94,14 @@ class BackupReader:
             checksum = crc32c(data, checksum)
             yield data
         if checksum != snapshot.checksum:
-            self._refuse(f"its data has checksum {checksum:08x} instead of {snapshot.checksum:08x}")
+            self._raise_corrupt(f"its data has checksum {checksum:08x} instead of {snapshot.checksum:08x}")
         self._read_footer()
         self.is_complete = True
 
     def _read_header(self) -> Backup:
         head = self._take(sealed_file.HEAD_BYTES, "its header")
         try:
-            length = sealed_file.header_bytes(_MAGIC, head, _WHAT)
+            length = sealed_file.header_bytes(_MAGIC, head, _FILE_KIND)
             if length > MAX_HEADER_BYTES:
                 raise ValueError(f"its header has an invalid length of {length:,} bytes")
             text = sealed_file.decode_header(head + self._take(length - len(head), "its header"))
@@ -112,26 +112,26 @@ class BackupReader:
                 )
             return msgspec.json.decode(text, type=_Fields).to_backup()
         except ValueError as error:
-            self._refuse(str(error))
+            self._raise_corrupt(str(error))
 
     def _read_footer(self) -> None:
         snapshot = self.backup.snapshot
         footer = self._take(sealed_file.FOOTER_BYTES, "its footer")
         try:
-            stored = sealed_file.decode_footer(footer, _WHAT)
+            stored = sealed_file.decode_footer(footer, _FILE_KIND)
         except ValueError as error:
-            self._refuse(str(error))
+            self._raise_corrupt(str(error))
         if stored != (snapshot.size_bytes, snapshot.checksum):
-            self._refuse("header and footer belong to different backups")
+            self._raise_corrupt("header and footer belong to different backups")
         if self._buffer or any(self._pieces):
-            self._refuse("there are bytes after its end")
+            self._raise_corrupt("there are bytes after its end")
 
-    def _take(self, count: int, reason: str) -> bytes:
-        """The next `count` bytes; only for small counts."""
+    def _take(self, count: int, section: str) -> bytes:
+        """The next `count` bytes; only for small counts. `section` names them in an error message."""
         while len(self._buffer) < count:
             piece = next(self._pieces, None)
             if piece is None:
-                self._refuse(f"it ends in the middle of {reason}")
+                self._raise_corrupt(f"it ends in the middle of {section}")
             self._buffer += piece
         taken = self._buffer[:count]
         self._buffer = self._buffer[count:]
@@ -142,14 +142,16 @@ class BackupReader:
         while not self._buffer:
             piece = next(self._pieces, None)
             if piece is None:
-                self._refuse(f"it ends {limit:,} bytes before the end of its data")
+                self._raise_corrupt(f"it ends {limit:,} bytes before the end of its data")
             self._buffer = piece
         taken = self._buffer[:limit]
         self._buffer = self._buffer[limit:]
         return taken
 
-    def _refuse(self, reason: str) -> NoReturn:
-        raise CorruptState(f"{self._name} is not a complete {_WHAT}: {reason}. Nothing was changed; use another backup")
+    def _raise_corrupt(self, reason: str) -> NoReturn:
+        raise CorruptState(
+            f"{self._name} is not a complete {_FILE_KIND}: {reason}. Nothing was changed; use another backup"
+        )
 
 
 @inspected

@@ -1,5 +1,8 @@
 """Where backups are written and read: local files, devices and pipes, and URLs supported by fsspec.
 
+A *place* is the location of a backup, and a *sink* writes one backup to a place. fsspec is an optional library for
+cloud storage and other remote file systems.
+
 A backup replaces an earlier one only when it is complete. Devices and pipes are the exception: they receive the bytes
 directly.
 """
@@ -18,15 +21,17 @@ from tfraft.adapters.state.files import SYNC_EVERY_BYTES, Files, reason_of, reso
 from tfraft.errors import DataError, SettingError, StorageFailed
 from tfraft.system import files as system_files
 
-_WINDOW: Final = 1 << 20
+_READ_BYTES: Final = 1 << 20
 """Number of bytes read at a time."""
 _SHOWN_CHARACTERS: Final = 300
+"""Error messages of other libraries are cut to this length."""
 _WITHOUT_TRANSACTIONS: Final = frozenset({"hdfs", "arrow_hdfs", "webhdfs", "dbfs"})
 """File systems for which fsspec writes directly to the final name, or cannot replace an existing file."""
 _CANNOT_BE_SYNCED: Final = (errno.EINVAL, errno.ENOTSUP, errno.EROFS, errno.EBADF)
-"""How pipes and terminals refuse a sync. The last is that of Windows."""
+"""The errors with which pipes and terminals refuse a sync. Windows uses EBADF."""
 
 READER_PATIENCE_S: Final = 10.0
+"""How long to wait for a process to open a named pipe for reading."""
 _DESCRIPTORS: Final = re.compile(r"/dev/(stdout|stderr)|/(?:dev|proc/self)/fd/([0-9]+)")
 
 
@@ -111,7 +116,7 @@ class LocalFile:
         """The bytes of the file."""
         try:
             with self._path.open("rb") as file:
-                while piece := file.read(_WINDOW):
+                while piece := file.read(_READ_BYTES):
                     yield piece
         except OSError as error:
             raise DataError(f"{self._path} cannot be read: {reason_of(error)}") from error
@@ -195,20 +200,20 @@ class UrlPlace:
         files, path = self._resolve()
         kind = self._url.partition("://")[0].lower()
         if kind in _WITHOUT_TRANSACTIONS:
-            return RenamedSink(files, path, self._failed)
-        return UrlSink(files, path, self._failed)
+            return RenamedSink(files, path, self._raise_write_error)
+        return UrlSink(files, path, self._raise_write_error)
 
     def read(self) -> Iterator[bytes]:
         """The bytes of the file."""
         files, path = self._resolve()
         try:
             with files.open(path, "rb") as file:
-                while piece := file.read(_WINDOW):
+                while piece := file.read(_READ_BYTES):
                     yield piece
         except Exception as error:  # File system implementations may raise any exception.
             raise DataError(f"{self.name} cannot be read: {self._reason(error)}") from error
 
-    def _failed(self, error: Exception) -> NoReturn:
+    def _raise_write_error(self, error: Exception) -> NoReturn:
         raise StorageFailed(f"the backup could not be written to {self.name}: {self._reason(error)}") from error
 
     def _reason(self, error: Exception) -> str:
@@ -240,7 +245,7 @@ class UrlSink:
     """A BackupSink that uses a transaction of fsspec."""
 
     def __init__(self, files: Any, path: str, fail: Callable[[Exception], NoReturn]) -> None:
-        self._raise = fail
+        self._raise_storage_failed = fail
         self._file: Any = None
         self._transaction: Any = None
         try:
@@ -283,7 +288,7 @@ class UrlSink:
 
     def _fail(self, error: Exception) -> NoReturn:
         self.abort()
-        self._raise(error)
+        self._raise_storage_failed(error)
 
 
 class RenamedSink:
@@ -294,10 +299,10 @@ class RenamedSink:
     def __init__(self, files: Any, path: str, fail: Callable[[Exception], NoReturn]) -> None:
         self._files = files
         self._path = path
-        self._raise = fail
+        self._raise_storage_failed = fail
         token = os.urandom(4).hex()
         self._temporary = f"{path}.{token}.new"
-        self._before = f"{path}.{token}.old"
+        self._previous_backup = f"{path}.{token}.old"
         self._file: Any = None
         try:
             self._file = files.open(self._temporary, "wb")
@@ -318,16 +323,16 @@ class RenamedSink:
             self._files.invalidate_cache()
             had_backup = self._files.exists(self._path)
             if had_backup:
-                self._files.mv(self._path, self._before)
+                self._files.mv(self._path, self._previous_backup)
             try:
-                self._move_to_its_name()
+                self._rename_to_final_name()
             except Exception:
                 if had_backup:
-                    self._files.mv(self._before, self._path)
+                    self._files.mv(self._previous_backup, self._path)
                 raise
             self._file = None
             if had_backup:
-                self._files.rm(self._before)
+                self._files.rm(self._previous_backup)
         except Exception as error:
             self._fail(error)
 
@@ -341,7 +346,7 @@ class RenamedSink:
             with suppress(Exception):
                 self._files.rm(self._temporary)
 
-    def _move_to_its_name(self) -> None:
+    def _rename_to_final_name(self) -> None:
         self._files.mv(self._temporary, self._path)
         self._files.invalidate_cache()
         if not self._files.exists(self._path):  # WebHDFS reports a failed rename in its response, which fsspec ignores.
@@ -349,13 +354,14 @@ class RenamedSink:
 
     def _fail(self, error: Exception) -> NoReturn:
         self.abort()
-        self._raise(error)
+        self._raise_storage_failed(error)
 
 
 def descriptor_of(path: Path) -> int | None:
     """The file descriptor that /dev/stdout or a similar path stands for; None for other paths.
 
-    It may be a regular file that receives the rest of a shell command's output, so it must not be replaced."""
+    The descriptor may refer to a regular file that receives the rest of a shell command's output, so it must not be
+    replaced."""
     match = _DESCRIPTORS.fullmatch(path.as_posix())
     if match is None:
         return None

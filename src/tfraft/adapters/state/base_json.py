@@ -1,5 +1,7 @@
 """The JSON format of a base, which is used in the JSON state file, the log and its metadata, and snapshots; no I/O.
 
+The base is the point after which a log begins, because a snapshot covers the entries up to it (`core/base.py`).
+
 For example: {"index":7,"term":2,"configuration":{"voters":{"n1":"127.0.0.1:50051"}},"configuration_index":3}
 """
 

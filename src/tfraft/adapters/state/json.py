@@ -1,4 +1,4 @@
-"""State in a human-readable JSON file, `<directory>/<server_id>.json`, in the format of `json_format`.
+"""State in a human-readable JSON file, `<directory>/<server_id>.json`, in the format of `json_format.py`.
 
 Each save rewrites the whole file, so its cost grows with the log. Intended for learning and for small clusters.
 """
@@ -85,7 +85,7 @@ class LocalStateManager:
         lock = DirectoryLock(self._path.parent, lock_name(self._server_id))
         try:
             saved = self._read()
-            # Left by a crash during an unacknowledged save.
+            # A crash during an unacknowledged save may have left a temporary file.
             with as_data_error(self._path, "written"):
                 self._files.remove(temporary_of(self._path))
                 replace_file(self._files, self._path, self._document.encode())

@@ -21,7 +21,7 @@ The log begins after `base`; earlier entries are compacted away. Each entry is o
 else as `text` if they are printable UTF-8, else as `base64`. An entry without any of these is empty.
 
 The checksum is the CRC-32 of everything before its own line. To edit a file, stop the server, make the change, and
-start the server; it refuses the file and prints the expected checksum; write that into the last line.
+start the server. The server refuses the file and prints the expected checksum. Write that checksum into the last line.
 """
 
 import json
@@ -60,7 +60,8 @@ _NAMES = {kind: name.encode() for name, kind in _KINDS.items()}
 
 @record
 class Codec:
-    """Converts the bytes of a command to JSON and back. If either function raises, the bytes are written without it."""
+    """Converts the bytes of a command to JSON and back. If either function raises, the bytes are written as text or
+    base64."""
 
     to_json: Callable[[bytes], object]
     from_json: Callable[[Any], bytes]
@@ -222,10 +223,10 @@ def _decode_data(row: _Row, codec: Codec | None) -> bytes:
         return row.text.encode()
     if row.json is msgspec.UNSET:
         return b""
-    return _through_codec(row, codec)
+    return _decode_with_codec(row, codec)
 
 
-def _through_codec(row: _Row, codec: Codec | None) -> bytes:
+def _decode_with_codec(row: _Row, codec: Codec | None) -> bytes:
     if row.kind != "command":
         codec = _CONFIGURATION_CODEC
     if codec is None:
@@ -259,7 +260,7 @@ def _parse(text: bytes, name: str) -> dict[str, Any]:
     except UnicodeDecodeError as error:
         refuse_damaged(name, f"not UTF-8 at {_position(text, error.start)}")
     except (msgspec.DecodeError, RecursionError) as error:
-        refuse_damaged(name, f"not JSON {_describe(error, text)}")
+        refuse_damaged(name, f"not JSON {_describe_json_error(error, text)}")
     if not isinstance(fields, dict):
         refuse_damaged(name, "at line 1, column 1: not a JSON object")
     return fields
@@ -291,7 +292,7 @@ def _check_checksum(text: bytes, name: str) -> None:
         )
 
 
-def _describe(error: Exception, text: bytes) -> str:
+def _describe_json_error(error: Exception, text: bytes) -> str:
     """Where the JSON is wrong, and how. Python's own parser gives the exact position, but also accepts NaN."""
     try:
         json.loads(text.decode())

@@ -64,7 +64,7 @@ class MemoryStateManager:
 
     def save(self, save: Save, on_saved: OnSaved) -> None:
         """Apply `save`, and call `on_saved` before returning."""
-        if self._may_write(on_saved):
+        if self._check_ownership(on_saved):
             self._disk.write(save)
             on_saved(None)
 
@@ -73,7 +73,7 @@ class MemoryStateManager:
 
     def trim(self, base: Base, on_trimmed: OnSaved) -> None:
         """Drop the entries up to `base`, and call `on_trimmed` before returning."""
-        if self._may_write(on_trimmed):
+        if self._check_ownership(on_trimmed):
             self._disk.trim(base)
             on_trimmed(None)
 
@@ -85,7 +85,8 @@ class MemoryStateManager:
         if self._disk.owner is self:
             self._disk.owner = None
 
-    def _may_write(self, on_done: OnSaved) -> bool:
+    def _check_ownership(self, on_done: OnSaved) -> bool:
+        """Whether this manager owns the disk. If not, `on_done` is called with an error."""
         if self._disk.owner is self:
             return True
         on_done(StorageFailed("the state in memory is closed, or is used by a later run of this server"))

@@ -12,6 +12,8 @@
     "checksum": "crc32c:0a1b2c3d"
     }
 
+`wal.py` defines segments, the mark and the base. `place` is the position in the log at which the base was set.
+
 The file is replaced whenever a segment is added or deleted, so that a missing segment is detected.
 
 The format becomes 2 before the first entry of kind VERSION is written. Releases that cannot read such entries then
@@ -117,7 +119,7 @@ def _footer(body: bytes) -> bytes:
     return b'"checksum": "crc32c:%08x"\n}\n' % crc32c(body)
 
 
-_Number = Annotated[int, msgspec.Meta(ge=1)]
+_SegmentNumber = Annotated[int, msgspec.Meta(ge=1)]
 
 
 @inspected
@@ -126,8 +128,8 @@ class _Fields(msgspec.Struct, forbid_unknown_fields=True):
     cluster_id: str
     server_id: str
     mark: Annotated[str, msgspec.Meta(min_length=2 * MARK_BYTES, max_length=2 * MARK_BYTES)]
-    first_segment: _Number
-    last_segment: _Number
+    first_segment: _SegmentNumber
+    last_segment: _SegmentNumber
     base: BaseFields
     place: tuple[Count, Count]
     checksum: str

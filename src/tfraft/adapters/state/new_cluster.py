@@ -68,8 +68,10 @@ def force_new_cluster(directory: Path, server_id: ServerId, address: str) -> New
 
 
 def _log_after_snapshot(saved: Saved, snapshot: Snapshot | None) -> Saved:
-    """The log after `snapshot`. It is empty if a crash came after a leader's snapshot was installed, but before the log
-    was trimmed to match it (§5.3)."""
+    """`saved`, or an empty log after `snapshot` if `saved` does not match the snapshot.
+
+    They do not match if the server crashed after it installed a leader's snapshot, but before it trimmed the log
+    (§5.3)."""
     if snapshot is None:
         return saved
     position = snapshot.base.index - saved.base.index - 1

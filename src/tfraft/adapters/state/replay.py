@@ -12,7 +12,8 @@ from tfraft.core.entry import Entries
 
 
 class Replay:
-    """Starts with an empty log that begins after `base`."""
+    """Term, vote and log after the saves that were applied so far. At first the log is empty, and begins after
+    `base`."""
 
     def __init__(self, base: Base = NO_BASE) -> None:
         self.base = base
@@ -28,14 +29,16 @@ class Replay:
         return self.base.index + len(self._data)
 
     def apply(self, save: Save) -> None:
-        """Apply `save`. Its entries up to the base are ignored, but it still removes the later ones that it replaces.
+        """Apply `save`. Its entries up to the base are ignored, but such a save still removes the old entries after the
+        base.
 
-        etcd skipped such a save entirely, so overwritten entries came back after a restart (etcd-io/etcd#22442)."""
+        etcd once skipped such a save entirely, so overwritten entries came back after a restart
+        (etcd-io/etcd#22442)."""
         self.current_term = save.current_term
         self.voted_for = save.voted_for
         if save.base is not None:
             self.base = save.base
-            self._cut(0)
+            self._truncate_to(0)
         if save.first_index:
             entries = save.entries
             kept = save.first_index - self.base.index - 1
@@ -45,7 +48,7 @@ class Replay:
                 )
                 # `kept` is negative if the save begins at or before the base.
                 entries = entries.skip(max(0, -kept))
-                self._cut(max(0, kept))
+                self._truncate_to(max(0, kept))
             self._terms.extend(entries.terms)
             self._kinds += entries.kinds
             self._data += entries.data
@@ -64,7 +67,7 @@ class Replay:
         entries = Entries(self._terms[:], bytes(self._kinds), self._data[:])
         return Saved(self.current_term, self.voted_for, self.base, entries)
 
-    def _cut(self, kept: int) -> None:
+    def _truncate_to(self, kept: int) -> None:
         if kept < len(self._data):
             del self._terms[kept:]
             del self._kinds[kept:]

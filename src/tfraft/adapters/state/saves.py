@@ -1,9 +1,10 @@
 """The format of a save in the body of a log record; no I/O.
 
-    body   term (8 bytes) · first_index (8) · length of the vote (4, signed) · of the base (4, signed) ·
+    body   term (8 bytes) · first_index (8) · length of the vote (4, signed) · length of the base (4, signed) ·
            vote · base · entries, if first_index is above 0
 
-A length of -1 means None. Numbers are little-endian. Entries have the format of `network/wire/entries.py`.
+A save is one atomic update of term, vote and entries (`core/effects.py`). A dot separates consecutive fields. A length
+of -1 means None. Numbers are little-endian. Entries have the format of `network/wire/entries.py`.
 """
 
 from collections.abc import Callable, Iterator
@@ -21,7 +22,8 @@ _HEADER = Struct("<QQii")
 _ONE_COMMAND: Final = bytes([EntryKind.COMMAND])
 
 Decode = Callable[[list[bytes]], Iterator[tuple[int, Save]]]
-"""Decodes these bodies in order; yields the number of bodies that each save stands for. Raises `MalformedSave`."""
+"""Decodes record bodies in order. Yields each save with the number of bodies that were joined into it. Raises
+`MalformedSave`."""
 
 
 class MalformedSave(TfRaftError):
@@ -69,7 +71,7 @@ def decode_each(bodies: list[bytes]) -> Iterator[tuple[int, Save]]:
 def decode_joined(bodies: list[bytes]) -> Iterator[tuple[int, Save]]:
     """Like `decode_each`, but consecutive saves that append one command each are joined into one with the same effect.
 
-    A client that waits for each answer causes millions of them, and decoding them one by one takes ten times as
+    A client that waits for each answer causes millions of such saves, and decoding them one by one takes ten times as
     long."""
     start = 0
     while start < len(bodies):

@@ -3,8 +3,9 @@
     file    magic (16 bytes) · length of the header (4) · header · CRC-32C of all that (4) · data · footer
     footer  length of the data (8) · CRC-32C of the data (4) · CRC-32C of these 12 bytes (4)
 
-All numbers are little-endian. The footer comes last, so that a file can be written without knowing its size in advance.
-Every byte is covered by one of the three checksums. The decoding functions raise ValueError for invalid bytes.
+A dot separates consecutive fields. *Magic* is a fixed text that identifies the kind of file. All numbers are
+little-endian. The footer comes last, so that a file can be written without knowing its size in advance. Every byte is
+covered by one of the three checksums. The decoding functions raise ValueError for invalid bytes.
 """
 
 from struct import Struct
@@ -43,18 +44,18 @@ def header_bytes(magic: bytes, head: bytes, what: str) -> int:
 
 def decode_header(header: bytes) -> bytes:
     """The text that was passed to `encode_header`."""
-    if not _is_sealed(header):
+    if not _ends_with_own_checksum(header):
         raise ValueError("its header does not match its checksum")
     return header[HEAD_BYTES : -_CHECKSUM.size]
 
 
 def decode_footer(footer: bytes, what: str) -> tuple[int, int]:
     """Size and checksum of the data; `what` names the kind of file in errors."""
-    if len(footer) != FOOTER_BYTES or not _is_sealed(footer):
+    if len(footer) != FOOTER_BYTES or not _ends_with_own_checksum(footer):
         raise ValueError(f"it does not end like a {what}")
     size_bytes, checksum, _ = _FOOTER.unpack(footer)
     return size_bytes, checksum
 
 
-def _is_sealed(data: bytes) -> bool:
+def _ends_with_own_checksum(data: bytes) -> bool:
     return data[-_CHECKSUM.size :] == _CHECKSUM.pack(crc32c(data[: -_CHECKSUM.size]))

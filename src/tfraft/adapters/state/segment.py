@@ -6,6 +6,10 @@
     header    mark of the log · length of the body · number of zero sectors · checksum of the previous record ·
               checksum of everything after the header · checksum of the header and its position (32 bytes)
 
+A dot separates consecutive fields. The *mark* is the random id of the log. A record is *torn* if a crash interrupted
+its write. The header counts the sectors of the record that consist of zeros, so that a sector that was never written
+can be recognized.
+
 All numbers are little-endian. A header never crosses a sector boundary, so its length field cannot be torn. Its
 checksum covers the log, the segment and the offset: a record copied from another log or position is invalid. The
 checksum of the previous record links the records into a chain, so that a missing record is detected.
@@ -13,12 +17,12 @@ checksum of the previous record links the records into a chain, so that a missin
 **What a crash leaves.** A save is one record, one write and one sync, and the next write starts only after that sync.
 So at most one record is not synced: the last. Since a segment is full of synced zeros before it is used, a crash leaves
 some of that record's sectors (512 bytes each), or its beginning, and zeros instead of the rest. `classify_tail`
-therefore accepts a record as torn only if a crash can explain it: a sector that was not written as zeros reads as
-zeros, or the end does, and no other record follows. Everything else is damage.
+therefore accepts a record as torn only if a crash can explain it: one of its sectors or its end is unexpectedly zero,
+and no other record follows. Everything else is damage.
 
 **What cannot be distinguished.** If a sector of the last save, or everything from some position to the end of the log,
 turns to zeros after it was synced, it looks as if it had never been written. If the whole last save is zeros, nothing
-is noticed; otherwise it is cut off and kept in a separate file. This applies only after a crash: a clean shutdown
+is noticed; otherwise the save is cut off and kept in a separate file. This applies only after a crash: a clean shutdown
 records the end of the log (`wal_end`), and a trimmed log is known to have reached that position.
 """
 
@@ -43,12 +47,12 @@ _ZERO_WINDOW: Final = bytes(WINDOW)
 
 _PREAMBLE = Struct("<16s8sQQ20xI")
 _HEADER = Struct("<8sQIIII")
-_NUMBERS = Struct("<8xQ4xIII")
+_HEADER_NUMBERS = Struct("<8xQ4xIII")
 """From a header: the length of the body, then the checksums of the previous record, this record, and the header."""
 _LOG_ID = Struct("<8sQ")
 _OFFSET = Struct("<Q")
 _CHECKSUM_BYTES: Final = 4
-_SEALED: Final = _HEADER.size - _CHECKSUM_BYTES
+_CHECKSUMMED_HEADER_BYTES: Final = _HEADER.size - _CHECKSUM_BYTES
 
 PREAMBLE_BYTES: Final = _PREAMBLE.size
 HEADER_BYTES: Final = _HEADER.size
@@ -86,7 +90,7 @@ class Segment:
 
 @record
 class Records:
-    """A run of consecutive valid records. One object per record would take as long as reading them."""
+    """A run of consecutive valid records. Creating one object per record would take as long as reading the records."""
 
     offsets: list[int]
     """The offset of each record, then the end of the last one."""
@@ -142,11 +146,11 @@ def encode_record(segment: Segment, offset: int, body: bytes, previous: int) -> 
     checksum = crc32c(end, crc32c(body))
     zero_sectors = _count_zero_sectors(body, offset + HEADER_BYTES, end)
     header = _HEADER.pack(segment.mark, len(body), zero_sectors, previous, checksum, 0)[:-_CHECKSUM_BYTES]
-    seal = _seal(segment, offset, header).to_bytes(_CHECKSUM_BYTES, "little")
-    return b"".join((header, seal, body, end)), checksum
+    header_checksum = _header_checksum(segment, offset, header).to_bytes(_CHECKSUM_BYTES, "little")
+    return b"".join((header, header_checksum, body, end)), checksum
 
 
-def _seal(segment: Segment, offset: int, header: bytes) -> int:
+def _header_checksum(segment: Segment, offset: int, header: bytes) -> int:
     position = _LOG_ID.pack(segment.mark, segment.number) + _OFFSET.pack(offset)
     return crc32c(header, crc32c(position))
 
@@ -209,9 +213,9 @@ def _records_in(window: bytes, start: int, log_checksum: int) -> tuple[Records, 
     needed = HEADER_BYTES
     while position + HEADER_BYTES <= len(window):
         # The same as `_decode_header` and `record_size`, inlined for speed.
-        length, previous, stored, seal = _NUMBERS.unpack_from(window, position)
+        length, previous, stored, header_checksum = _HEADER_NUMBERS.unpack_from(window, position)
         position_checksum = crc32c(_OFFSET.pack(start + position), log_checksum)
-        if seal != crc32c(view[position : position + _SEALED], position_checksum):
+        if header_checksum != crc32c(view[position : position + _CHECKSUMMED_HEADER_BYTES], position_checksum):
             needed = 0
             break
         body = position + HEADER_BYTES
@@ -239,8 +243,8 @@ def _decode_header(segment: Segment, offset: int, header: bytes) -> _Header | No
     """The header of a record at this offset; None for any other bytes."""
     if len(header) < HEADER_BYTES:
         return None
-    _, length, zero_sectors, previous, checksum, seal = _HEADER.unpack(header)
-    if seal != _seal(segment, offset, header[:-_CHECKSUM_BYTES]):
+    _, length, zero_sectors, previous, checksum, header_checksum = _HEADER.unpack(header)
+    if header_checksum != _header_checksum(segment, offset, header[:-_CHECKSUM_BYTES]):
         return None
     return _Header(length, zero_sectors, previous, checksum)
 

@@ -35,16 +35,16 @@ class SlowDisk(StateManagerWrapper):
         self._delay_s = delay_s
         if self._timer is not None:
             self._timer.cancel()
-            self._wait()
+            self._start_timer()
 
     def save(self, save: Save, on_saved: OnSaved) -> None:
-        """See the port; `on_saved` is called later."""
+        """Save at once, but call `on_saved` only after the delay."""
 
         def on_done(error: TfRaftError | None) -> None:
             if self._delay_s:
                 self._saved_at = self._loop.time()
                 self._acknowledge = partial(on_saved, error)
-                self._wait()
+                self._start_timer()
             else:
                 on_saved(error)
 
@@ -54,7 +54,7 @@ class SlowDisk(StateManagerWrapper):
     def _loop(self) -> Scheduler:
         return self._own_loop or asyncio.get_running_loop()
 
-    def _wait(self) -> None:
+    def _start_timer(self) -> None:
         self._timer = self._loop.call_at(self._saved_at + self._delay_s, self._on_delay_over)
 
     def _on_delay_over(self) -> None:

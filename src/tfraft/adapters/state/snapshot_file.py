@@ -1,4 +1,7 @@
-"""The format of a snapshot file: the structure of `sealed_file`, with the base as JSON in the header; no I/O."""
+"""The format of a snapshot file: the structure described in `sealed_file.py`; no I/O.
+
+The header is the snapshot's base as JSON: its last index and term, and the configuration (`base_json.py`).
+"""
 
 from typing import Final, NoReturn
 

@@ -19,7 +19,7 @@ from tfraft.adapters.state.snapshot_file import (
 from tfraft.core.base import Snapshot
 from tfraft.record import record
 
-_WINDOW: Final = 1 << 20
+_READ_BYTES: Final = 1 << 20
 """Number of bytes read at a time."""
 
 
@@ -78,8 +78,8 @@ def read_pieces(files: LogFiles, stored: StoredSnapshot) -> Iterator[bytes]:
     checksum = 0
     try:
         with opened(files, stored.path) as file:
-            for offset in range(stored.data_at, end, _WINDOW):
-                data = files.read_at(file, offset, min(_WINDOW, end - offset))
+            for offset in range(stored.data_at, end, _READ_BYTES):
+                data = files.read_at(file, offset, min(_READ_BYTES, end - offset))
                 checksum = crc32c(data, checksum)
                 yield data
     except OSError as error:

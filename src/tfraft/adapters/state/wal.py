@@ -15,6 +15,10 @@ deleted.
     wal_check                   checking a log offline
     worker                      the thread that writes
 
+The *base* is the point after which the log begins (`core/base.py`). The *mark* is a random id of the log, which all its
+files contain. To *set aside* a damaged log is to move it to another directory, so that the server can start empty and
+get its data from the leader. The server's *incarnation* counts how often that has happened.
+
 This file holds the lock, runs the writer on its thread, and refuses all further saves after the first error.
 """
 
@@ -126,7 +130,7 @@ class WalStateManager:
         self._files = files or MeteredFiles()
         self._thread = worker or Worker(f"log of {server_id}")
         self._lock: Lock | None = None
-        self._remark = ""
+        self._repair_remark = ""
         self._is_closing = False
         self._repair_note: RepairNote | None = None
         # After the first save, only the thread uses these two.
@@ -136,10 +140,10 @@ class WalStateManager:
     @property
     def remark(self) -> str:
         """A message about what `load` has repaired; empty if nothing."""
-        return self._remark
+        return self._repair_remark
 
     def load(self) -> Saved | None:
-        """Read the log and make it durable as read; None if this server never saved anything.
+        """Read the log, and make sure that what was read is durable; None if this server never saved anything.
 
         After `CorruptState`, call `set_aside`."""
         lock = self._take_lock()
@@ -151,7 +155,7 @@ class WalStateManager:
             raise
         self._lock = lock
         self._writer = log.writer
-        self._remark = log.remark
+        self._repair_remark = log.remark
         if self._repair_note is None:
             return log.saved
         return _with_repair_note(log.saved or Saved(), self._repair_note)
@@ -171,7 +175,7 @@ class WalStateManager:
 
         Raises `DataError` if the directory is in use or foreign, or the disk cannot be written; the call can then be
         repeated."""
-        self._release()
+        self._close_and_unlock()
         lock = self._take_lock()
         try:
             directory = set_aside(self._files, self._directory, self._readable_metadata())
@@ -184,7 +188,7 @@ class WalStateManager:
         """After `load` raised `CorruptState`: whether this is the only server of its cluster, as far as is known.
 
         If so, no other server can restore the log."""
-        self._release()
+        self._close_and_unlock()
         lock = self._take_lock()
         try:
             salvaged = salvage(self._files, self._directory, self._readable_metadata())
@@ -199,7 +203,7 @@ class WalStateManager:
         note_before = self._repair_note
         assert note_before is not None, "nothing was set aside"
         note = replace(note_before, repairing=False)
-        with suppress(OSError):  # As the port says: the next `load` then starts the repair again.
+        with suppress(OSError):  # If this fails, the next `load` starts the repair again.
             write_note(self._files, self._directory, note)
             self._repair_note = note
 
@@ -218,7 +222,7 @@ class WalStateManager:
         """Make the log begin after `base`, and delete segments without later entries. Ordered with the saves.
 
         A base above the last entry leaves an empty log that continues after it. Entries after the base are kept: if
-        they conflict with it, a save must remove them first, or set the base itself."""
+        they conflict with the base, a save must remove them first, or set the base itself."""
 
         def on_done(error: TfRaftError | None) -> None:
             on_trimmed(error)
@@ -227,10 +231,11 @@ class WalStateManager:
         self._submit(LogWriter.trim, base, on_done)
 
     def _free_removed(self, error: StorageFailed | None = None) -> None:
-        """Free the space of deleted segments in steps, also if no save follows: a full server may be waiting for it."""
+        """Free the space of deleted segments in steps, also if no save follows: a server with a full disk may be
+        waiting for that space."""
         writer = self._writer
         if not self._is_closing and self._failure is None and writer is not None and writer.has_removed:
-            self._thread.submit(partial(self._try, writer.free_removed), self._free_removed)
+            self._thread.submit(partial(self._run_unless_failed, writer.free_removed), self._free_removed)
 
     def close(self) -> None:
         """Wait for the save in progress, record where the log ends, then release the directory."""
@@ -239,9 +244,9 @@ class WalStateManager:
         if self._lock is not None and self._writer is not None and self._failure is None:
             with suppress(OSError):  # The next start then treats the end as after a crash.
                 self._writer.record_end()
-        self._release()
+        self._close_and_unlock()
 
-    def _release(self) -> None:
+    def _close_and_unlock(self) -> None:
         lock = self._lock
         self._lock = None
         if lock is not None and self._writer is not None:
@@ -300,14 +305,14 @@ class WalStateManager:
             on_done(StorageFailed(f"{self._directory} is not open"))
             return
         writer = self._writer
-        write = partial(self._try, work, writer, value)
+        write = partial(self._run_unless_failed, work, writer, value)
         # The next segment is prepared after `on_done` was called, so that it does not delay the save.
-        prepare_next_segment = partial(self._try, writer.prepare)
+        prepare_next_segment = partial(self._run_unless_failed, writer.prepare)
         self._thread.submit(write, on_done, prepare_next_segment)
 
     # --- On the thread ---
 
-    def _try(self, work: Callable[..., None], *value: object) -> StorageFailed | None:
+    def _run_unless_failed(self, work: Callable[..., None], *value: object) -> StorageFailed | None:
         """Run `work`, unless an earlier call failed: nothing is retried. Returns the first failure, if any."""
         if self._failure is None:
             try:

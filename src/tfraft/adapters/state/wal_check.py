@@ -1,6 +1,6 @@
 """Checking and listing a write-ahead log that no server is using, without changing it.
 
-The log is read in windows, so a log of any size needs only the memory of one save.
+The log is read piece by piece, so a log of any size needs only the memory of one save. `wal.py` defines the terms.
 """
 
 from collections.abc import Generator, Iterator
@@ -54,8 +54,10 @@ class LogReport:
         problems = [str(damage) for damage in (self.damage, self.snapshot_damage) if damage is not None]
         snapshot_index = 0 if self.snapshot is None else self.snapshot.base.index
         if self.snapshot_damage is None and snapshot_index < self.base.index:
-            has = f"the snapshot ends at index {snapshot_index}" if self.snapshot else "there is no snapshot"
-            problems.append(f"the log starts after entry {self.base.index}, and {has}: the entries between are missing")
+            snapshot_text = f"the snapshot ends at index {snapshot_index}" if self.snapshot else "there is no snapshot"
+            problems.append(
+                f"the log starts after entry {self.base.index}, and {snapshot_text}: the entries between are missing"
+            )
         return tuple(problems)
 
 
@@ -76,7 +78,7 @@ def verify(directory: Path) -> LogReport:
 
     Raises `DataError` if there is no log, if a server uses it (`DataLocked`), or if it cannot be read at all."""
     files = LogFiles()
-    with _reading(files, directory) as metadata:
+    with _locked_metadata(files, directory) as metadata:
         reader = LogReader(files, directory, metadata)
         saves = 0
         current_term = 0
@@ -124,11 +126,11 @@ def latest_snapshot(files: LogFiles, directory: Path) -> Snapshot | None:
 def read_log(directory: Path) -> Generator[LoggedEntry, None, None]:
     """The entries of the log, by index, without those that were later removed or replaced.
 
-    Yields those before any damage, then raises `CorruptLog`. The log is read twice: the first pass finds the saves that
-    removed entries. It stays locked until the iterator is exhausted or closed."""
+    Yields the entries before any damage, then raises `CorruptLog`. The log is read twice: the first pass finds the
+    saves that removed entries. The log stays locked until the iterator is exhausted or closed."""
     files = LogFiles()
-    with _reading(files, directory) as metadata:
-        base, cuts = _cuts(LogReader(files, directory, metadata))
+    with _locked_metadata(files, directory) as metadata:
+        base, cuts = _find_cuts(LogReader(files, directory, metadata))
         cuts.reverse()
         for number, logged in enumerate(LogReader(files, directory, metadata).saves()):
             while cuts and cuts[-1].save_number <= number:
@@ -147,7 +149,7 @@ class _Cut:
     first_index: int
 
 
-def _cuts(reader: LogReader) -> tuple[Base, list[_Cut]]:
+def _find_cuts(reader: LogReader) -> tuple[Base, list[_Cut]]:
     """The base of the log, and a cut for each save that removed entries, in order."""
     cuts: list[_Cut] = []
     last_index = reader.last_index
@@ -160,7 +162,7 @@ def _cuts(reader: LogReader) -> tuple[Base, list[_Cut]]:
                 cuts.append(_Cut(number, save.first_index))
             last_index = reader.last_index
     except CorruptLog:
-        pass  # It is raised again after the entries before it were yielded.
+        pass  # The second pass of `read_log` raises it, after yielding the entries before the damage.
     for position in reversed(range(len(cuts) - 1)):
         lowest = min(cuts[position].first_index, cuts[position + 1].first_index)
         cuts[position] = _Cut(cuts[position].save_number, lowest)
@@ -168,7 +170,7 @@ def _cuts(reader: LogReader) -> tuple[Base, list[_Cut]]:
 
 
 @contextmanager
-def _reading(files: LogFiles, directory: Path) -> Iterator[Metadata]:
+def _locked_metadata(files: LogFiles, directory: Path) -> Iterator[Metadata]:
     """The metadata of a log, which stays locked meanwhile."""
     # Checked first, because locking would create a file in a directory that may belong to another program.
     metadata = read_metadata(files, directory)

@@ -2,8 +2,9 @@
 
     {"format":1,"mark":"8c5f00b1e2a97d34","segment":2,"offset":4160,"checksum":"crc32c:0a1b2c3d"}
 
-Zeros at the end of a log look like a write that was interrupted by a crash. After a clean shutdown there was no such
-write: a log that ends before this position has lost synced records, perhaps with a vote or acknowledged entries.
+The mark is the random id of the log. Zeros at the end of a log look like a write that was interrupted by a crash. After
+a clean shutdown there was no such write: a log that ends before this position has lost synced records, perhaps with a
+vote or acknowledged entries.
 
 A log never gets shorter, so an old position is still a lower bound. Versions that do not know the file ignore it.
 """

@@ -1,7 +1,8 @@
 """Reading a write-ahead log from its first segment to its end, without changing it.
 
-A record proves that everything before it was synced, so anything missing before a valid record is damage, not a torn
-end.
+A record proves that everything before it was synced, so anything missing before a valid record is damage. Only the last
+record can be *torn*, which means that a crash interrupted its write. `wal.py` defines the other terms, and `segment.py`
+describes the format.
 """
 
 import errno
@@ -39,10 +40,10 @@ from tfraft.core.effects import Save
 from tfraft.errors import CorruptState, DataError
 from tfraft.record import record
 
-_DAMAGE: Final = (errno.ENOENT, errno.EIO)
+_DAMAGE_ERRORS: Final = (errno.ENOENT, errno.EIO)
 """Errors of the system that mean damage: the segment is gone, or the disk cannot read it."""
 
-_UNKNOWN: Final = "it is in use, but missing from the metadata"
+_NOT_IN_METADATA: Final = "it is in use, but missing from the metadata"
 
 
 @record
@@ -109,9 +110,10 @@ class LogReader:
         self._decode = decode
         self._minimum_end = minimum_end
         self._last: tuple[Segment, Records] | None = None
-        # The current offset, and the error to raise if any record follows the end that was found.
         self._offset = 0
-        self._ended: CorruptLog | None = None
+        """The current offset in the segment that is being read."""
+        # Set once the end of the log was found: the error to raise if any record follows.
+        self._error_if_continued: CorruptLog | None = None
 
     @property
     def end(self) -> LogEnd:
@@ -140,7 +142,7 @@ class LogReader:
         self.ends[segment.number] = self.last_index
         self._offset = FIRST_RECORD
         for records in read_records(read, segment):
-            self._check_follows(segment, records)
+            self._check_continuity(segment, records)
             yield from self._saves_in(segment, records)
             self._last = segment, records
         self._end_segment(read, segment)
@@ -157,17 +159,17 @@ class LogReader:
             for count, save in chain(self._decode(before_base), self._decode(after_base)):
                 offset = offsets[position]
                 position += count
-                followed = self._follow(segment, offset, save)
+                followed = self._advance_over(segment, offset, save)
                 self._offset = offsets[position]
                 yield LoggedSave(segment.number, offset, self._offset - offset, followed)
         except MalformedSave as error:
             raise self._damage(segment.number, str(error)) from error
 
-    def _check_follows(self, segment: Segment, records: Records) -> None:
-        if self._ended is not None:
-            raise self._ended
+    def _check_continuity(self, segment: Segment, records: Records) -> None:
+        if self._error_if_continued is not None:
+            raise self._error_if_continued
         if segment.number > self._metadata.last_segment:
-            raise self._damage(segment.number, _UNKNOWN)
+            raise self._damage(segment.number, _NOT_IN_METADATA)
         if self._last is None:
             return
         end = self.end
@@ -175,10 +177,10 @@ class LogReader:
             name = segment_name(segment.number)
             raise self._damage(end.segment.number, f"records are missing from here to {name}", end.offset)
 
-    def _follow(self, segment: Segment, offset: int, save: Save) -> Save:
+    def _advance_over(self, segment: Segment, offset: int, save: Save) -> Save:
         """Update base and last index, and return the part of `save` that still counts."""
         if (segment.number, offset) < self._metadata.place:
-            save = self._before_base(save)
+            save = self._adjust_to_base(save)
         if save.base is not None:
             self.base = save.base
             self.last_index = save.base.index
@@ -189,12 +191,12 @@ class LogReader:
         self.ends[segment.number] = self.last_index
         return save
 
-    def _before_base(self, save: Save) -> Save:
+    def _adjust_to_base(self, save: Save) -> Save:
         """The part of `save` that still counts, for a save that is older than the base in the metadata.
 
-        If the save sets a base, that one is lower, and is replaced by the base in the metadata. If its entries do not
-        follow those read so far, the missing ones were in a deleted segment. Then its entries are dropped: the log no
-        longer contained them when the base was set."""
+        If the save sets a base, that base is lower than the one in the metadata, and is replaced by it. If there is a
+        gap before the entries of the save, the missing entries were in a deleted segment. The entries of the save are
+        then dropped: the log no longer contained them when the base was set."""
         base = None if save.base is None else self._metadata.base
         last_index = self.last_index if base is None else base.index
         if save.first_index > last_index + 1:
@@ -206,31 +208,33 @@ class LogReader:
         empty."""
         tail = classify_tail(read, segment, self._offset)
         if tail.damage:
-            raise self._ended or self._damage(segment.number, tail.damage)
+            raise self._error_if_continued or self._damage(segment.number, tail.damage)
         if tail.end > self._offset:
-            if self._ended is not None:
-                raise self._ended
+            if self._error_if_continued is not None:
+                raise self._error_if_continued
             if segment.number > self._metadata.last_segment:
-                raise self._damage(segment.number, _UNKNOWN)
+                raise self._damage(segment.number, _NOT_IN_METADATA)
             self.torn = Torn(segment, self._offset, tail.end)
-            self._ended = self._damage(segment.number, "the record there is damaged, and a later segment is in use")
-        elif self._offset == FIRST_RECORD and self._ended is None:
-            self._ended = self._damage(segment.number, "it has no record, and a later segment is in use")
+            self._error_if_continued = self._damage(
+                segment.number, "the record there is damaged, and a later segment is in use"
+            )
+        elif self._offset == FIRST_RECORD and self._error_if_continued is None:
+            self._error_if_continued = self._damage(segment.number, "it has no record, and a later segment is in use")
 
     def _check_end(self) -> None:
         """Raise `CorruptLog` if synced records are missing at the end: a crash cannot cause that."""
         segment = self.end.segment.number
         offset = self.end.offset
         try:
-            least = self._minimum_end
-            if least is None:
+            minimum_end = self._minimum_end
+            if minimum_end is None:
                 closed_at = read_end(self._files, self._directory, self._metadata.mark)
-                least = max(self._metadata.place, closed_at)
+                minimum_end = max(self._metadata.place, closed_at)
         except CorruptState as error:
             raise self._damage(segment, f"it may have continued, since {error}", offset) from error
-        if (segment, offset) < least:
-            least_segment, least_offset = least
-            reached = f"byte {least_offset} of {segment_name(least_segment)}"
+        if (segment, offset) < minimum_end:
+            minimum_segment, minimum_offset = minimum_end
+            reached = f"byte {minimum_offset} of {segment_name(minimum_segment)}"
             raise self._damage(segment, f"the log ends there, but it once reached {reached}", offset)
 
     @contextmanager
@@ -241,7 +245,7 @@ class LogReader:
             with as_data_error(self._directory / segment_name(number), "read"):
                 yield
         except DataError as error:
-            if isinstance(error.__cause__, OSError) and error.__cause__.errno in _DAMAGE:
+            if isinstance(error.__cause__, OSError) and error.__cause__.errno in _DAMAGE_ERRORS:
                 raise self._damage(number, f"it cannot be read: {reason_of(error.__cause__)}") from error
             raise
         except WrongSegment as error:

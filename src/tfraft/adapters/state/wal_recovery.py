@@ -1,8 +1,10 @@
 """Opening a write-ahead log: create a new one, or read an existing one and repair what a crash left.
 
 Nothing is changed before the whole log was read without finding damage. Then the last record is made durable: after a
-process was killed, or a sync failed, it may be only in the page cache, and would be lost in a power failure. It is
-written again, because after a failed sync the system considers the page clean.
+process was killed, or a sync failed, it may be only in the page cache, and would be lost in a power failure. The record
+is written again before the sync, because after a failed sync the system treats the cached page as already written.
+
+A record is *torn* if a crash interrupted its write. `wal.py` defines the other terms.
 """
 
 from functools import partial
@@ -29,7 +31,7 @@ from tfraft.adapters.state.wal_writer import LogWriter, segment_size
 from tfraft.core.effects import Saved
 from tfraft.record import record
 
-_TORN: Final = (
+_TORN_EXPLANATION: Final = (
     "The last record was incomplete, which is normal after a crash. If the disk has lost a part of it instead, it may "
     "have been acknowledged"
 )
@@ -62,7 +64,7 @@ def create_log(files: LogFiles, directory: Path, metadata: Metadata, largest_seg
     with as_data_error(directory, "written"):
         numbers = segment_numbers(files, directory)
         for number in numbers:
-            _refuse_used(files, directory / segment_name(number))
+            _require_empty_segment(files, directory / segment_name(number))
         for number in numbers:
             files.remove(directory / segment_name(number))
         # The segment comes first: if there are metadata, a missing segment is known to be lost.
@@ -70,7 +72,7 @@ def create_log(files: LogFiles, directory: Path, metadata: Metadata, largest_seg
         replace_file(files, directory / METADATA_NAME, metadata.encode())
 
 
-def _refuse_used(files: LogFiles, path: Path) -> None:
+def _require_empty_segment(files: LogFiles, path: Path) -> None:
     with opened(files, path) as file:
         if end_of_data(partial(files.read_at, file), FIRST_RECORD, files.size(file)) > FIRST_RECORD:
             raise CorruptLog(str(path), FIRST_RECORD, 1, f"it is in use, but {METADATA_NAME} is missing")
@@ -86,7 +88,7 @@ def open_log(files: LogFiles, directory: Path, metadata: Metadata, largest_segme
     with as_data_error(directory, "written"):
         remark = ""
         if reader.torn is not None:
-            remark = cut_off(files, directory, reader.torn, end.last_index, _TORN)
+            remark = cut_off(files, directory, reader.torn, end.last_index, _TORN_EXPLANATION)
         elif end.last_size:
             _rewrite_last_record(files, directory, end)
         _remove_leftovers(files, directory, metadata)
@@ -96,8 +98,8 @@ def open_log(files: LogFiles, directory: Path, metadata: Metadata, largest_segme
 
 
 def cut_off(files: LogFiles, directory: Path, torn: Torn, last_index: int, why: str) -> str:
-    """Copy the torn record to a file of its own, log that, then overwrite it with zeros; returns the logged message.
-    `last_index` is that of the last entry that is kept.
+    """Copy the torn record to a separate file, log a warning, then overwrite the record with zeros. Returns the
+    warning. `last_index` is the index of the last entry that is kept, and `why` ends the warning.
 
     The header is overwritten last: until then the rest still looks torn, even if this is interrupted by a crash."""
     path = directory / segment_name(torn.segment.number)

@@ -4,8 +4,8 @@
     repair.json   the number of times this happened, and whether the repair is complete: see `RepairNote`
 
 The server has lost votes and entries that it had promised to keep. If it voted, two leaders could be elected in one
-term, or a leader without a committed entry. The note is therefore written first and never deleted: a crash at any
-moment cannot leave an empty log without it.
+term, or a leader could be elected that lacks a committed entry. The *note* in repair.json is therefore written first
+and never deleted: a crash at any moment cannot leave an empty log without the note.
 """
 
 import re
@@ -47,7 +47,7 @@ class RepairNote:
     """A summary of the logs that were set aside, as far as they were readable."""
 
     incarnation: int
-    """The number of times a log was set aside, or more; it grows each time."""
+    """Grows each time that a log is set aside, so it is at least the number of those times."""
     repairing: bool
     """True until the lost data are replaced; until then this server must not vote."""
     current_term: int
@@ -66,7 +66,7 @@ class Salvaged:
     current_term: int
     """The highest term in it."""
     last_index: int
-    """According to the last save."""
+    """The last index of the log, according to the last readable save."""
     configuration: Configuration
     """The latest configuration; `EMPTY` if none can be read."""
 
@@ -96,9 +96,9 @@ def write_note(files: LogFiles, directory: Path, note: RepairNote) -> None:
 def set_aside(files: LogFiles, directory: Path, metadata: Metadata | None) -> Path:
     """Write the note, then durably move the segments and a copy of the metadata to a new directory. Returns its path.
 
-    `metadata` are those of the log, if readable. They stay in place until a new log replaces them: without its segments
-    the old log is refused, but without metadata the server would look like one whose files were wiped. The values of an
-    earlier note never decrease."""
+    `metadata` is None if the metadata file is unreadable. That file stays in place until a new log replaces them:
+    without its segments the old log is refused, but without metadata the server would look like one whose files were
+    wiped. The values of an earlier note never decrease."""
     previous = read_note(files, directory) or _NO_NOTE
     salvaged = salvage(files, directory, metadata)
     term = max(previous.current_term, salvaged.current_term)

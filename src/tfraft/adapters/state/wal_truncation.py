@@ -1,6 +1,7 @@
 """Truncating a damaged log at the first damage, for a server whose data no other server has.
 
-The rest is moved to a separate directory. Acknowledged entries in it are lost, so this is done only on request.
+The rest of the log is moved out of the way. Acknowledged entries in that rest are lost, so this is done only on
+request.
 """
 
 from dataclasses import replace
@@ -25,7 +26,7 @@ from tfraft.adapters.state.wal_recovery import cut_off, read_metadata
 from tfraft.adapters.state.wal_repair import create_damaged_directory
 from tfraft.errors import CorruptState
 
-_DAMAGED: Final = "The log is damaged, and acknowledged entries may be lost"
+_DAMAGE_EXPLANATION: Final = "The log is damaged, and acknowledged entries may be lost"
 
 
 def truncate_at_damage(directory: Path, files: LogFiles) -> None:
@@ -48,13 +49,15 @@ def truncate_at_damage(directory: Path, files: LogFiles) -> None:
 def _find_damage(files: LogFiles, directory: Path, metadata: Metadata) -> CorruptLog | None:
     """The first damage; None if there is none."""
     try:
-        _read(files, directory, metadata)
+        _read_to_end(files, directory, metadata)
     except CorruptLog as damage:
         return damage
     return None
 
 
-def _read(files: LogFiles, directory: Path, metadata: Metadata, minimum_end: LogPosition | None = None) -> LogReader:
+def _read_to_end(
+    files: LogFiles, directory: Path, metadata: Metadata, minimum_end: LogPosition | None = None
+) -> LogReader:
     reader = LogReader(files, directory, metadata, decode_joined, minimum_end)
     for _ in reader.saves():
         pass
@@ -77,7 +80,7 @@ def _truncate(files: LogFiles, directory: Path, metadata: Metadata, damage: Corr
     # The log is now intentionally shorter than when it was closed.
     files.remove(directory / END_NAME)
     shorter = metadata.with_last_segment(last)
-    end = _read(files, directory, shorter, minimum_end=(1, 0)).end
+    end = _read_to_end(files, directory, shorter, minimum_end=(1, 0)).end
     # Future records come after the base, even if it was set at a later position.
     shorter = replace(shorter, place=min(metadata.place, (end.segment.number, end.offset)))
     replace_file(files, directory / METADATA_NAME, shorter.encode())
@@ -90,7 +93,9 @@ def _overwrite(files: LogFiles, directory: Path, metadata: Metadata, position: L
         size = files.size(file)
         end = end_of_data(partial(files.read_at, file), offset, size)
     if end > offset:
-        cut_off(files, directory, Torn(Segment(metadata.mark, number, size), offset, end), last_index, _DAMAGED)
+        cut_off(
+            files, directory, Torn(Segment(metadata.mark, number, size), offset, end), last_index, _DAMAGE_EXPLANATION
+        )
 
 
 def _move_away(files: LogFiles, directory: Path, numbers: list[int], last_index: int) -> None:
@@ -99,7 +104,9 @@ def _move_away(files: LogFiles, directory: Path, numbers: list[int], last_index:
         target = create_damaged_directory(files, directory)
         for number in reversed(numbers):
             path = directory / segment_name(number)
-            files.report_cut(f"{path}: moving it to {target.name}; the last index kept is {last_index}. {_DAMAGED}")
+            files.report_cut(
+                f"{path}: moving it to {target.name}; the last index kept is {last_index}. {_DAMAGE_EXPLANATION}"
+            )
             files.rename(path, target / path.name)
         files.sync_directory(target)
         files.sync_directory(directory)

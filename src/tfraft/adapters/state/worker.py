@@ -39,7 +39,7 @@ class TaskRunner(Protocol):
         Must not be called after `close`."""
 
     def wait(self) -> None:
-        """Block for a moment, in which the latest task may finish; its `on_done` has then been called."""
+        """Block for a moment. If the latest task finishes meanwhile, its `on_done` is called before this returns."""
 
     def close(self) -> None:
         """Wait until all submitted tasks are done. Can be called twice."""
@@ -55,7 +55,7 @@ class Worker:
         self._name = name
         self._tasks: SimpleQueue[_Task | None] = SimpleQueue()
         self._latest: _Task | None = None
-        self._is_quick = False
+        self._was_previous_quick = False
         self._thread: threading.Thread | None = None
         self._closed = False
         weakref.finalize(self, self._tasks.put, None)
@@ -68,15 +68,15 @@ class Worker:
             thread = threading.Thread(target=_run_tasks, args=(self._tasks,), name=self._name, daemon=True)
             start_within_limit(thread)
             self._thread = thread
-        self._is_quick = self._latest is not None and self._latest.took_s < MAX_WAIT_S
+        self._was_previous_quick = self._latest is not None and self._latest.took_s < MAX_WAIT_S
         self._latest = _Task(work, on_done, afterwards, asyncio.get_running_loop())
         self._tasks.put(self._latest)
 
     def wait(self) -> None:
         """See `TaskRunner`. Returns at once if the previous task took longer than `MAX_WAIT_S`.
 
-        A thread can wake a blocked loop faster through this lock than through `call_soon_threadsafe`."""
-        if self._latest is not None and self._is_quick:
+        A thread can wake a blocked loop faster through the task's lock than through `call_soon_threadsafe`."""
+        if self._latest is not None and self._was_previous_quick:
             self._latest.wait(MAX_WAIT_S)
 
     def close(self) -> None:
@@ -90,27 +90,27 @@ class Worker:
 class BoundedCall(Generic[T]):
     """Makes a call such as `statvfs` for the event loop, with a timeout: on a network file system, it can hang.
 
-    While a call hangs, the result is the previous one, at first `initial`."""
+    While a call hangs, `result_of` returns the previous result, or `initial` if there is none."""
 
     def __init__(self, initial: T, max_wait_s: float = MAX_CALL_S) -> None:
         self._result = initial
         self._max_wait_s = max_wait_s
         self._is_running = False
 
-    def result_of(self, look: Callable[[], T]) -> T:
-        """Call `look` in another thread, unless an earlier call still hangs. It must not raise exceptions."""
+    def result_of(self, call: Callable[[], T]) -> T:
+        """Call `call` in another thread, unless an earlier call still hangs. `call` must not raise exceptions."""
         if not self._is_running:
             is_done = threading.Event()
             with suppress(RuntimeError):  # The system has no room for another thread.
                 # `Thread.start` would wait for ever for a thread that runs out of memory before it begins.
-                _thread.start_new_thread(self._call, (look, is_done))
+                _thread.start_new_thread(self._call, (call, is_done))
                 is_done.wait(self._max_wait_s)
         return self._result
 
-    def _call(self, look: Callable[[], T], is_done: threading.Event) -> None:
+    def _call(self, call: Callable[[], T], is_done: threading.Event) -> None:
         self._is_running = True
         try:
-            self._result = look()
+            self._result = call()
         finally:
             self._is_running = False
             is_done.set()
@@ -134,7 +134,7 @@ class _Task:
         self._loop = loop
         self._outcome: Any = None
         self._is_done = threading.Lock()
-        self._is_done.acquire()
+        self._is_done.acquire()  # The lock serves as an event: the thread releases it when the work is done.
         self._is_awaited = False
         self.took_s = inf
 
@@ -157,7 +157,7 @@ class _Task:
         is_done = self._is_done.acquire(timeout=seconds)
         self._is_awaited = False
         # Checked again, because the task may have finished just before `_is_awaited` was reset, and so not have
-        # scheduled it.
+        # scheduled the callback.
         if is_done or self._is_done.acquire(blocking=False):
             self._call_back()
 

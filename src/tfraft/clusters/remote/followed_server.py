@@ -96,7 +96,7 @@ class FollowedServer(TcpRequester):
             return NO_ANSWER
         return super()._undelivered()
 
-    def _on_room(self) -> None:
+    def _on_writable(self) -> None:
         """If a request has opened a new link, ask who answers: behind a load balancer, it may be another server."""
         if self.identification is None and any(request is not None for _, _, _, request in self._open.values()):
             self._on_slow(self)

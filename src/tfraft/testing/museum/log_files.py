@@ -129,9 +129,9 @@ def replay_brings_back_what_a_snapshot_has_replaced(self: Replay, save: Save) ->
     self.voted_for = save.voted_for
     if save.base is not None:
         self.base = save.base
-        self._cut(0)
+        self._truncate_to(0)
     if save.first_index:
-        self._cut(max(save.first_index - self.base.index - 1, 0))
+        self._truncate_to(max(save.first_index - self.base.index - 1, 0))
         self._terms.extend(save.entries.terms)
         self._kinds += save.entries.kinds
         self._data += save.entries.data

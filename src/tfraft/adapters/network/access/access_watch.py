@@ -1,7 +1,8 @@
-"""Closes the connections and calls of a user within seconds after it is removed, or gets a new role or password.
+"""Closes the connections and calls of a user within seconds after that user is removed, or gets a new role or password.
 
 A login is checked when a connection or a call begins, but a stream or a waiting request can last for days. So each port
-checks it again at intervals, whether or not anything is sent. The Redis port does that with its other periodic checks.
+checks the login again at intervals, whether or not anything is sent. The Redis port does that with its other periodic
+checks.
 """
 
 import asyncio
@@ -16,7 +17,8 @@ CHECK_INTERVAL_S: Final = 1.0
 
 
 class AccessEnded(OutcomeUnknown):
-    """A request was interrupted, because its user has lost access. It is no refusal: a write may still take effect."""
+    """A request was interrupted, because its user has lost access. This is not a refusal: a write may still take
+    effect."""
 
 
 class AccessWatch:

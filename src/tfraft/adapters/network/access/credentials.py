@@ -44,8 +44,9 @@ class Credentials:
         return cls(tls, None if user is None else Login(user, secret))
 
     def metadata(self, claim: Claim | None = None) -> tuple[tuple[str, str | bytes], ...]:
-        """The metadata for a gRPC call: the login, and `claim`, or else a claim with only the server id of this
-        node."""
+        """The metadata for a gRPC call: the login, if any, and `claim`.
+
+        A node that passes no `claim` sends one with only its server id."""
         if claim is None and self.server_id:
             claim = Claim("", self.server_id, "")
         metadata = () if claim is None else claim.as_metadata()
@@ -60,8 +61,10 @@ class Credentials:
         return {"ssl": self.tls.client(), "server_hostname": self.expected_name(server_id, address)}
 
     def expected_name(self, server_id: ServerId, address: str) -> str:
-        """The name that the server's certificate must contain: its id between nodes, wherever they are; otherwise the
-        host that the client connects to."""
+        """The name that the server's certificate must contain.
+
+        A node expects the id of its peer, so that the peer may change its address. A client expects the host name that
+        it connects to."""
         if self.server_id and server_id:
             return server_id
         host, _, _ = address.rpartition(":")

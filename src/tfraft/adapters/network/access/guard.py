@@ -1,5 +1,8 @@
 """Access control of a node: who may connect, and with which permissions.
 
+The table shows how callers are identified, depending on what is configured. A *claim* is what a node says about itself
+when it connects (`wire/identity.py`). A *rank* is the level of a caller's permissions.
+
 certificates, no users     nodes by their certificates; any other client with a certificate is an admin
 certificates and users     nodes by their certificates, all others by password
 users only                 clients by password; nodes are trusted without proof
@@ -70,7 +73,7 @@ class Guard:
         return self.tls.server(require_certificates=self.require_certificates)
 
     def admit(self, remote: Remote, claim: Claim | None) -> AccessGrant | None:
-        """Check a client that claims to be a node, or claims nothing; None if it has to `log_in`.
+        """Grant the access that needs no password. Returns None if the client has to `log_in`.
 
         Raises `Denied`."""
         if not self.is_needed:

@@ -12,7 +12,7 @@ class LogLimit:
         self._due_at_s = float("-inf")
 
     def is_due(self, now_s: float) -> bool:
-        """Whether to log a message now."""
+        """Whether to log a message now. If so, the next interval begins."""
         if now_s < self._due_at_s:
             return False
         self._due_at_s = now_s + INTERVAL_S

@@ -26,8 +26,8 @@ MAX_HANDSHAKES: Final = 1_000
 _PAUSE_S: Final = 1.0
 """Pause after an error in `accept`, such as a lack of file descriptors."""
 BACKLOG: Final = 4096
-"""Maximum number of connections that wait to be accepted. The system drops further ones, also those of other servers,
-which then take a second longer. After a change of leaders, all clients connect at once."""
+"""Maximum number of connections that wait to be accepted. The system drops further attempts, also those of other
+servers, which then take a second longer to connect. After a change of leaders, all clients connect at once."""
 
 
 class TlsListener:
@@ -82,7 +82,9 @@ class TlsListener:
             self._loop.add_reader(listening, self._accept, listening)
 
     def _accept(self, listening: socket.socket) -> None:
-        """Accept one connection per turn, as heartbeats are due. A cancelled `sock_accept` could lose its socket."""
+        """Accept only one connection per iteration of the event loop, so that heartbeats are not delayed.
+
+        This does not use `loop.sock_accept`, which could lose its socket when it is cancelled."""
         try:
             sock, address = listening.accept()
         except (BlockingIOError, ConnectionAbortedError):
@@ -123,7 +125,7 @@ class TlsListener:
 
 
 class _HandshakeDone(asyncio.Protocol):
-    """Creates the real protocol only after the handshake, because asyncio does not report failed ones."""
+    """Creates the real protocol only after the handshake, because asyncio does not report failed handshakes."""
 
     def __init__(self, factory: Callable[[], asyncio.BaseProtocol]) -> None:
         self._factory = factory

@@ -1,4 +1,4 @@
-"""Closes all connections with a client certificate when an authority is no longer trusted.
+"""Closes all connections with a client certificate when a certificate authority is no longer trusted.
 
 That is the only way to revoke a certificate. Clients of the remaining authorities simply reconnect."""
 
@@ -11,7 +11,7 @@ CHECK_INTERVAL_S: Final = 1.0
 
 
 class TrustWatch:
-    """`current_context` returns the context for new connections."""
+    """Checks the watched connections periodically. `current_context` returns the context for new connections."""
 
     def __init__(self, current_context: Callable[[], ssl.SSLContext]) -> None:
         self._current_context = current_context

@@ -6,6 +6,7 @@
     admin.attach(node)
 
 Message bodies are the records of node/reporting/status.py and `Network` as JSON, so that they are defined only once.
+`Network` describes simulated faults, and a *step* is one event in the trace of a node (both in `trace/step.py`).
 """
 
 import asyncio
@@ -48,6 +49,7 @@ if TYPE_CHECKING:
 
 _REFUSALS: Final = (StatusCode.PERMISSION_DENIED, StatusCode.RESOURCE_EXHAUSTED)
 _ENDED_CONNECTION: Final = ("handshake", "Handshake", "Verification", "Socket closed", "reset", "Broken pipe", "SSL")
+"""Parts of gRPC's error texts for a connection that was accepted and then ended."""
 
 
 def refusal_reason(error: grpc.aio.AioRpcError, credentials: Credentials) -> str:
@@ -102,6 +104,7 @@ Method = grpc.aio.UnaryUnaryMultiCallable[pb.Json, pb.Json]
 MAX_EVENTS: Final = 256
 """Number of recent events sent to a new watcher, and maximum number queued for a slow one; the oldest are dropped."""
 
+# The log is fetched in pages. These are the limits of one page.
 _PAGE_ENTRIES: Final = 1_000
 _PAGE_BYTES: Final = 4 * 1024 * 1024
 
@@ -124,7 +127,7 @@ class _LogRange:
 
 
 class AdminServer:
-    """The server side, as part of the node's gRPC server."""
+    """The admin service of a node. It runs as part of the node's gRPC server."""
 
     def __init__(self, links: Links) -> None:
         self._links = links
@@ -275,8 +278,9 @@ class _Service(AdminServicer):
 
 
 class AdminClient:
-    """The client side, for the node at `address`. Its permissions depend on `credentials`. With `patience_s`, its
-    connection tolerates a node that is busy for that long."""
+    """Calls the admin service of the node at `address`. Its permissions depend on `credentials`.
+
+    The connection stays open while the node is too busy to answer pings, for at least `patience_s`."""
 
     def __init__(self, address: str, credentials: Credentials = NO_CREDENTIALS, patience_s: float = 0.0) -> None:
         self._address = address
@@ -286,8 +290,8 @@ class AdminClient:
         self._has_answered = False
 
     async def status(self, timeout_s: float = 1.0) -> NodeStatus:
-        """The current status. Raises `Unavailable` if the node does not run or does not answer in time; if the
-        reason is known, that is `NotLetIn` or `StillStarting`."""
+        """The current status. Raises `Unavailable` if the node does not run or does not answer in time; if the reason
+        is known, the error is its subclass `NotLetIn` or `StillStarting`."""
         try:
             status = await self._ask("status", None, NodeStatus, timeout_s)
         except StillStarting:
@@ -319,7 +323,7 @@ class AdminClient:
         await self._ask("links", faults, type(None), timeout_s)
 
     async def watch(self) -> AsyncGenerator[Event, None]:
-        """The latest events, then new ones as they happen. After a new call, some events are repeated.
+        """The latest events, then new ones as they happen. A second call repeats the latest events.
 
         Ends with `Unavailable` when the connection is lost."""
         stub = await self._stub()

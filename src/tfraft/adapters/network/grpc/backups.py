@@ -37,8 +37,8 @@ async def send_backup(node: BackupHandler) -> AsyncGenerator[pb.Backup, None]:
         raise Unavailable(str(snapshot))
     yield pb.Backup(snapshot=write_snapshot(snapshot))
     try:
-        # The first piece opens the file, which stays readable when a later snapshot replaces it. It is closed with the
-        # iterator, which a thread that is still reading keeps alive.
+        # The first piece opens the file, which stays readable when a later snapshot replaces it. The file is closed
+        # when the iterator is garbage-collected, so not while a thread is still reading.
         pieces = node.read_snapshot(snapshot)
         while (piece := await asyncio.to_thread(next, pieces, None)) is not None:
             yield pb.Backup(data=piece)

@@ -1,7 +1,7 @@
-"""Applies the request budget to a relayed gRPC connection.
+"""Applies the memory limit for requests (`request_budget.py`) to a relayed gRPC connection (`tcp/embedded_grpc.py`).
 
-gRPC passes on a call only when all of it has arrived, and the relay does not parse HTTP/2. So each call is taken to
-consist of the bytes that were relayed since the previous one began.
+gRPC passes on a call only when all of it has arrived, and the relay does not parse HTTP/2. So the size of a call is
+estimated as the number of bytes that were relayed since the previous call began.
 """
 
 import asyncio
@@ -12,7 +12,7 @@ from typing import Final
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.request_budget import SMALL_BYTES, RequestBudget, Share
 
-CONTROL_BYTES: Final = 1024
+MIN_COUNTED_BYTES: Final = 1024
 """Shorter reads are not counted. The pings of an idle connection would add up to a request that never ends."""
 
 
@@ -25,13 +25,13 @@ class BudgetedRelayEnd(RelayEnd):
         self._abort = transport.abort
         self._share: Share | None = None
         self._arriving_bytes = 0
-        self._open_bytes = 0
+        self._unanswered_bytes = 0
         self.is_peer = False
-        """Whether the caller is another server, which never waits."""
+        """Whether the caller is another server, which never waits for the budget."""
 
     def data_received(self, data: bytes) -> None:
         super().data_received(data)
-        if len(data) >= CONTROL_BYTES:
+        if len(data) >= MIN_COUNTED_BYTES:
             self._arriving_bytes += len(data)
             if self._share is not None:
                 self._share.count_received(len(data))
@@ -46,20 +46,20 @@ class BudgetedRelayEnd(RelayEnd):
         """A context in which the call that has just arrived is executed."""
         size_bytes = self._arriving_bytes
         self._arriving_bytes = 0
-        self._open_bytes += size_bytes
+        self._unanswered_bytes += size_bytes
         self._update()
         try:
             yield
         finally:
-            self._open_bytes -= size_bytes
+            self._unanswered_bytes -= size_bytes
             self._update()
 
     def _update(self) -> None:
-        held_bytes = self._arriving_bytes + self._open_bytes
+        held_bytes = self._arriving_bytes + self._unanswered_bytes
         if held_bytes > SMALL_BYTES and not self.is_peer and self._transport is not None:
             if self._share is None:
                 self._share = Share(on_step=self._update, on_stalled=self._abort)
-            self._budget.update(self._share, held_bytes, is_executing=self._open_bytes > SMALL_BYTES)
+            self._budget.update(self._share, held_bytes, is_executing=self._unanswered_bytes > SMALL_BYTES)
         elif self._share is not None:
             self._budget.release(self._share)
             self._share = None

@@ -32,7 +32,7 @@ class Calls:
         self._at_end.append(callback)
 
     async def end(self, grace_s: float) -> None:
-        """Cancel the endless calls, wait up to `grace_s` for the others, then cancel these as well.
+        """Cancel the endless calls, wait up to `grace_s` for the others, then cancel those that are left.
 
         The clients of cancelled calls get UNAVAILABLE."""
         self._ending = True

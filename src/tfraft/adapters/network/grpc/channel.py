@@ -24,11 +24,13 @@ MAX_MESSAGE_BYTES: Final = 32 * 1024 * 1024
 
 CONNECT_TIMEOUT_MS: Final = 2_000
 BUSY_CONNECT_TIMEOUT_MS: Final = 10_000
-"""For callers that wait for a busy server. In a longer attempt, TCP would be slow to notice that a machine is back."""
+"""The longest connect timeout, for callers that wait for a busy server. During an even longer attempt, TCP would be
+slow to notice that a machine is back."""
 PING_TIMEOUT_MS: Final = 2_000
 BUSY_PING_TIMEOUT_MS: Final = int(1000 * LIMIT_S) + 5_000
-"""For connections with requests. Pings pass through the event loop of a node, so they wait for a long command, which
-would be sent again if its connection ended. TCP still notices a machine that has vanished."""
+"""The ping timeout for connections that carry requests. Pings pass through the event loop of a node, so a long command
+delays them. If the connection ended for that reason, the command would be sent again. TCP still notices a machine that
+has vanished."""
 
 _LIMITS: Final = (
     ("grpc.max_receive_message_length", MAX_MESSAGE_BYTES),
@@ -104,7 +106,8 @@ class GrpcChannel:
     automatically.
 
     Use `stub` or `admin_stub` for calls. A channel keeps the certificates it was created with, so if connecting fails
-    and the files have changed since, it is replaced by a new one. The same happens if its host has moved."""
+    and the certificate files have changed since, the channel is replaced by a new one. The same happens if the host
+    name resolves to new addresses."""
 
     def __init__(
         self,
@@ -129,7 +132,7 @@ class GrpcChannel:
         self._looked_up_at: float | None = None
         self._tls = credentials.tls
         self._open()
-        self._change: asyncio.Task[None] | None = None
+        self._state_watch: asyncio.Task[None] | None = None
 
     @classmethod
     def waiting(
@@ -145,7 +148,7 @@ class GrpcChannel:
         """True once connected; False if an attempt has failed, while gRPC keeps trying, or if closed."""
         await self.look_up()
         while (state := self._channel.get_state(try_to_connect=True)) is not ChannelConnectivity.READY:
-            if state is ChannelConnectivity.TRANSIENT_FAILURE and self._version != _version_of(self._tls):
+            if state is ChannelConnectivity.TRANSIENT_FAILURE and self._tls_version != _refresh_tls_version(self._tls):
                 await self._replace()
                 continue
             if state in (ChannelConnectivity.TRANSIENT_FAILURE, ChannelConnectivity.SHUTDOWN):
@@ -165,14 +168,14 @@ class GrpcChannel:
             return
         is_due = self._looked_up_at is None or monotonic() >= self._looked_up_at + LOOKUP_INTERVAL_S
         if self._lookup is None or (self._lookup.done() and is_due):
-            self._lookup = asyncio.create_task(self._follow_name())
+            self._lookup = asyncio.create_task(self._resolve_and_reconnect())
         if self._looked_up_at is None:
             await asyncio.wait([self._lookup])
 
     async def renew(self) -> None:
         """Use the current certificates, if connecting has failed with older ones."""
         has_failed = self._channel.get_state() is ChannelConnectivity.TRANSIENT_FAILURE
-        if has_failed and self._version != _version_of(self._tls):
+        if has_failed and self._tls_version != _refresh_tls_version(self._tls):
             await self._replace()
 
     async def close(self) -> None:
@@ -183,10 +186,10 @@ class GrpcChannel:
         await self._channel.close()
         if self._lookup is not None:
             await asyncio.wait([self._lookup])
-        if self._change is not None:
-            await asyncio.wait([self._change])
+        if self._state_watch is not None:
+            await asyncio.wait([self._state_watch])
 
-    async def _follow_name(self) -> None:
+    async def _resolve_and_reconnect(self) -> None:
         target = await system_target(self._address)
         self._looked_up_at = monotonic()
         if target and target != self._target and self._channel.get_state() is not ChannelConnectivity.READY:
@@ -199,7 +202,7 @@ class GrpcChannel:
         await outdated.close()
 
     def _open(self) -> None:
-        self._version = _version_of(self._tls)
+        self._tls_version = _refresh_tls_version(self._tls)
         self._channel = self._new_channel(self._target)
         keep_after_fork(self._channel)
         self.stub = RaftNodeStub(self._channel)
@@ -208,18 +211,18 @@ class GrpcChannel:
     async def _wait_for_change(self, state: ChannelConnectivity) -> None:
         """Return once the state may differ from `state`.
 
-        All callers share one watch. It is never cancelled, because gRPC completes it anyway, and that causes an error
+        All callers share one watch. The watch is never cancelled: gRPC would complete it anyway, which causes an error
         if the event loop has been closed meanwhile."""
-        if self._change is None or self._change.done():
-            self._change = asyncio.create_task(self._watch(state))
-        await asyncio.wait([self._change])
+        if self._state_watch is None or self._state_watch.done():
+            self._state_watch = asyncio.create_task(self._watch(state))
+        await asyncio.wait([self._state_watch])
 
     async def _watch(self, state: ChannelConnectivity) -> None:
         with suppress(grpc.aio.UsageError):  # Closed before the watch began, which is a change as well.
             await self._channel.wait_for_state_change(state)
 
 
-def _version_of(tls: Tls | None) -> int:
+def _refresh_tls_version(tls: Tls | None) -> int:
     if tls is None:
         return 0
     tls.refresh()

@@ -1,4 +1,7 @@
-"""Access control for gRPC calls: identifies the caller, and ends calls that are not permitted."""
+"""Access control for gRPC calls: identifies the caller, and ends calls that are not permitted.
+
+The rules are in `access/guard.py`. A *claim* is what a node says about itself in each call (`wire/identity.py`).
+"""
 
 from collections.abc import AsyncIterator
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
@@ -23,7 +26,7 @@ class CallerLookup(Protocol):
         """The client at the other end; None if it did not connect through our port."""
 
     def on_authenticated(self, peer: str, claim: Claim | None) -> None:
-        """The client was authenticated."""
+        """Called when the client has been authenticated."""
 
     def executing(self, peer: str) -> AbstractContextManager[None]:
         """A context in which a call of this client counts in the request budget."""
@@ -57,7 +60,8 @@ class GrpcGate:
         """A context for the call named `call` (see permissions.py). It ends the call if the caller may not make it to
         this server, or loses its access meanwhile.
 
-        A stream for users must send with `context.write`: an interruption at a `yield` is not reported."""
+        A streaming call that users can make must send with `context.write`. If it were interrupted at a `yield`, the
+        error would not be reported."""
         admission = await self._admit(context, call)
         try:
             async with while_admitted(self.guard, admission):

@@ -44,7 +44,7 @@ _WRITE_BYTES: Final = 1024 * 1024
 _PAUSE_S: Final = 0.1
 """Minimum pause between two streams: a server may accept connections and still refuse streams."""
 _REFUSED_PAUSE_S: Final = 5.0
-"""The pause after a refusal, which ends only when a setting is changed."""
+"""The pause after a refusal. It is long, because the server keeps refusing until a setting is changed."""
 _QUICK_ATTEMPTS: Final = 2
 """Attempts without a pause after an accepted stream has ended. The first may still get the broken connection."""
 _QUICK_FAILURE_S: Final = 1.0
@@ -58,14 +58,14 @@ _REFUSALS: Final = (*_REFUSALS_OF_CALLS, StatusCode.UNIMPLEMENTED)
 
 
 def connect(server_id: ServerId, address: str, credentials: Credentials = NO_CREDENTIALS) -> PeerConnection:
-    """A connection to the server at `address`, for a client: the PeerFactory of this network."""
+    """Create a client's connection to the server at `address`."""
     return GrpcPeerConnection(server_id, address, credentials=credentials)
 
 
 def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_CREDENTIALS) -> "GrpcConnector":
-    """The PeerFactory of the node `own_id` of this cluster; `cluster_id` may be empty until it is known.
+    """A function that creates the connections of the node `own_id` to its peers (a `ports.PeerFactory`).
 
-    Raises `SettingError` for invalid names."""
+    `cluster_id` may be empty until it is known. Raises `SettingError` for invalid names."""
     return Connector(partial(GrpcPeerConnection, credentials=credentials), cluster_id, own_id)
 
 
@@ -79,8 +79,8 @@ async def identify(
 ) -> Identification:
     """The identity of the node at `address`. Raises `Unavailable` if it does not answer, or speaks another protocol.
 
-    A node may give the `server_id` that the certificate must name. It passes its own address as `rival_at` if that
-    server is a member of its cluster, but runs in another."""
+    A node may give the `server_id` that the certificate must name. The node passes its own address as `rival_at` if its
+    configuration lists the called server, but that server runs in another cluster."""
     metadata = credentials.metadata()
     if rival_at:
         metadata += ((RIVAL_KEY, rival_at.encode()),)
@@ -122,9 +122,10 @@ class GrpcPeerConnection:
         self._claim = claim
         self._credentials = credentials
         self._connection = GrpcChannel(address, credentials, server_id)
-        self._patient = GrpcChannel(address, credentials, server_id, BUSY_PING_TIMEOUT_MS)
-        """The channel for requests until the first Raft message is sent. Each channel connects on first use."""
-        self._patient_requests = 0
+        self._early_channel = GrpcChannel(address, credentials, server_id, BUSY_PING_TIMEOUT_MS)
+        """The channel for requests until the first Raft message is sent. Its longer ping timeout tolerates a busy
+        server. Each channel connects on first use."""
+        self._early_requests = 0
         self._outbox = Outbox()
         self._gone_watch = GoneWatch()
         self._wake = asyncio.Event()
@@ -137,7 +138,7 @@ class GrpcPeerConnection:
         if self._closed:
             return
         if self._is_unreachable:
-            self._outbox.lose()
+            self._outbox.count_unreachable()
             return
         self._outbox.put(message)
         self._wake.set()
@@ -162,19 +163,20 @@ class GrpcPeerConnection:
             return Answer(AnswerStatus.REFUSED, reason=f"a request can have at most {MAX_MESSAGE_BYTES} bytes")
         if self._sender is not None:
             return await self._request(self._connection, message, timeout_s)
-        self._patient_requests += 1
+        self._early_requests += 1
         try:
-            return await self._request(self._patient, message, timeout_s)
+            return await self._request(self._early_channel, message, timeout_s)
         finally:
-            self._patient_requests -= 1
+            self._early_requests -= 1
             await self._close_replaced_channel()
 
     async def _close_replaced_channel(self) -> None:
         """Close the channel for early requests once it is unused.
 
-        At a server that limits its connections, it might otherwise occupy the slot that Raft messages need."""
-        if self._sender is not None and not self._patient_requests:
-            await self._patient.close()
+        At a server that limits its connections, that channel might otherwise occupy the slot that Raft messages
+        need."""
+        if self._sender is not None and not self._early_requests:
+            await self._early_channel.close()
 
     async def _request(self, channel: GrpcChannel, message: RequestMessage, timeout_s: float) -> Answer:
         delivered = False
@@ -201,7 +203,7 @@ class GrpcPeerConnection:
         if self._sender is not None:
             self._sender.cancel()
             await asyncio.wait([self._sender])
-        await self._patient.close()
+        await self._early_channel.close()
         await self._connection.close()
 
     async def _call(self, channel: GrpcChannel, message: RequestMessage) -> Answer:
@@ -225,7 +227,7 @@ class GrpcPeerConnection:
             was_accepted = await self._send_until_it_ends()
             if cancelled_from_outside():  # gRPC swallows a cancellation if the stream is refused meanwhile.
                 return
-            if was_accepted and self._gone_watch.skips_pause():
+            if was_accepted and self._gone_watch.try_skip_pause():
                 quick_attempts = _QUICK_ATTEMPTS
             if quick_attempts and not self.refusal:
                 quick_attempts -= 1

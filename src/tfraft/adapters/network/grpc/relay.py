@@ -1,4 +1,4 @@
-"""Relays data between two connections in both directions."""
+"""Relays data between two connections in both directions. `tcp/embedded_grpc.py` uses this to reach its gRPC server."""
 
 import asyncio
 from collections.abc import Callable
@@ -52,6 +52,7 @@ class RelayEnd(asyncio.Protocol):
             self._other_transport.write(data)
 
     def eof_received(self) -> bool:
+        """Pass the end of the input on. Returns whether asyncio should keep this connection open for writing."""
         if not self._has_ended:
             self._has_ended = True
             if self._other is not None and self._other._has_ended:

@@ -1,8 +1,8 @@
 """Resolves host names for gRPC with the resolver of the system.
 
-gRPC's own resolver uses only DNS and /etc/hosts, and so misses names such as pi1.local (mDNS). Only a variable for the
-whole process selects another one. Our own processes set it (see `claim_process`). In a user's program we look the name
-up ourselves, and give gRPC the IP addresses.
+gRPC's own resolver uses only DNS and /etc/hosts, and so misses names such as pi1.local (mDNS). Another resolver can be
+selected only with an environment variable, which affects the whole process. Our own processes set it (see
+`system/own_process.py`). In a user's program we look the name up ourselves, and give gRPC the IP addresses.
 """
 
 import asyncio
@@ -41,7 +41,9 @@ def _host_of(address: str) -> str:
 
 
 def _as_ipv6(socket_address: tuple[Any, ...]) -> str:
-    """A target has addresses of one family. gRPC connects to a mapped IPv4 address even on a system without IPv6."""
+    """The host as an IPv6 address, because all addresses of a gRPC target must have the same family.
+
+    gRPC connects to a mapped IPv4 address even on a system without IPv6."""
     host = str(socket_address[0])
     if ":" not in host:
         return f"::ffff:{host}"

@@ -1,1 +1,1 @@
-"""The network over TCP."""
+"""The network over TCP, with tf-raft's own protocol. Start reading at `server.py`."""

@@ -1,7 +1,8 @@
 """Notifies clients of a new leader and new members, so that they need not poll.
 
-A client asks a server to identify itself, and sends the identification that it has. The server holds the request until
-there is news. So an idle client costs nothing, and a client of a frozen leader gets the new leader at once.
+An *identification* is a server's description of itself, the leader and the members (`wire/identity.py`). A client asks
+for it, and includes the last one that it has received. The server holds the request until the leader or the members
+have changed. So an idle client costs nothing, and a client of a frozen leader gets the new leader at once.
 """
 
 import asyncio
@@ -12,8 +13,8 @@ from tfraft.adapters.network.tcp.requests import answer_with
 from tfraft.adapters.network.wire.identity import Identification
 from tfraft.ports import OnAnswer
 
-CHECK_S: Final = 0.05
-"""Interval at which the server looks for news, while clients wait."""
+CHECK_INTERVAL_S: Final = 0.05
+"""Interval at which the server looks for changes while clients wait."""
 
 
 class Announcements:
@@ -22,11 +23,11 @@ class Announcements:
     def __init__(self, identification: Callable[[], Identification]) -> None:
         self._identification = identification
         self._held: dict[object, tuple[Identification, OnAnswer]] = {}
-        self._checked: Identification | None = None
+        self._last_checked: Identification | None = None
         self._timer: asyncio.TimerHandle | None = None
 
     def ask(self, connection: object, known: Identification | None, on_answer: OnAnswer) -> None:
-        """Answer with the identification, as soon as it has news for a client that has `known`."""
+        """Answer as soon as the leader or the members differ from `known`, the client's last identification."""
         current = self._identification()
         if known is None or _has_news(current, known):
             on_answer(answer_with(current))
@@ -35,10 +36,10 @@ class Announcements:
             _, answer_earlier = earlier
             answer_earlier(answer_with(current))
         self._held[connection] = known, on_answer
-        if current != self._checked:
-            self._checked = None
+        if current != self._last_checked:
+            self._last_checked = None  # Makes `send_pending` compare all held requests again.
         if self._timer is None:
-            self._timer = asyncio.get_running_loop().call_later(CHECK_S, self.check)
+            self._timer = asyncio.get_running_loop().call_later(CHECK_INTERVAL_S, self.send_pending)
 
     def forget(self, connection: object) -> None:
         """Drop the request of a connection that has ended."""
@@ -47,22 +48,24 @@ class Announcements:
             self._timer.cancel()
             self._timer = None
 
-    def check(self) -> None:
-        """Answer the requests for which there is news."""
+    def send_pending(self) -> None:
+        """Answer the held requests whose identification is outdated, and schedule the next call."""
         if self._timer is None:
             return
         self._timer.cancel()
         current = self._identification()
-        if current != self._checked:
+        if current != self._last_checked:
             answer = answer_with(current)
-            self._checked = current
+            self._last_checked = current
             outdated = [connection for connection, (known, _) in self._held.items() if _has_news(current, known)]
             for connection in outdated:
                 _, on_answer = self._held.pop(connection)
                 on_answer(answer)
-        self._timer = asyncio.get_running_loop().call_later(CHECK_S, self.check) if self._held else None
+        self._timer = asyncio.get_running_loop().call_later(CHECK_INTERVAL_S, self.send_pending) if self._held else None
 
 
 def _has_news(current: Identification, known: Identification) -> bool:
-    """The loss of a leader is no news: answering thousands of clients would delay the election."""
+    """Whether there are other members or a new leader.
+
+    The mere loss of a leader does not count: answering thousands of clients would delay the election."""
     return current.members != known.members or current.leader_hint not in ("", known.leader_hint)

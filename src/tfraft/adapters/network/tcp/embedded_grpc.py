@@ -5,8 +5,10 @@ in this process listens on an internal socket, and the bytes of each gRPC connec
 TCP port. The internal socket has a random abstract name on Linux, and a port of 127.0.0.1 elsewhere: a socket file
 would stay after `kill -9`, and its path may have only 104 bytes on macOS.
 
-Other users of this machine can find and open the internal socket. Each relay therefore binds its end to an address of
-its own: gRPC reports it as the peer's name, and calls from other addresses are refused.
+Other users of this machine can find and open the internal socket. Each relay therefore binds its socket to a unique
+address. gRPC reports that address as the `peer` of each call, and calls from any other address are refused.
+
+A relay has two ends: the *outer* end is connected to the client, and the *inner* end to the gRPC server.
 """
 
 import asyncio
@@ -97,21 +99,21 @@ class EmbeddedGrpcServer:
         loop = asyncio.get_running_loop()
         try:
             # Connected here, because uvloop does not support abstract names.
-            with ExitStack() as unless_connected:
-                sock = unless_connected.enter_context(socket.socket(socket.AF_UNIX if self._name else socket.AF_INET))
+            with ExitStack() as on_failure:
+                sock = on_failure.enter_context(socket.socket(socket.AF_UNIX if self._name else socket.AF_INET))
                 sock.setblocking(False)
                 peer, target = self._bind(sock)
                 await loop.sock_connect(sock, target)
                 # Once the relay's end is closed, any process can take its address.
                 forget = partial(self._forget, peer, detector)
-                unless_connected.callback(forget)
+                on_failure.callback(forget)
                 self._callers[peer] = detector
                 inner = RelayEnd(on_lost=forget)
                 inner.join(outer)  # Joined before the transport exists, because gRPC may send first.
                 connect = loop.create_unix_connection if self._name else loop.create_connection
                 with handed_to_loop(sock):
                     to_grpc, _ = await connect(lambda: inner, sock=sock)
-                unless_connected.pop_all()
+                on_failure.pop_all()
         except OSError:  # The server is stopping.
             transport.abort()
             return

@@ -1,15 +1,17 @@
 """The protocol on a TCP connection between servers: a greeting, then frames. No I/O here.
 
+In the layout below, a dot separates consecutive fields.
+
     greeting   8 bytes, sent by the client; they identify the protocol and its version
     frame      length of the rest (4 bytes, little-endian) · kind (1 byte) · body
 
 The client sends HELLO and waits for WELCOME. Then it sends messages and requests, and the server sends answers:
 
     LOGIN      before the HELLO of a user: name and password as JSON
-    HELLO      the claim of a node as JSON, or null for a client
+    HELLO      a node's description of itself (`Claim`) as JSON, or null for a client
     WELCOME    empty: the connection is accepted
     REFUSED    the reason, as text; the connection ends
-    MESSAGE    a message in the format of `wire`
+    MESSAGE    a message in the format of `wire/messages.py`
     REQUEST    see `tcp/requests.py`
     ANSWER     see `tcp/requests.py`
 """
@@ -74,35 +76,36 @@ class FrameReader:
         """The beginning of an incomplete header."""
         self._kind = 0
         """The kind of an incomplete frame."""
-        self._missing = 0
+        self._missing_bytes = 0
         """The number of bytes that the incomplete frame lacks."""
         self._body = BytesIO()  # Unlike a bytearray, it becomes bytes without a copy.
         self._is_discarding = False
+        """Whether the rest of the incomplete frame is skipped (see `discard`)."""
 
     @property
     def request_bytes(self) -> int:
         """The number of buffered bytes of an incomplete REQUEST."""
-        return self._body.tell() if self._missing and self._kind == FrameKind.REQUEST else 0
+        return self._body.tell() if self._missing_bytes and self._kind == FrameKind.REQUEST else 0
 
     def discard(self) -> tuple[bytes, int]:
         """Skip the rest of the incomplete frame. Returns what has arrived of its body, and its whole size."""
         beginning = self._body.getvalue()
         self._body = BytesIO()
         self._is_discarding = True
-        return beginning, len(beginning) + self._missing
+        return beginning, len(beginning) + self._missing_bytes
 
     def feed(self, data: bytes) -> list[Frame]:
         """The frames completed by `data`. Raises `MalformedMessage` for an invalid length."""
         data = bytes(data)  # The default event loop of Windows may pass a bytearray.
         frames: list[Frame] = []
-        at = 0
+        offset = 0
         end = len(data)
-        if self._missing:
-            at = min(self._missing, end)
-            self._missing -= at
+        if self._missing_bytes:
+            offset = min(self._missing_bytes, end)
+            self._missing_bytes -= offset
             if not self._is_discarding:
-                self._body.write(memoryview(data)[:at])
-            if self._missing:
+                self._body.write(memoryview(data)[:offset])
+            if self._missing_bytes:
                 return frames
             if not self._is_discarding:
                 frames.append((self._kind, self._body.getvalue()))
@@ -111,20 +114,20 @@ class FrameReader:
         elif self._header:
             data = self._header + data
             end = len(data)
-        while end - at >= _HEADER.size:
-            size, kind = _HEADER.unpack_from(data, at)
+        while end - offset >= _HEADER.size:
+            size, kind = _HEADER.unpack_from(data, offset)
             if not _KIND_BYTES <= size <= self.max_frame_bytes:
                 raise MalformedMessage(f"a frame must have 1 to {self.max_frame_bytes} bytes, not {size}")
-            after = at + _LENGTH_BYTES + size
-            if after > end:
+            frame_end = offset + _LENGTH_BYTES + size
+            if frame_end > end:
                 self._kind = kind
-                self._missing = after - end
-                self._body.write(memoryview(data)[at + _HEADER.size :])
-                at = end
+                self._missing_bytes = frame_end - end
+                self._body.write(memoryview(data)[offset + _HEADER.size :])
+                offset = end
                 break
-            frames.append((kind, data[at + _HEADER.size : after]))
-            at = after
-        self._header = data[at:]
+            frames.append((kind, data[offset + _HEADER.size : frame_end]))
+            offset = frame_end
+        self._header = data[offset:]
         return frames
 
 

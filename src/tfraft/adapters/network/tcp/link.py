@@ -37,12 +37,14 @@ from tfraft.security.login import Login
 from tfraft.system.sockets import unacknowledged_bytes
 
 UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)
+"""The answer to a request that may or may not have been executed."""
 CHECK_EVERY_S: Final = KEEPALIVE_IDLE_S
 PING_AT_CHECK: Final = 5
 _CLOSE_AT_CHECK: Final = PING_AT_CHECK + 2 + int(LIMIT_S / CHECK_EVERY_S)
-"""Checks are counted instead of seconds, since this process may have been suspended."""
+"""After this many checks without received data, the link is closed. The time after the ping allows for a server that is
+busy with one command for `LIMIT_S`. Checks are counted instead of seconds, since this process may be suspended."""
 _PING: Final = frame(FrameKind.REQUEST, write_identify(2**64 - 1))
-"""Every release answers it, and no other request has its number."""
+"""A request for the server's identification. Every release answers that, and no other request has this number."""
 _BACKLOG_BYTES: Final = 16 * 1024
 """Fewer unsent bytes do not count as a large frame in transit."""
 _REQUEST: Final = FrameKind.REQUEST
@@ -59,7 +61,8 @@ class OtherProtocol(Unavailable):
 
 
 class TcpLink(asyncio.Protocol):
-    """A connection that identifies itself by `claim` or `login`. `on_room` is called when writing is possible again.
+    """A connection that identifies itself by `claim` or `login`. `on_writable` is called when writing is possible
+    again.
 
     `welcomed` completes when the server accepts the connection, or raises `ConnectionRefused`, or `Unavailable` if the
     connection has ended. `lost` completes when the connection ends."""
@@ -69,17 +72,17 @@ class TcpLink(asyncio.Protocol):
         claim: Claim | None,
         login: Login | None,
         loop: asyncio.AbstractEventLoop,
-        on_room: Callable[[], None],
+        on_writable: Callable[[], None],
     ) -> None:
         self.welcomed: asyncio.Future[None] = loop.create_future()
         self.lost: asyncio.Future[None] = loop.create_future()
-        self.has_room = True
+        self.is_writable = True
         self._claim = claim
         self._login = login
         self._loop = loop
-        self._on_room = on_room
+        self._on_writable = on_writable
         self._reader = FrameReader(MAX_HELLO_BYTES)
-        self._parts = 0
+        self._progress_count = 0
         self._backlog_bytes = 0
         self._transport: asyncio.Transport | None = None
         self._pending: dict[int, tuple[asyncio.Future[Answer], list[pb.Answers]]] = {}
@@ -89,7 +92,7 @@ class TcpLink(asyncio.Protocol):
         self._timer: asyncio.TimerHandle | None = None
 
     def send(self, messages: Iterable[bytes]) -> None:
-        """Send messages in the format of `wire`."""
+        """Send messages in the format of `wire/messages.py`."""
         if self._transport is not None:
             parts: list[bytes] = []
             for message in messages:
@@ -105,7 +108,7 @@ class TcpLink(asyncio.Protocol):
         self._has_sent = True
 
     def forget(self, number: int) -> None:
-        """Stop waiting for the answer to a request. Call this for each one."""
+        """Stop waiting for the answer to a request. Call this for every request, also after its answer has arrived."""
         self._pending.pop(number, None)
 
     @property
@@ -113,15 +116,17 @@ class TcpLink(asyncio.Protocol):
         """Whether requests can be sent."""
         return self._transport is not None and not self._transport.is_closing()
 
-    def count_parts(self) -> int:
-        """How often a part of a large frame has arrived, or was seen to leave."""
+    def update_progress_count(self) -> int:
+        """A count that grows while a large frame is in transit, in either direction (see `ports.partial_reads_of`).
+
+        Progress in sending is detected here, by comparing the number of unsent bytes with that of the previous call."""
         if self._transport is not None and self.is_open:
-            in_system = unacknowledged_bytes(self._transport.get_extra_info("socket"))
+            kernel_bytes = unacknowledged_bytes(self._transport.get_extra_info("socket"))
             before = self._backlog_bytes
-            self._backlog_bytes = self._transport.get_write_buffer_size() + in_system
+            self._backlog_bytes = self._transport.get_write_buffer_size() + kernel_bytes
             if _BACKLOG_BYTES < self._backlog_bytes < before:
-                self._parts += 1
-        return self._parts
+                self._progress_count += 1
+        return self._progress_count
 
     def close(self) -> None:
         """Close the connection at once."""
@@ -155,7 +160,7 @@ class TcpLink(asyncio.Protocol):
         try:
             frames = self._reader.feed(data)
             if not frames:
-                self._parts += 1
+                self._progress_count += 1
             for kind, body in frames:
                 if kind == _ANSWER:
                     self._handle_answer(body)
@@ -165,11 +170,11 @@ class TcpLink(asyncio.Protocol):
             self._end(OtherProtocol(f"the server there is not a tf-raft server: {error}"))
 
     def pause_writing(self) -> None:
-        self.has_room = False
+        self.is_writable = False
 
     def resume_writing(self) -> None:
-        self.has_room = True
-        self._on_room()
+        self.is_writable = True
+        self._on_writable()
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._transport = None

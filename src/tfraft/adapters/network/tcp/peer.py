@@ -41,17 +41,18 @@ class TcpPeerConnection(TcpRequester):
         super().__init__(server_id, address, claim, credentials)
         self._outbox = Outbox()
         self._gone_watch = GoneWatch()
+        """Detects that the peer's process has ended."""
 
     def send(self, message: Message) -> None:
         """Send or queue `message`. It is dropped if the queue is full or the server is unreachable."""
         if self._closed:
             return
         link = self._link
-        if link is not None and link.has_room:
-            # The queue is empty: it is written as soon as there is room.
+        if link is not None and link.is_writable:
+            # This overtakes no queued message: `_on_writable` empties the outbox as soon as the link is writable.
             link.send((encode_once(message),))
         elif self._is_pausing:
-            self._outbox.lose()
+            self._outbox.count_unreachable()
         else:
             self._outbox.put(message)
             self.keep_connected()
@@ -59,7 +60,7 @@ class TcpPeerConnection(TcpRequester):
     @property
     def partial_reads(self) -> int:
         """See `ports.partial_reads_of`."""
-        return 0 if self._link is None else self._link.count_parts()
+        return 0 if self._link is None else self._link.update_progress_count()
 
     def samples(self) -> Iterable[Sample]:
         """The number of dropped messages."""
@@ -80,7 +81,7 @@ class TcpPeerConnection(TcpRequester):
         while True:
             if await self._connect():
                 backoff.reset()
-                if self._gone_watch.skips_pause():
+                if self._gone_watch.try_skip_pause():
                     continue
             elif not self.refusal and isinstance(self.failure, ConnectionError | Unavailable):
                 self._gone_watch.note_refused()
@@ -89,10 +90,10 @@ class TcpPeerConnection(TcpRequester):
     def _on_link_opened(self) -> None:
         self._gone_watch.note_opened()
 
-    def _on_room(self) -> None:
-        """Write queued messages as long as there is room."""
+    def _on_writable(self) -> None:
+        """Write queued messages as long as the link is writable."""
         link = self._link
-        while link is not None and link.has_room:
+        while link is not None and link.is_writable:
             messages = self._outbox.take(_WRITE_BYTES)
             if not messages:
                 return

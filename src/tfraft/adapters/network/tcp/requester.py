@@ -1,4 +1,7 @@
-"""TcpRequester: sends requests to a server over one TCP connection, which is opened whenever a request needs it."""
+"""TcpRequester: sends requests to a server over one TCP connection, which is opened whenever a request needs it.
+
+A *link* (`link.py`) is one such connection. A requester outlives its links, and has at most one at a time.
+"""
 
 import asyncio
 import ssl
@@ -24,17 +27,20 @@ from tfraft.errors import NotLetIn, Unavailable
 FIRST_PAUSE_S: Final = 0.1
 """Minimum pause between attempts to connect."""
 _REFUSED_PAUSE_S: Final = 5.0
-"""The pause after a refusal, which ends only when a setting is changed."""
-_CONNECT_S: Final = 2.0
+"""The pause after a refusal. It is long, because the server keeps refusing until a setting is changed."""
+_CONNECT_TIMEOUT_S: Final = 2.0
 """Timeout for one attempt to connect, including the WELCOME."""
-_LOGIN_S: Final = 10.0
+_LOGIN_TIMEOUT_S: Final = 10.0
 """The additional time for a WELCOME that needs the check of a password, which is slow by design."""
 _MAX_REQUEST_BYTES: Final = MAX_FRAME_BYTES - 1024
+
 _NOT_DELIVERED: Final = Answer(AnswerStatus.NOT_LEADER)
+"""`ports.PeerConnection` prescribes this status for a request that the server has certainly not received."""
 
 
 OpenRequest: TypeAlias = tuple[asyncio.Future[Answer], float, float, NodeRequest | None]
-"""The future answer, the times of sending and of the timeout, and the request; None for an identification."""
+"""The future answer, the times of sending and of the timeout, and the request itself, which is None if it only asks for
+the server's identification."""
 
 
 class TcpRequester:
@@ -87,8 +93,8 @@ class TcpRequester:
         return await self._ask(number, body, timeout_s, request)
 
     async def identify(self, timeout_s: float, known: Identification | None = None) -> Identification | None:
-        """The server's identification; None if its version does not support it. With `known`, newer servers
-        answer only when they have news (see `announcements.py`).
+        """The server's identification; None if its version does not support it. If `known` is given, newer servers
+        answer only once the leader or the members differ from it (see `announcements.py`).
 
         Raises `Unavailable` if the server does not answer, and `NotLetIn` if it refuses us."""
         number = next(self._numbers)
@@ -123,7 +129,8 @@ class TcpRequester:
                 self._link.forget(number)
 
     def _set_timer(self, at: float) -> None:
-        """All requests share one timer: one for each would add a tenth to the cost of a call."""
+        """Schedule `_end_overdue`. All requests share this timer: a timer per request would add a tenth to the cost of
+        a call."""
         if self._timer is not None:
             self._timer.cancel()
         self._timer = None if at == inf else self._loop.call_at(at, self._end_overdue)
@@ -162,7 +169,10 @@ class TcpRequester:
             await asyncio.wait([self._connect_task])
 
     async def _run(self) -> None:
-        """Use one link. An idle client does not open another: a full server would have to close a third one for it."""
+        """Open one link, and return when it ends.
+
+        An idle client does not reconnect: a server at its connection limit would have to evict another client for
+        it."""
         if not await self._connect():
             await self._pause(FIRST_PAUSE_S)
         self._is_pausing = False
@@ -173,16 +183,16 @@ class TcpRequester:
     async def _connect(self) -> bool:
         """Open a link and wait until it ends; False if it was never accepted."""
         credentials = self._credentials
-        link = TcpLink(self._claim(), credentials.login, self._loop, self._on_room)
+        link = TcpLink(self._claim(), credentials.login, self._loop, self._on_writable)
         self.was_reached = False
         try:
-            async with asyncio.timeout(_CONNECT_S) as attempt:
+            async with asyncio.timeout(_CONNECT_TIMEOUT_S) as attempt:
                 host, port = _host_and_port(self.address)
                 tls = credentials.tls_arguments(self.address, self.server_id)
-                sock = await connect_socket(host, port, _CONNECT_S)
+                sock = await connect_socket(host, port, _CONNECT_TIMEOUT_S)
                 self.was_reached = True
                 if credentials.login is not None:
-                    attempt.reschedule(self._loop.time() + _CONNECT_S + _LOGIN_S)
+                    attempt.reschedule(self._loop.time() + _CONNECT_TIMEOUT_S + _LOGIN_TIMEOUT_S)
                 with handed_to_loop(sock):
                     await self._loop.create_connection(lambda: link, sock=sock, **tls)
                 await link.welcomed
@@ -193,7 +203,7 @@ class TcpRequester:
             self._on_link_opened()
             if link.is_open:
                 self._send_unsent(link)
-            self._on_room()
+            self._on_writable()
             await link.lost
         except ConnectionRefused as refused:
             self._on_refused(str(refused))
@@ -226,7 +236,7 @@ class TcpRequester:
     def _on_link_opened(self) -> None:
         """Called when the server has accepted a link."""
 
-    def _on_room(self) -> None:
+    def _on_writable(self) -> None:
         """Called when the link can be written to."""
 
     def _on_link_ended(self) -> None:

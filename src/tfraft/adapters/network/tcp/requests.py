@@ -3,8 +3,8 @@
     REQUEST   number (8 bytes) · kind (1 byte, see REQUEST_KINDS) · the message of the request
     ANSWER    number of the request (8 bytes) · 1 with the last part, else 0 (1 byte) · an Answers message
 
-A REQUEST of kind 11 asks the server to identify itself; the response in its answer is an Identification message. It
-may contain the one that the client has (see `announcements.py`); older servers ignore that.
+A REQUEST of kind 11 asks the server to identify itself; the response in its answer is an Identification message. The
+request may contain the client's last Identification (see `announcements.py`); older servers ignore that.
 
 The client chooses the number, which links answers to requests. The parts of one answer arrive in order, but parts of
 other answers can be between them.
@@ -36,9 +36,10 @@ REQUEST_KINDS: Final[dict[int, type[RequestMessage]]] = {
     9: pb.TransferLeadership,
     10: pb.PubSub,
 }
+"""The protobuf message for each value of the kind byte."""
 KIND_OF_REQUEST: Final = {message: kind for kind, message in REQUEST_KINDS.items()}
-_QUERY: Final = KIND_OF_REQUEST[pb.ClientQuery]
-_IDENTIFY: Final = 11
+_QUERY_KIND: Final = KIND_OF_REQUEST[pb.ClientQuery]
+_IDENTIFY_KIND: Final = 11
 
 
 def write_request(number: int, request: NodeRequest) -> bytes:
@@ -47,7 +48,7 @@ def write_request(number: int, request: NodeRequest) -> bytes:
         has_options = request.consistency or request.max_staleness_s or request.witness or request.timeout_s
         if not has_options:
             # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
-            return _NUMBER_AND_KIND.pack(number, _QUERY) + _first_field(request.query)
+            return _NUMBER_AND_KIND.pack(number, _QUERY_KIND) + _first_field(request.query)
     message = protobuf_requests.write_request(request)
     return _NUMBER_AND_KIND.pack(number, KIND_OF_REQUEST[type(message)]) + message.SerializeToString()
 
@@ -61,13 +62,13 @@ def _first_field(data: bytes) -> bytes:
 
 def read_number(body: bytes) -> int:
     """The number of a REQUEST or an ANSWER. Raises `MalformedMessage`."""
-    number, _ = _numbers_of(body)
+    number, _ = _unpack_header(body)
     return number
 
 
 def read_request(body: bytes) -> NodeRequest:
     """The request in a REQUEST. Raises `UnfitRequest` if it must be refused, and `MalformedMessage`."""
-    _, kind = _numbers_of(body)
+    _, kind = _unpack_header(body)
     if kind not in REQUEST_KINDS:
         raise UnfitRequest(f"unknown request kind {kind}")
     message = REQUEST_KINDS[kind]()
@@ -76,20 +77,20 @@ def read_request(body: bytes) -> NodeRequest:
 
 
 def write_identify(number: int, known: Identification | None = None) -> bytes:
-    """The body of a REQUEST for an identification, from a client that has `known`."""
-    return _NUMBER_AND_KIND.pack(number, _IDENTIFY) + (b"" if known is None else answer_with(known).response)
+    """The body of a REQUEST for an identification, from a client whose last identification is `known`."""
+    return _NUMBER_AND_KIND.pack(number, _IDENTIFY_KIND) + (b"" if known is None else answer_with(known).response)
 
 
 def read_identify(body: bytes) -> Identification | None:
-    """The identification that the sender of such a REQUEST has, if any."""
+    """The inverse of `write_identify`: the client's last identification, if it has sent one."""
     known = body[_NUMBER_AND_KIND.size :]
     return identification_in(Answer(AnswerStatus.OK, known)) if known else None
 
 
 def is_identify(body: bytes) -> bool:
     """Whether this REQUEST asks for an identification. Raises `MalformedMessage`."""
-    _, kind = _numbers_of(body)
-    return kind == _IDENTIFY
+    _, kind = _unpack_header(body)
+    return kind == _IDENTIFY_KIND
 
 
 def answer_with(identification: Identification) -> Answer:
@@ -118,13 +119,13 @@ def write_answer(number: int, answer: Answer) -> list[bytes]:
 
 def read_part(body: bytes) -> tuple[pb.Answers, bool]:
     """The part in an ANSWER, and whether it is the last one. Raises `MalformedMessage`."""
-    _, is_last = _numbers_of(body)
+    _, is_last = _unpack_header(body)
     part = pb.Answers()
     _parse(part, body)
     return part, bool(is_last)
 
 
-def _numbers_of(body: bytes) -> tuple[int, int]:
+def _unpack_header(body: bytes) -> tuple[int, int]:
     if len(body) < _NUMBER_AND_KIND.size:
         raise MalformedMessage(f"a request or reply must have at least {_NUMBER_AND_KIND.size} bytes, not {len(body)}")
     number, kind = _NUMBER_AND_KIND.unpack_from(body)

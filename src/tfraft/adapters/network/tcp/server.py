@@ -1,13 +1,15 @@
 """The network over TCP, the default between nodes in different processes.
 
     server = TcpServer("0.0.0.0", 7001, advertise="host:7001", cluster_id="5a0c…", server_id="n1")
+    # `state` is a StateManager. `leader=True` marks the first server of a new cluster.
     node = await RaftNode.create("n1", server, state, connector("5a0c…", "n1"), leader=True)
 
 An address is `host:port`. Each node opens one connection to every peer, for its messages and requests. The connection
-carries frames (`frames.py`), whose contents are defined by `wire` and raft.proto. The same port accepts gRPC: the first
-bytes of a connection show which protocol it uses (`sessions.py`), and gRPC connections are relayed to a gRPC server in
-the same process (`embedded_grpc.py`). So nodes of both kinds can form one cluster, and operators can use gRPC with
-either.
+carries frames (`frames.py`), whose contents are defined in the package `network/wire/` and in raft.proto.
+
+The same port accepts gRPC. The first bytes of a connection show which protocol it uses (`sessions.py`), and gRPC
+connections are relayed to a gRPC server in the same process (`embedded_grpc.py`). So nodes that use TCP and nodes that
+use gRPC can form one cluster, and operators can reach every node over gRPC.
 """
 
 import asyncio
@@ -33,6 +35,7 @@ from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
 from tfraft.core.configuration import ServerId
 from tfraft.ports import Handler, PeerConnection
 
+# The limits of the outbox are exported for the contract tests of each network (tests/contracts/networks.py).
 __all__ = [
     "MAX_WAITING_BYTES",
     "MAX_WAITING_MESSAGES",
@@ -52,14 +55,14 @@ _GRACE_S: Final = 0.5
 
 
 def connect(server_id: ServerId, address: str, credentials: Credentials = NO_CREDENTIALS) -> PeerConnection:
-    """A connection to the server at `address`, for a client: the PeerFactory of this network."""
+    """Create a client's connection to the server at `address`."""
     return TcpPeerConnection(server_id, address, credentials=credentials)
 
 
 def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_CREDENTIALS) -> TcpConnector:
-    """The PeerFactory of the node `own_id` of this cluster; `cluster_id` may be empty until it is known.
+    """A function that creates the connections of the node `own_id` to its peers (a `ports.PeerFactory`).
 
-    Raises `SettingError` for invalid names."""
+    `cluster_id` may be empty until it is known. Raises `SettingError` for invalid names."""
     return Connector(partial(TcpPeerConnection, credentials=credentials), cluster_id, own_id)
 
 
@@ -69,9 +72,9 @@ class TcpServer(BaseServer):
     Port 0 selects a free port. Other nodes connect to `advertise`, if given. Calls from another cluster than
     `cluster_id`, or for another server than `server_id`, are refused; empty values are not compared.
 
-    It has at most `max_connections`. Clients beyond three quarters of that number are served, but may be disconnected
-    to make room for a new connection. So peers and operators can always connect. Large requests of clients wait for
-    the `budget`."""
+    It accepts up to `max_connections` connections. Once three quarters of them are in use, further clients are served,
+    but may be disconnected when a new connection arrives. So peers and operators can always connect. `budget` limits
+    the memory for large requests of clients."""
 
     def __init__(
         self,
@@ -87,15 +90,17 @@ class TcpServer(BaseServer):
         budget: RequestBudget | None = None,
     ) -> None:
         super().__init__(host, port, advertise, cluster_id, server_id)
-        self.predecessor: TcpServer | None = None
-        """A server that holds the port until this one starts."""
+        self.startup_placeholder: TcpServer | None = None
+        """Holds the port while the node loads its data (see `starting.py`). Set by `server/node_host.py`."""
         self._admin = admin
         self._max_connections = max_connections
-        self._displaceable = HandshakeLimit(max(1, max_connections // 2))
-        """The connections that are not identified yet, and the clients beyond their share."""
+        self._evictable = HandshakeLimit(max(1, max_connections // 2))
+        """The connections that may be closed for a new one: those that are not identified yet, and clients that got no
+        permanent slot. They may take up half of `max_connections`."""
         self._guard = guard
         self._budget = budget or RequestBudget()
         self._announcements = Announcements(self._identity.identification)
+        """Notifies waiting clients of a new leader or new members."""
         self._running: tuple[Listener, EmbeddedGrpcServer] | None = None
         self._is_open = False
         self._connections: set[ProtocolDetector] = set()
@@ -109,8 +114,8 @@ class TcpServer(BaseServer):
             handler=handler,
             identity=self._identity,
             guard=self._guard,
-            handshake_limit=self._displaceable,
-            has_place_for_client=self._has_place_for_client,
+            handshake_limit=self._evictable,
+            has_slot_for_client=self._has_slot_for_client,
             announcements=self._announcements,
             budget=self._budget,
             reply_budget=ReplyBudget(),
@@ -120,8 +125,8 @@ class TcpServer(BaseServer):
         await grpc.start(self._admin, 2 * self._max_connections)
         self._is_open = True
         try:
-            if self.predecessor is not None:
-                await self.predecessor.stop()
+            if self.startup_placeholder is not None:
+                await self.startup_placeholder.stop()
             listener, self._port = await listen(
                 lambda: self._accept(context, grpc), self._host, self._port, self._guard
             )
@@ -138,7 +143,8 @@ class TcpServer(BaseServer):
         self._running = None
         self._is_open = False
         listener.close()
-        self._announcements.check()  # A removed server sends its clients the remaining members.
+        # If this server was removed from the cluster, its clients need the list of the remaining members.
+        self._announcements.send_pending()
         for connection in self._connections:
             connection.close()
         await grpc.stop()
@@ -152,10 +158,10 @@ class TcpServer(BaseServer):
         await listener.wait_closed()
 
     def _accept(self, context: ServerContext, grpc: EmbeddedGrpcServer) -> asyncio.Protocol:
-        # asyncio also calls this for connections found just before the listener was closed, but never reports their
-        # end.
+        # asyncio also calls this for connections that arrived just before the listener was closed, but never reports
+        # their end. `stop` would wait for them forever, so they are rejected once `_is_open` is false.
         is_full = len(self._connections) >= self._max_connections
-        if not self._is_open or (is_full and not self._displaceable.make_room()):
+        if not self._is_open or (is_full and not self._evictable.evict_one()):
             return _RejectedConnection()
         connection = self._new_connection(context, grpc)
         self._connections.add(connection)
@@ -164,8 +170,11 @@ class TcpServer(BaseServer):
     def _new_connection(self, context: ServerContext, grpc: EmbeddedGrpcServer) -> ProtocolDetector:
         return ProtocolDetector(context, grpc.relay, self._on_closed)
 
-    def _has_place_for_client(self) -> bool:
-        return len(self._connections) - self._displaceable.count < self._max_connections * 3 // 4
+    def _has_slot_for_client(self) -> bool:
+        """Whether another client may get a permanent slot, which protects it from eviction."""
+        permanent_count = len(self._connections) - self._evictable.count
+        max_permanent_count = self._max_connections * 3 // 4
+        return permanent_count < max_permanent_count
 
     def _on_closed(self, connection: ProtocolDetector) -> None:
         self._connections.discard(connection)

@@ -5,8 +5,12 @@ checks the HELLO and LOGIN, then passes messages and requests to the node. gRPC 
 `EmbeddedGrpcServer`; clients of other protocols get an error message. Until a client is authenticated,
 `HandshakeTimeout` limits its time.
 
-Large requests of clients are read only as far as the server has memory for them (see `adapters/network/request_budget.py` and
-`patience`). Peers never wait: their messages share the connection, and they count the requests that they forward.
+Large requests of clients are read only as far as the server has memory for them (see `request_budget.py` and
+`connection_budget.py`). The connections of peers never wait for memory: they also carry Raft messages, and a peer
+counts the requests that it forwards in its own budget.
+
+A *claim* is what a node says about itself when it connects (`wire/identity.py`). An *open* request has arrived, but has
+no answer yet.
 """
 
 import asyncio
@@ -28,6 +32,7 @@ from tfraft.adapters.network.reply_budget import LARGE_REPLY_BYTES, PostponedRea
 from tfraft.adapters.network.request_budget import SMALL_BYTES, RequestBudget
 from tfraft.adapters.network.sockets import enable_keepalive
 from tfraft.adapters.network.tcp.announcements import Announcements
+from tfraft.adapters.network.tcp.connection_budget import NEVER_DISCARD_BYTES, RESEND, ConnectionBudget
 from tfraft.adapters.network.tcp.frames import (
     GREETING,
     MAX_FRAME_BYTES,
@@ -39,7 +44,6 @@ from tfraft.adapters.network.tcp.frames import (
     read_hello,
     read_login,
 )
-from tfraft.adapters.network.tcp.patience import NO_ROOM, TINY_BYTES, Patience
 from tfraft.adapters.network.tcp.requests import is_identify, read_identify, read_number, read_request, write_answer
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.adapters.network.wire.entries import MalformedMessage
@@ -64,9 +68,10 @@ MAX_OPEN_REQUESTS: Final = 1_000
 """Maximum number of open requests per connection; further ones are not read until some are answered."""
 MAX_WAITING_REQUESTS: Final = 100_000
 """Number of requests per connection that may wait for an event, such as a free lock, without counting as open.
-As many may wait with a timeout."""
+The same limit applies, separately, to requests that state a timeout."""
 
 SLOW_FRAME_S: Final = 0.1
+"""Interval at which the node is notified that a large frame of a peer is still arriving."""
 
 GRPC_GREETING: Final = b"PRI * HTTP/2.0\r\n"[: len(GREETING)]
 """The first bytes of an HTTP/2 connection, and so of gRPC (RFC 9113 §3.4)."""
@@ -81,7 +86,7 @@ class ServerContext:
     identity: Identity
     guard: Guard
     handshake_limit: HandshakeLimit
-    has_place_for_client: Callable[[], bool]
+    has_slot_for_client: Callable[[], bool]
     announcements: Announcements
     budget: RequestBudget
     reply_budget: ReplyBudget
@@ -126,7 +131,7 @@ class ProtocolDetector(asyncio.Protocol):
     def on_authenticated(self, claim: Claim | None) -> None:
         """Stop the timeout. A peer gets a permanent connection slot; a client gets one only if one is free."""
         is_peer = claim is not None and bool(claim.caller)
-        if is_peer or self._context.has_place_for_client():
+        if is_peer or self._context.has_slot_for_client():
             self.handshake_timeout.end()
         else:
             self.handshake_timeout.stop_timer()
@@ -176,7 +181,7 @@ class PeerSession(asyncio.Protocol):
         self._context = context
         self._detector = detector
         self._transport = detector.transport
-        self._checked = context.identity.cluster_id, context.identity.versions
+        self._checked_identity = context.identity.cluster_id, context.identity.versions
         """The cluster id and the versions at the time when the claim was last checked."""
         self._on_lost = on_lost
         self._reader = FrameReader(MAX_HELLO_BYTES)
@@ -186,20 +191,22 @@ class PeerSession(asyncio.Protocol):
         self._admission: AccessGrant | None = None
         self._access_watch: AccessWatch | None = None
         self._is_node = False
+        """Whether the other side may send Raft messages. Without access control, every client may."""
         self._is_refused = False
         self._open_requests = 0
-        self._timed: set[int] = set()
-        """The numbers of the open requests that have a timeout. They do not count against `MAX_OPEN_REQUESTS`, because
-        the time that further ones spent unread in the socket could not be measured."""
+        self._requests_with_timeout: set[int] = set()
+        """The numbers of the open requests that have a timeout. They do not count against `MAX_OPEN_REQUESTS`.
+        Otherwise further requests would wait unread in the socket, and the server could not measure how much of their
+        timeout has passed."""
         self._open_bytes = 0
         """The size of the open requests."""
-        self._patience = Patience(context.budget, self._check_budget, self._on_stalled)
+        self._budget = ConnectionBudget(context.budget, self._check_budget, self._on_stalled)
         self._waiting_requests = 0
         self._postponed: list[tuple[int, int, NodeRequest]] = []
         """Open reads that wait until the client has read earlier answers, with their numbers and sizes."""
         self._is_buffer_full = False
         self._is_paused = False
-        self._report_at: float | None = None
+        self._next_slow_report_at: float | None = None
 
     # --- Callbacks of asyncio ---
 
@@ -209,11 +216,11 @@ class PeerSession(asyncio.Protocol):
             return
         try:
             if frames := self._reader.feed(data):
-                self._report_at = None
+                self._next_slow_report_at = None
             elif self._is_node:
                 self._report_slow_frame()
             for kind, body in frames:
-                if self._checked != (identity.cluster_id, identity.versions) and self._admission is not None:
+                if self._checked_identity != (identity.cluster_id, identity.versions) and self._admission is not None:
                     self._recheck_claim()
                 # Only a refusal ends the loop. If the client has disconnected, its requests are still handled: the last
                 # one may release what an earlier one acquires, such as a lock.
@@ -222,7 +229,7 @@ class PeerSession(asyncio.Protocol):
                 self._handle_frame(kind, body)
         except MalformedMessage as error:
             self._refuse(str(error))
-        if (share := self._patience.share) is not None:
+        if (share := self._budget.share) is not None:
             share.count_received(len(data))
         if share is not None or self._open_bytes + self._reader.request_bytes > SMALL_BYTES:
             self._check_budget()
@@ -236,7 +243,7 @@ class PeerSession(asyncio.Protocol):
         postponed = self._postponed
         self._postponed = []
         for number, size, request in postponed:
-            asyncio.get_running_loop().call_soon(self._read, number, size, request)
+            asyncio.get_running_loop().call_soon(self._execute_read, number, size, request)
         self._pause_or_resume()
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -246,7 +253,7 @@ class PeerSession(asyncio.Protocol):
             self._access_watch.stop()
         self._detector.handshake_timeout.end()
         self._context.announcements.forget(self)
-        self._patience.release()
+        self._budget.release()
         self._context.reply_budget.forget(self)
         self._on_lost()
 
@@ -262,14 +269,15 @@ class PeerSession(asyncio.Protocol):
     # --- Frames ---
 
     def _report_slow_frame(self) -> None:
-        """Notify the node periodically that a frame of a peer is still arriving. Heartbeats wait behind it."""
+        """Notify the node periodically that a frame of a peer is still arriving. The peer's heartbeats are queued
+        behind that frame."""
         now = monotonic()
-        if self._report_at is not None:
-            if now < self._report_at:
+        if self._next_slow_report_at is not None:
+            if now < self._next_slow_report_at:
                 return
             if self._claim is not None and self._claim.caller:
                 self._context.handler.receive(still_arriving(self._claim.caller))
-        self._report_at = now + SLOW_FRAME_S
+        self._next_slow_report_at = now + SLOW_FRAME_S
 
     def _handle_frame(self, kind: int, body: bytes) -> None:
         if kind == FrameKind.MESSAGE and self._is_node:  # The most frequent case.
@@ -316,8 +324,8 @@ class PeerSession(asyncio.Protocol):
         self._transport.write(frame(FrameKind.WELCOME))
 
     def _recheck_claim(self) -> None:
-        """Check the claim again, because this node has learned its cluster id or a new cluster version."""
-        self._checked = self._context.identity.cluster_id, self._context.identity.versions
+        """Check the claim again after this node's cluster id or cluster version has changed."""
+        self._checked_identity = self._context.identity.cluster_id, self._context.identity.versions
         if objection := self._context.identity.objection(self._claim):
             self._refuse(objection)
 
@@ -326,11 +334,11 @@ class PeerSession(asyncio.Protocol):
         if is_identify(body):
             self._context.announcements.ask(self, read_identify(body), partial(self._send, number))
             return
-        if len(body) > TINY_BYTES:
-            if self._patience.must_discard:
-                self._patience.note_discarded(len(body), partial(self._send, number, NO_ROOM))
+        if len(body) > NEVER_DISCARD_BYTES:
+            if self._budget.must_discard:
+                self._budget.note_discarded(len(body), partial(self._send, number, RESEND))
                 return
-            self._patience.end_reservation()
+            self._budget.end_reservation()
         try:
             request = read_request(body)
         except UnfitRequest as error:
@@ -346,27 +354,27 @@ class PeerSession(asyncio.Protocol):
             self._context.handler.request(request, WaitingAnswer(on_answer, self._transport.is_closing))
         else:
             self._open_requests += 1
-            if states_timeout(request) and len(self._timed) < MAX_WAITING_REQUESTS:
-                self._timed.add(number)
+            if states_timeout(request) and len(self._requests_with_timeout) < MAX_WAITING_REQUESTS:
+                self._requests_with_timeout.add(number)
             self._open_bytes += len(body)
-            if self._has_too_many():
+            if self._has_too_many_requests():
                 self._pause_or_resume()
             if only_reads(request):
-                self._read(number, len(body), request)
+                self._execute_read(number, len(body), request)
             else:
                 self._context.handler.request(request, partial(self._answer, number, len(body)))
 
-    def _read(self, number: int, size: int, request: NodeRequest) -> None:
+    def _execute_read(self, number: int, size: int, request: NodeRequest) -> None:
         on_answer = partial(self._answer_read, number, size, request)
-        self._context.handler.request(request, Postponable(on_answer, self._is_full))
+        self._context.handler.request(request, Postponable(on_answer, self._must_postpone_reads))
 
-    def _is_full(self) -> bool:
+    def _must_postpone_reads(self) -> bool:
         """Whether reads must be postponed. If so, `resume_writing` or `connection_lost` will be called."""
         transport = self._transport
         return transport.is_closing() or (self._is_buffer_full and transport.get_write_buffer_size() > MAX_UNSENT_BYTES)
 
     def _answer_read(self, number: int, size: int, request: NodeRequest, answer: Answer) -> None:
-        if answer is POSTPONED and self._is_full():
+        if answer is POSTPONED and self._must_postpone_reads():
             self._postponed.append((number, size, request))
             return
         budget = self._context.reply_budget
@@ -390,7 +398,7 @@ class PeerSession(asyncio.Protocol):
     def _answer(self, number: int, size: int, answer: Answer) -> None:
         self._open_bytes -= size
         self._open_requests -= 1
-        self._timed.discard(number)
+        self._requests_with_timeout.discard(number)
         self._send(number, answer)
 
     def _send(self, number: int, answer: Answer) -> None:
@@ -399,44 +407,46 @@ class PeerSession(asyncio.Protocol):
             return
         for body in write_answer(number, answer):
             transport.writelines((header(FrameKind.ANSWER, len(body)), body))
-        if self._is_paused or self._patience.share is not None:
+        if self._is_paused or self._budget.share is not None:
             self._pause_or_resume()
 
-    def _has_too_many(self) -> bool:
-        return self._open_requests - len(self._timed) >= MAX_OPEN_REQUESTS
+    def _has_too_many_requests(self) -> bool:
+        return self._open_requests - len(self._requests_with_timeout) >= MAX_OPEN_REQUESTS
 
     def _pause_or_resume(self) -> None:
         """Pause reading while the write buffer is full, too many requests are open, or there is no memory for more."""
         if self._transport.is_closing():
-            self._patience.release()
+            self._budget.release()
             return
-        is_busy = self._waits_for_budget() or self._is_buffer_full or self._has_too_many()
+        is_busy = self._update_budget() or self._is_buffer_full or self._has_too_many_requests()
         if is_busy and not self._is_paused:
             self._transport.pause_reading()
         elif self._is_paused and not is_busy:
             self._transport.resume_reading()
         self._is_paused = is_busy
 
-    def _waits_for_budget(self) -> bool:
+    def _update_budget(self) -> bool:
         """Report the memory for the client's requests to the budget. Returns whether reading has to pause."""
         if self._is_peer:
             return False
         is_executing = self._open_bytes > 0 and not self._is_buffer_full
-        return self._patience.must_pause(self._open_bytes, self._reader.request_bytes, is_executing=is_executing)
+        return self._budget.update_and_check_pause(
+            self._open_bytes, self._reader.request_bytes, is_executing=is_executing
+        )
 
     def _check_budget(self) -> None:
         """Pause or resume reading, and discard the incomplete request if it may neither continue nor wait."""
         self._pause_or_resume()
-        if self._patience.must_discard and self._reader.request_bytes > TINY_BYTES:
+        if self._budget.must_discard and self._reader.request_bytes > NEVER_DISCARD_BYTES:
             beginning, size = self._reader.discard()
-            self._patience.note_discarded(size, partial(self._send, read_number(beginning), NO_ROOM))
+            self._budget.note_discarded(size, partial(self._send, read_number(beginning), RESEND))
             self._pause_or_resume()
 
     def _on_stalled(self) -> None:
-        """Give up the incomplete request, or the connection if the client does not read its answers."""
-        if self._reader.request_bytes > TINY_BYTES and not self._is_buffer_full:
+        """Free the memory of a stalled client: discard its incomplete request if that is enough, or else disconnect."""
+        if self._reader.request_bytes > NEVER_DISCARD_BYTES and not self._is_buffer_full:
             beginning, _ = self._reader.discard()
-            self._send(read_number(beginning), NO_ROOM)
+            self._send(read_number(beginning), RESEND)
         else:
             self._transport.abort()
 

@@ -1,9 +1,9 @@
 """Holds the port of a node that takes long to load its data, so that operators can see why it does not work yet.
 
-Only a status request is answered with "starting". To all other callers, of any release, the server must look like
-a server that is down. So the connections of peers and of running clients are closed, and they turn to other servers at
-once. A client that connects for the first time gets no answer: it would take a closed connection for a lack of TLS.
-Requests over gRPC get NOT_LEADER, and messages are dropped.
+Only a status request is answered with "starting". To all other callers, of any release, the server must look like a
+server that is down. So the connections of peers and of running clients are closed, and they turn to other servers at
+once. A client that connects for the first time gets no answer instead: if its connection were closed, that client would
+conclude that the server requires TLS. Requests over gRPC get NOT_LEADER, and messages are dropped.
 """
 
 import asyncio
@@ -21,11 +21,14 @@ from tfraft.errors import SettingError
 from tfraft.ports import OnAnswer, OnReply
 
 DELAY_S: Final = 0.2
-"""A start that takes less is not announced."""
+"""If the node starts within this time, the StartingServer never listens."""
 
 
 class StartingServer(TcpServer):
-    """Listens from shortly after `announce` until `stop`. Its `admin` must not have a node."""
+    """Listens from shortly after `announce` until `stop`. No node may be attached to its `admin`, so that status
+    requests are answered with "starting".
+
+    The node's own TcpServer stops this one just before it takes the port."""
 
     _timer: asyncio.TimerHandle | None = None
     _opening: asyncio.Task[None] | None = None
@@ -64,7 +67,7 @@ class _NoNode:
 
 
 class _OnlyGrpc(ProtocolDetector):
-    """A new connection that is never accepted if it uses frames."""
+    """A new connection that is served if it uses gRPC, and never answered if it uses our own protocol."""
 
     def data_received(self, data: bytes) -> None:
         received = self._received + data
@@ -77,7 +80,9 @@ class _OnlyGrpc(ProtocolDetector):
 
 
 class _Unanswered(asyncio.Protocol):
-    """Closes the connection if it names a cluster. Otherwise it stays open until the handshake timeout."""
+    """Closes the connection if its HELLO has a claim, as those of peers and running clients do.
+
+    Any other connection stays open until the handshake timeout."""
 
     def __init__(self, detector: ProtocolDetector) -> None:
         self._detector = detector

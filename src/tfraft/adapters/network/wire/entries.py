@@ -1,5 +1,7 @@
 """The format of log entries and configurations, on the network and on disk. No I/O here.
 
+In the layout below, a dot separates consecutive fields.
+
     entries   count (4 bytes) · terms (8 each) · kinds (1 each) · lengths (4 each) · data, concatenated
 
 All numbers are little-endian. Entries are stored in columns, as in memory: each column is copied as a whole, so the
@@ -16,8 +18,8 @@ from tfraft.core.entry import NO_ENTRIES, Entries, EntryKind
 from tfraft.errors import TfRaftError
 
 _COUNT = Struct("<I")
-_ROW_BYTES: Final = 8 + 1 + 4
-_ONE = Struct("<IQBI")
+_COLUMN_BYTES_PER_ENTRY: Final = 8 + 1 + 4  # Term, kind and length.
+_SINGLE_HEADER = Struct("<IQBI")
 """The header of a single entry: packing columns with one row takes more than twice as long. A client that waits for
 each answer causes only single entries, and each is packed for the disk as well."""
 _COMMAND: Final = int(EntryKind.COMMAND)
@@ -40,10 +42,10 @@ def pack_entries(entries: Entries) -> bytes:
 
 
 def columns(entries: Entries) -> list[bytes]:
-    """The parts that `pack_entries` joins, for callers that join more."""
+    """The parts that `pack_entries` joins, for callers that join them with further bytes in one copy."""
     data = entries.data
     if len(data) == 1:
-        return [_ONE.pack(1, entries.terms[0], entries.kinds[0], len(data[0])), data[0]]
+        return [_SINGLE_HEADER.pack(1, entries.terms[0], entries.kinds[0], len(data[0])), data[0]]
     lengths = array("I", map(len, data))
     return [
         _COUNT.pack(len(data)),
@@ -67,12 +69,14 @@ def unpack_entries(data: bytes, start: int = 0) -> Entries:
     (count,) = _COUNT.unpack_from(data, start)
     if count == 0 and available == 0:
         return NO_ENTRIES
-    if available < count * _ROW_BYTES:
-        raise MalformedMessage(f"{count} entries need {count * _ROW_BYTES} bytes and their data, found {available}")
+    if available < count * _COLUMN_BYTES_PER_ENTRY:
+        raise MalformedMessage(
+            f"{count} entries need {count * _COLUMN_BYTES_PER_ENTRY} bytes and their data, found {available}"
+        )
     if count == 1:
-        _, term, kind, length = _ONE.unpack_from(data, start)
-        if kind == _COMMAND and length == available - _ROW_BYTES:
-            return Entries(array("Q", (term,)), _ONE_COMMAND, [data[start + _ONE.size :]])
+        _, term, kind, length = _SINGLE_HEADER.unpack_from(data, start)
+        if kind == _COMMAND and length == available - _COLUMN_BYTES_PER_ENTRY:
+            return Entries(array("Q", (term,)), _ONE_COMMAND, [data[start + _SINGLE_HEADER.size :]])
     terms_at = start + _COUNT.size
     kinds_at = terms_at + 8 * count
     lengths_at = kinds_at + count

@@ -1,13 +1,15 @@
 """Identification of nodes: what a node sends with every call, and the checks of the receiver. No I/O here.
 
-Over gRPC, the claim is sent as metadata. That of a client, if it sends one, has no caller.
+A *claim* is what a caller says about itself: its cluster, its id and its versions. Over gRPC, the claim is sent as
+metadata. A client sends no claim, or a claim with an empty `caller`. An *identification* is what a server says about
+itself when asked.
 
 Two nodes refuse each other if one has a cluster version in its log that the other does not support (see
 `node/service/cluster_version.py`). Releases without cluster versions compare only the version of the protocol, so a
 caller with a cluster version in its log sends `WITH_CLUSTER_VERSION` as its protocol version, which they refuse.
 
-A cluster that is restored or recovered keeps the second half of the id of its origin. So each of its servers, also one
-that joins later, shows where the data came from.
+A cluster that is restored or recovered gets a new id, whose second half is copied from the id of the original cluster.
+So the cluster id shows where the data came from.
 """
 
 import re
@@ -30,7 +32,8 @@ _CALLED_KEY: Final = "tfraft-called-bin"
 _LOGGED_KEY: Final = "tfraft-cluster-version"
 _NEWEST_KEY: Final = "tfraft-newest-version"
 RIVAL_KEY: Final = "tfraft-rival-bin"
-"""With `identify`: the address of a caller whose own cluster has the id and the address of the called server."""
+"""Sent with `identify` by a *rival*: a node of another cluster whose configuration lists the called server, with its id
+and address. The value is the rival's own address."""
 _INHERITED: Final = slice(-16, None)
 """The part that related cluster ids share. Messages may show only the start of an id."""
 
@@ -69,6 +72,7 @@ class Versions:
 
 
 _NOT_SENT: Final = Versions(0, LAST_UNLOGGED_VERSION)
+"""The versions that are assumed for a caller of an older release, which sends none."""
 
 
 @inspected
@@ -159,7 +163,7 @@ class Identity:
         self.on_rival: Callable[[str], None] = lambda address: None
 
     def objection(self, claim: Claim | None) -> str:
-        """Why a call with this claim is refused; empty if it is accepted, as are clients, which have no claim."""
+        """Why a call with this claim is refused; empty if it is accepted. A call without a claim is always accepted."""
         if claim is None:
             return ""
         if objection := claim.objection(self.cluster_id, self.server_id):

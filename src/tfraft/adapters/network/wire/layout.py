@@ -1,6 +1,8 @@
 """Derives the binary layout of a message from its record, so that no field can be forgotten. No I/O here.
 
-The fields of nested records are included in place, with a path such as `snapshot.base.index`.
+The fields of nested records are included in place, with a path such as `snapshot.base.index`. A *number* is a field of
+fixed size. A *text* is a field of variable size: a string, bytes or a configuration. `messages.py` shows the resulting
+format.
 """
 
 from collections.abc import Callable, Iterator
@@ -31,21 +33,21 @@ class MessageLayout:
         length_formats = "I" * len(texts)
         self._header = Struct(f"<B{number_formats}{length_formats}")
         # `attrgetter` returns a tuple only for two or more paths; every message has at least two numbers or texts.
-        self._get = attrgetter(*numbers, *texts)
+        self._get_values = attrgetter(*numbers, *texts)
         self._get_entries = attrgetter(entries[0]) if entries else None
         self._first_text = len(numbers)
-        self._writes = [_TEXTS[fields[path]].encode for path in texts]
-        self._reads = [(path, _TEXTS[fields[path]].decode) for path in texts]
-        self._flags = [position for position, path in enumerate(numbers) if fields[path] is bool]
+        self._text_encoders = [_TEXTS[fields[path]].encode for path in texts]
+        self._text_decoders = [(path, _TEXTS[fields[path]].decode) for path in texts]
+        self._flag_positions = [position for position, path in enumerate(numbers) if fields[path] is bool]
         wire_order = numbers + texts + entries
         # Rearranges values from their order in a message to the order of the record's fields.
         self._in_order = itemgetter(*[wire_order.index(path) for path in fields])
 
     def write(self, message: Message) -> bytes:
         """Encode `message`."""
-        values = self._get(message)
+        values = self._get_values(message)
         # Each encoder is called with its value. Every message passes here, and `map` avoids a loop in Python.
-        texts = list(map(call, self._writes, values[self._first_text :]))
+        texts = list(map(call, self._text_encoders, values[self._first_text :]))
         header = self._header.pack(self._first_byte, *values[: self._first_text], *map(len, texts))
         entries = columns(self._get_entries(message)) if self._get_entries else ()
         return b"".join((header, *texts, *entries))
@@ -56,11 +58,11 @@ class MessageLayout:
         if len(data) < end:
             raise MalformedMessage(f"a message of this kind needs a header of {end} bytes, found {len(data)}")
         _, *values = self._header.unpack_from(data)
-        for position in self._flags:
+        for position in self._flag_positions:
             if values[position] > 1:
                 raise MalformedMessage(f"a flag must be 0 or 1, not {values[position]}")
             values[position] = values[position] == 1
-        for position, (path, read) in enumerate(self._reads, self._first_text):
+        for position, (path, read) in enumerate(self._text_decoders, self._first_text):
             start = end
             end += values[position]
             if len(data) < end:
@@ -76,13 +78,13 @@ class MessageLayout:
         return self._make(*self._in_order(values))
 
 
-def _fields_of(record: type, within: str = "") -> Iterator[tuple[str, type]]:
+def _fields_of(record: type, prefix: str = "") -> Iterator[tuple[str, type]]:
     """The paths and types of the fields of `record`, including those of nested records."""
     for name, form in get_type_hints(record).items():
         if form in _NUMBERS or form in _TEXTS or form is Entries:
-            yield within + name, form
+            yield prefix + name, form
         else:
-            yield from _fields_of(form, f"{within}{name}.")
+            yield from _fields_of(form, f"{prefix}{name}.")
 
 
 class _TextCodec(NamedTuple):

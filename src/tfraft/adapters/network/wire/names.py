@@ -13,7 +13,8 @@ _PORT = r"(?:[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-
 ADDRESS_PATTERN: Final = rf"{_HOST}:{_PORT}"
 """A host name or IPv4 address, or an IPv6 address in brackets; then a port. Settings must have this form."""
 
-# Wider: members of a cluster that already runs may have international names, which gRPC resolves.
+# This accepts more than ADDRESS_PATTERN: members of a cluster that already runs may have international names, which
+# gRPC resolves.
 _REACHABLE = re.compile(r"(\[[0-9A-Fa-f:.]+(%\w+)?\]|[^\s:/?#@\[\]]+):([0-9]{1,5})", re.ASCII)
 
 

@@ -41,7 +41,7 @@ RequestMessage: TypeAlias = (
     | pb.TransferLeadership
 )
 
-_WRITTEN_STATUS = {
+_STATUS_TO_PROTOBUF = {
     AnswerStatus.OK: pb.OK,
     AnswerStatus.NOT_LEADER: pb.NOT_LEADER,
     AnswerStatus.REFUSED: pb.REFUSED,
@@ -50,14 +50,14 @@ _WRITTEN_STATUS = {
     AnswerStatus.OVERLOADED: pb.OVERLOADED,
     AnswerStatus.FAILED: pb.FAILED,
 }
-_READ_STATUS = {written: status for status, written in _WRITTEN_STATUS.items()}
-_WRITTEN_CONSISTENCY = {
+_STATUS_FROM_PROTOBUF = {written: status for status, written in _STATUS_TO_PROTOBUF.items()}
+_CONSISTENCY_TO_PROTOBUF = {
     Consistency.LINEARIZABLE: pb.LINEARIZABLE,
     Consistency.LEASE: pb.LEASE,
     Consistency.FOLLOWER: pb.FOLLOWER,
     Consistency.STALE: pb.STALE,
 }
-_READ_CONSISTENCY = {written: consistency for consistency, written in _WRITTEN_CONSISTENCY.items()}
+_CONSISTENCY_FROM_PROTOBUF = {written: consistency for consistency, written in _CONSISTENCY_TO_PROTOBUF.items()}
 
 
 _PART_BYTES: Final = 1024 * 1024
@@ -76,20 +76,20 @@ def write_request(request: NodeRequest, *, has_ports: bool = True) -> RequestMes
     """Encode a request. If the network `has_ports`, addresses must be `host:port`. Raises `UnfitRequest`."""
     _check(request, has_ports)
     try:
-        return _written(request)
+        return _to_protobuf(request)
     except ValueError as error:  # A negative number, or one of more than 64 bits.
         raise UnfitRequest(str(error)) from None
 
 
 def read_request(message: RequestMessage, *, has_ports: bool = True) -> NodeRequest:
     """Decode a request. Raises `UnfitRequest`."""
-    request = _read(message)
+    request = _from_protobuf(message)
     _check(request, has_ports)
     return request
 
 
 def write_answers(answer: Answer) -> Iterator[pb.Answers]:
-    """Encode the answer to a batch: the answer itself, then those to its requests."""
+    """Encode the answer to a batch: the answer for the whole batch, then the answer to each of its requests."""
     part = pb.Answers()
     size = 0
     for message in _in_pieces((answer, *answer.answers)):
@@ -117,15 +117,15 @@ def _in_pieces(answers: Iterable[Answer]) -> Iterator[pb.Answer]:
 def read_answers(parts: Iterable[pb.Answers]) -> Answer:
     """Decode the answer to a batch from all its parts; if they are empty, the outcome is unknown."""
     answers: list[Answer] = []
-    begun: list[bytes] = []
+    earlier_pieces: list[bytes] = []
     for message in chain.from_iterable(part.answers for part in parts):
         answer = read_answer(message)
         if len(answer.response) == PIECE_BYTES:
-            begun.append(answer.response)
+            earlier_pieces.append(answer.response)
             continue
-        if begun:
-            answer = replace(answer, response=b"".join((*begun, answer.response)))
-            begun = []
+        if earlier_pieces:
+            answer = replace(answer, response=b"".join((*earlier_pieces, answer.response)))
+            earlier_pieces = []
         answers.append(answer)
     if not answers:
         return Answer(AnswerStatus.TIMEOUT)
@@ -135,7 +135,7 @@ def read_answers(parts: Iterable[pb.Answers]) -> Answer:
 def write_answer(answer: Answer) -> pb.Answer:
     """Encode an answer, without the answers to the requests of a batch."""
     return pb.Answer(
-        status=_WRITTEN_STATUS[answer.status],
+        status=_STATUS_TO_PROTOBUF[answer.status],
         response=answer.response,
         leader_hint=answer.leader_hint,
         leader_address=answer.leader_address,
@@ -146,7 +146,7 @@ def write_answer(answer: Answer) -> pb.Answer:
 
 def read_answer(message: pb.Answer) -> Answer:
     """Decode an answer. An unknown status from a newer node means that the outcome is unknown."""
-    status = _READ_STATUS.get(message.status, AnswerStatus.TIMEOUT)
+    status = _STATUS_FROM_PROTOBUF.get(message.status, AnswerStatus.TIMEOUT)
     return Answer(
         status, message.response, message.leader_hint, message.leader_address, message.reason, (), message.index
     )
@@ -186,7 +186,7 @@ def _read_members(members: Iterable[pb.Member]) -> tuple[tuple[ServerId, str], .
     return tuple((member.server_id, member.address) for member in members)
 
 
-def _written(request: NodeRequest) -> RequestMessage:
+def _to_protobuf(request: NodeRequest) -> RequestMessage:
     match request:
         case RegisterClient():
             return pb.RegisterClient()
@@ -202,13 +202,13 @@ def _written(request: NodeRequest) -> RequestMessage:
         case ClientQuery(query, consistency, max_staleness_s, witness, timeout_s):
             return pb.ClientQuery(
                 query=query,
-                consistency=_WRITTEN_CONSISTENCY[consistency],
+                consistency=_CONSISTENCY_TO_PROTOBUF[consistency],
                 max_staleness_s=max_staleness_s,
-                witness=None if witness is None else _written_witness(witness),
+                witness=None if witness is None else _witness_to_protobuf(witness),
                 timeout_s=timeout_s,
             )
         case ClientBatch(requests, chain, position):
-            return pb.ClientBatch(requests=map(_written_call, requests), chain=chain, position=position)
+            return pb.ClientBatch(requests=map(_call_to_protobuf, requests), chain=chain, position=position)
         case PubSub(commands):
             return pb.PubSub(commands=commands)
         case AddServer(new_server, address, learner, index, force):
@@ -227,8 +227,8 @@ def _written(request: NodeRequest) -> RequestMessage:
             assert_never(request)
 
 
-def _written_call(request: ClientCall) -> pb.ClientCall:
-    written = _written(request)
+def _call_to_protobuf(request: ClientCall) -> pb.ClientCall:
+    written = _to_protobuf(request)
     match written:
         case pb.ClientRequest():
             return pb.ClientCall(request=written)
@@ -262,11 +262,11 @@ def _read_client_request(message: pb.ClientRequest) -> ClientRequest:
 
 
 def _read_timeout_s(written_s: float) -> float:
-    """A negative number, or one that is not a number, states no timeout."""
+    """The timeout; 0, which means none, for a negative number or NaN."""
     return written_s if written_s > 0 else 0.0
 
 
-def _written_witness(witness: Witness) -> pb.Witness:
+def _witness_to_protobuf(witness: Witness) -> pb.Witness:
     return pb.Witness(server_id=witness.server_id, term=witness.term, incarnation=witness.incarnation)
 
 
@@ -278,7 +278,7 @@ def _read_query(message: pb.ClientQuery) -> ClientQuery:
     return ClientQuery(message.query, consistency, message.max_staleness_s, witness, _read_timeout_s(message.timeout_s))
 
 
-def _read(message: RequestMessage) -> NodeRequest:
+def _from_protobuf(message: RequestMessage) -> NodeRequest:
     match message:
         case pb.RegisterClient():
             return RegisterClient()
@@ -308,15 +308,15 @@ def _read(message: RequestMessage) -> NodeRequest:
 
 def _read_consistency(written: "pb.Consistency.ValueType") -> Consistency:
     """Unknown values are refused, not replaced: a newer client may ask for a stronger consistency."""
-    if written not in _READ_CONSISTENCY:
+    if written not in _CONSISTENCY_FROM_PROTOBUF:
         raise UnfitRequest(f"unknown consistency level {written}")
-    return _READ_CONSISTENCY[written]
+    return _CONSISTENCY_FROM_PROTOBUF[written]
 
 
 def _check(request: NodeRequest, has_ports: bool) -> None:
     """Reject invalid names and addresses, which would otherwise stay in the log."""
     if type(request) is ClientRequest or (type(request) is ClientQuery and request.max_staleness_s == 0):
-        return  # Most requests. The rest would add 4 % to the cost of a call.
+        return  # A shortcut for most requests: the checks below would add 4 % to the cost of a call.
     queries = request.requests if isinstance(request, ClientBatch) else (request,)
     for query in queries:
         if isinstance(query, ClientQuery) and not query.max_staleness_s >= 0:  # Unlike `< 0`, this also rejects NaN.
@@ -324,8 +324,8 @@ def _check(request: NodeRequest, has_ports: bool) -> None:
                 f"max_staleness_s must be a number of seconds of at least 0, not {query.max_staleness_s}"
             )
     for server, address in _members_in(request):
-        in_address = address_fault(address) if has_ports and address else invalid_name_reason("an address", address)
-        fault = invalid_name_reason("an id", server) or in_address
+        address_error = address_fault(address) if has_ports and address else invalid_name_reason("an address", address)
+        fault = invalid_name_reason("an id", server) or address_error
         if fault:
             raise UnfitRequest(fault)
 
