@@ -18,7 +18,7 @@ STORIES = SOURCE / "dashboard" / "static" / "stories"
 @pytest.mark.parametrize(("size", "dark"), [(DESK, False), (PHONE, True)], ids=["desk-light", "phone-dark"])
 def test_trace_of_a_bug_shows_the_partition_and_ends_with_the_violated_rule(tmp_path, size, dark):
     exhibit = EXHIBITS["a-vote-that-comes-twice-counts-twice"]
-    with (tmp_path / "bug.trace").open("w", encoding="utf-8") as file, exhibit.on_show():
+    with (tmp_path / "bug.trace").open("w", encoding="utf-8") as file, exhibit.activated():
         exhibit.script.play([], Trace(file, "museum", exhibit.name))
 
     async def story():

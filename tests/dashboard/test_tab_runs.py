@@ -22,7 +22,7 @@ MINUTES = 0.05
 @pytest.mark.timeout(1200)
 def test_tab_computes_the_same_runs_as_a_terminal_and_plays_them_from_a_link(site):
     of_bug, of_seed = StringIO(), StringIO()
-    with EXHIBITS[BUG].on_show():
+    with EXHIBITS[BUG].activated():
         EXHIBITS[BUG].script.play([], Trace(of_bug, "museum", BUG))
     run_seed(SEED, duration_s=60 * MINUTES, trace=Trace(of_seed))
 

@@ -72,7 +72,7 @@ def test_a_seed_that_fails_is_told_as_the_page_says(
     monkeypatch.chdir(tmp_path)
     page = the_block("docs/simulator.md", "seed 0").text.splitlines()
     told = [line for line in page if line[:3] not in ("  …", "   ")]
-    with EXHIBITS["any-log-is-good-enough"].on_show():
+    with EXHIBITS["any-log-is-good-enough"].activated():
         assert run(["simulate", "--seeds", "0..9", "--until-failure", "--shrink", "2"]) == ExitCode.VIOLATION
     assert missing(Typed("", "", told), capsys.readouterr().out.splitlines()) == []
 

@@ -26,7 +26,10 @@ PROTECTED: Final = "a-leader-that-is-heard-is-not-protected"
 
 def trace_of_story(name: str, *, with_bug: bool = True) -> str:
     """The trace of the story of a bug. Raises if one of its sentences is not true."""
-    with nullcontext() if name == PROTECTED else basic_raft(), EXHIBITS[name].on_show() if with_bug else nullcontext():
+    with (
+        nullcontext() if name == PROTECTED else basic_raft(),
+        EXHIBITS[name].activated() if with_bug else nullcontext(),
+    ):
         return recorded(STORIES[name])
 
 

@@ -62,7 +62,7 @@ def _minutes(text: str) -> float:
 def trace_of_bug(name: str) -> str:
     """The trace of the script of a bug. Raises SettingError if there is no such bug."""
     exhibit, file = exhibit_named(name), StringIO()
-    with exhibit.on_show():
+    with exhibit.activated():
         exhibit.script.play([], Trace(file, "museum", exhibit.name))
     return file.getvalue()
 

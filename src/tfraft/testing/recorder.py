@@ -28,6 +28,7 @@ class Recorder:
         self._changed = asyncio.Event()
 
     def receive(self, message: Message, on_reply: OnReply | None = None) -> None:
+        # A real network reports a large message that is still arriving. Tests do not expect these notices.
         if type(message) is Busy and message == still_arriving(message.server_id):  # Sent only if slow.
             self.slow_senders.append(message.server_id)
         else:
@@ -59,7 +60,7 @@ async def eventually(condition: Callable[[], object], meanwhile: Callable[[], ob
 
 
 async def answer_of(ask: Callable[[Callable[[T], None]], None]) -> T:
-    """The argument of the callback that is passed to `ask`."""
+    """Call `ask` with a callback, wait until that callback is called, and return its argument."""
     answer: asyncio.Future[T] = asyncio.get_running_loop().create_future()
     ask(answer.set_result)
     return await asyncio.wait_for(answer, 60)

@@ -178,5 +178,5 @@ def test_axis_ticks_are_in_order_and_within_the_axis(lowest: float, factor: floa
     axis = Axis(lowest, lowest * factor, 220, 12, is_log)
     ticks = axis.ticks()
     assert ticks == sorted(ticks)
-    assert all(12 <= axis.place(tick) <= 220 for tick in ticks)
+    assert all(12 <= axis.position(tick) <= 220 for tick in ticks)
     assert len(ticks) <= 13

@@ -67,7 +67,7 @@ def test_bug_is_active_only_while_it_is_on_show() -> None:
     places = [(patch.owner, patch.name) for exhibit in EXHIBITS.values() for patch in exhibit.patches]
     truth = [getattr_static(*place) for place in places]
     for exhibit in EXHIBITS.values():
-        with exhibit.on_show():
+        with exhibit.activated():
             assert all(getattr_static(patch.owner, patch.name) not in truth for patch in exhibit.patches)
     assert truth == [getattr_static(*place) for place in places]
 

@@ -13,7 +13,7 @@ ELECTIONS = next(chapter for chapter in CHAPTERS if chapter.title == "Elections"
 
 def steps_of(name: str) -> list[dict]:
     file, exhibit = StringIO(), EXHIBITS[name]
-    with exhibit.on_show():
+    with exhibit.activated():
         exhibit.script.play([], Trace(file, "museum", name))
     return [json.loads(line) for line in file.getvalue().splitlines()[1:]]
 

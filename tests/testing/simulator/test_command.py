@@ -38,7 +38,7 @@ def test_successful_campaign_prints_a_summary_and_has_exit_code_0(capsys: pytest
 def test_failure_names_seed_and_property_and_can_be_replayed_from_its_file(
     in_tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with BUG.on_show():
+    with BUG.activated():
         assert simulate("--seeds", "3..3", "--nodes", "3", *SHORT) == ExitCode.VIOLATION
         output = capsys.readouterr().out
         assert "seed 3 FAILS at " in output
@@ -56,7 +56,7 @@ def test_impossible_replies_are_stored_for_a_drawing(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(ReadChecker, "check_answer", lambda self, host, query, asked_at, committed_before: None)
-    with EXHIBITS["followers-answer-reads"].on_show():
+    with EXHIBITS["followers-answer-reads"].activated():
         assert simulate("--seeds", "1..8", "--until-failure", "--shrink", "0", *SHORT) == ExitCode.VIOLATION
     match = re.search(r"draw: tf-raft (check (.*)\.jsonl --html .*\.html)\n", capsys.readouterr().out)
     assert match is not None
@@ -72,7 +72,7 @@ def test_several_workers_give_the_same_result_as_one(capsys: pytest.CaptureFixtu
 
 
 def test_json_output_is_one_object(capsys: pytest.CaptureFixture[str]) -> None:
-    with BUG.on_show():
+    with BUG.activated():
         assert simulate("--seeds", "3..9", "--until-failure", "--shrink", "0", "--json", *SHORT) == ExitCode.VIOLATION
     answer = json.loads(capsys.readouterr().out)
     assert not answer["ok"]

@@ -56,7 +56,7 @@ def test_seed_that_fails_on_a_dask_worker_is_reported_and_stored_locally(
     cluster: LocalCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
     arguments = ["--seeds", "3..9999", "--until-failure", "--shrink", "0", "--json"]
-    with BUG.on_show():
+    with BUG.activated():
         assert simulate(*arguments, "--dask", cluster.scheduler_address) == ExitCode.VIOLATION
     answer = json.loads(capsys.readouterr().out)
     assert answer["value"]["seeds"] == 1
@@ -93,7 +93,7 @@ def test_missing_dask_is_reported_with_the_install_command(
 
 
 def test_unusable_dask_cluster_is_reported(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.setattr("tfraft.testing.simulator.dask_workers.PATIENCE_S", 0.5)
+    monkeypatch.setattr("tfraft.testing.simulator.dask_workers.CONNECT_TIMEOUT_S", 0.5)
     with socket.create_server(("127.0.0.1", 0)) as taken:
         address = f"tcp://127.0.0.1:{taken.getsockname()[1]}"
     assert simulate("--dask", address) == ExitCode.NO_CLUSTER

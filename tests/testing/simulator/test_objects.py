@@ -31,6 +31,6 @@ def test_campaign_of_methods(first):
     "name", ["a-method-runs-before-earlier-writes-are-applied", "a-method-that-raises-keeps-its-writes"]
 )
 def test_the_workload_finds_the_bugs_of_the_museum(name):
-    with EXHIBITS[name].on_show():
+    with EXHIBITS[name].activated():
         report = run_plan(replace(plan_of(2, 2.0), think_time_s=0.02, save_time_s=0.01), Trace())
     assert report.violation is not None

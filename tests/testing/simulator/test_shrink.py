@@ -37,7 +37,7 @@ def test_minimal_subset_contains_all_items_if_all_are_necessary() -> None:
 
 @pytest.mark.parametrize("bug", ["any-log-is-good-enough", "followers-answer-reads"])
 def test_minimal_run_violates_the_same_rule_and_is_smaller(bug: str) -> None:
-    with EXHIBITS[bug].on_show():
+    with EXHIBITS[bug].activated():
         reports = ((plan, run_plan(plan, Trace())) for plan in map(draw_plan, range(40)))
         plan, report = next(pair for pair in reports if pair[1].violation is not None)
         shrunk = shrink(plan, report, runs=25)

@@ -1,4 +1,7 @@
-"""The cluster under test: independent servers on this machine, each behind its own relay."""
+"""The cluster that `tf-raft chaos` tests: independent server processes on this machine.
+
+Other servers reach a server only through its relay, a TCP proxy that can inject network faults (see `relay.py`).
+"""
 
 import asyncio
 import socket
@@ -24,14 +27,15 @@ TIMEOUT_S: Final = 60.0
 """The maximum time for servers to start, and to recover, on a busy machine."""
 POLL_INTERVAL_S: Final = 0.1
 SETTLE_S: Final = 0.3
-"""A server that is about to end does so within this time after an answer."""
+"""A server that is about to exit does so within this time after its last answer."""
 
 
 class ChaosCluster:
-    """Servers n1, n2 … in `directory`, started by `tf-raft serve` with `options`. Leaving the block ends everything.
+    """Servers n1, n2 … in `directory`, started by `tf-raft serve` with `options`.
 
-    Their disks have the file systems in `disks`, in turn. Clients use the addresses in `redis_addresses`. `remote` is
-    the cluster as seen by an operator, whose requests bypass the relays."""
+    The end of the `async with` block kills all servers. Each new server gets the next file system in `disks`. Clients
+    use the addresses in `redis_addresses`. `remote` is the cluster as seen by an operator, whose requests bypass the
+    relays."""
 
     def __init__(
         self,
@@ -74,8 +78,8 @@ class ChaosCluster:
             await relay.close()
         for disk in self.disks.values():
             await disk.release()
-        for port in self._reserved_sockets:
-            port.close()
+        for reserved in self._reserved_sockets:
+            reserved.close()
 
     @property
     def remote(self) -> RemoteCluster:
@@ -117,7 +121,7 @@ class ChaosCluster:
         return server_id
 
     async def restart(self, server_ids: Sequence[ServerId], launch_options: LaunchOptions = PLAIN) -> None:
-        """Restart these servers, which must have ended, and wait for answers. Raises Unavailable if one is missing."""
+        """Restart these servers, which must have exited, and wait until all answer. Raises Unavailable otherwise."""
         for server_id in server_ids:
             await self.servers[server_id].start(launch_options)
         for server_id in server_ids:
@@ -188,11 +192,11 @@ class ChaosCluster:
         """Wait until all servers are running voters and have applied the entries committed up to that moment.
 
         Raises Unavailable after a timeout, with the missing condition."""
-        goal: int | None = None
+        target_index: int | None = None
         missing = ""
 
         async def is_healthy() -> bool:
-            nonlocal goal, missing
+            nonlocal target_index, missing
             for server in self.servers.values():
                 server.expect_running()
             statuses = await self.statuses()
@@ -200,9 +204,9 @@ class ChaosCluster:
             if missing:
                 return False
             answered = [status for status in statuses.values() if status is not None]
-            if goal is None:
-                goal = max(status.commit_index for status in answered)
-            behind = [status.server_id for status in answered if status.last_applied < goal]
+            if target_index is None:
+                target_index = max(status.commit_index for status in answered)
+            behind = [status.server_id for status in answered if status.last_applied < target_index]
             if behind:
                 missing = f"{' '.join(behind)} not caught up"
             return not behind
@@ -234,7 +238,7 @@ def missing_condition(statuses: Mapping[ServerId, NodeStatus | None]) -> str:
 
 
 async def wait_until(condition: Callable[[], Awaitable[bool]], timeout_s: float, what: Callable[[], str]) -> None:
-    """Wait until the condition holds. Raises Unavailable after `timeout_s`, with the text `what`."""
+    """Wait until the condition holds. Raises Unavailable after `timeout_s`; `what` describes what was awaited."""
     try:
         async with asyncio.timeout(timeout_s):
             while True:

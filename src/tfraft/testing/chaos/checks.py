@@ -29,19 +29,21 @@ async def state_at(address: str) -> tuple[int, str]:
 
 
 async def differences(addresses: Mapping[ServerId, str]) -> list[str]:
-    """A sentence for each server whose state differs from another one's at the same index. Raises Unavailable."""
-    found: dict[int, tuple[ServerId, str]] = {}
+    """An error message for each server whose state differs from that of another server at the same index.
+
+    Raises Unavailable."""
+    first_at_index: dict[int, tuple[ServerId, str]] = {}
     messages = []
     for server_id, address in addresses.items():
         index, digest = await state_at(address)
-        other, expected = found.setdefault(index, (server_id, digest))
+        other, expected = first_at_index.setdefault(index, (server_id, digest))
         if digest != expected:
             messages.append(f"{other} and {server_id} have different states at index {index}")
     return messages
 
 
 def linearizability_errors(operations: Sequence[Operation]) -> list[str]:
-    """A sentence for the first impossible answer, or one that says that the history could not be decided."""
+    """An error message if an answer is impossible, or if the history is too hard to check; otherwise empty."""
     verdict = judge(operations)
     if verdict.impossible:
         return [explain(verdict.impossible).sentence]

@@ -1,8 +1,8 @@
-"""The clients of a cluster under test: they send requests through all faults, and record the answers.
+"""The clients of a cluster under test: they keep sending requests during faults, and record the answers.
 
-Half of them stay with their node as long as the connection lasts, the others switch now and then. Some have a short
-timeout. Some have their reads answered by any node (§6.4). Some write in sessions: they retry a write at any node until
-its outcome is known (§6.3).
+Half of the clients stay with their node as long as the connection lasts; the others switch now and then. Some have a
+short timeout. Some allow any node to answer their reads (§6.4). Some write in sessions: they retry a write at any node
+until its outcome is known (§6.3).
 """
 
 import asyncio
@@ -87,8 +87,9 @@ class ChaosClient:
         await self._pause_after(outcome)
 
     async def _send(self, connection: RedisConnection, requests: bytes, count: int = 1) -> ReplyOutcome:
-        """The outcome of the last of these requests; `NO_REPLY` if there was no reply."""
-        # Sent each time without waiting for a reply: a paused node must find requests when it continues.
+        """Send `count` encoded requests, and return the outcome of the last; `NO_REPLY` if there was no reply."""
+        # READMODE goes with every request, and we do not wait for its reply first: a paused node must find requests in
+        # its socket when it continues.
         mode = packed("READMODE", self._behaviour.read_mode)
         try:
             async with asyncio.timeout(self._behaviour.timeout_s):
@@ -98,7 +99,7 @@ class ChaosClient:
             return NO_REPLY
 
     async def _pause_after(self, outcome: ReplyOutcome) -> None:
-        """Pause after a failed request. Raises Unavailable if a reply is missing, to leave the connection."""
+        """Pause after a failed request. Raises Unavailable if there was no reply, so that `run` reconnects."""
         if outcome is NO_REPLY:
             raise Unavailable("no reply")
         if outcome.execution is not Execution.DONE:
@@ -149,7 +150,7 @@ class ChaosSessionClient(ChaosClient):
 
     async def _attempt(self, connection: RedisConnection, pending: PendingWrite) -> None:
         use = packed("SESSION", "USE", str(self._session))
-        outcome = await self._send(connection, use + pending.request, 2)
+        outcome = await self._send(connection, use + pending.request, count=2)
         if outcome.execution is Execution.UNKNOWN:
             pending.may_have_been_executed = True
         elif outcome.execution is not Execution.REFUSED:
@@ -165,15 +166,15 @@ class ChaosSessionClient(ChaosClient):
 def client_of(
     number: int, addresses: Mapping[ServerId, str], recorder: RunRecorder, rng: Random, think_s: float
 ) -> ChaosClient:
-    """The client with this number. Any eight consecutive numbers include all kinds of behaviour."""
+    """Create the client with this number. Any eight consecutive numbers include all kinds of behaviour."""
     is_sticky = number % 2 == 1
-    is_impatient = number % 8 in (1, 3, 6)
+    has_short_timeout = number % 8 in (1, 3, 6)
     reads_at_followers = number % 8 in (1, 2, 5)
     has_session = number % 8 in (0, 1, 4)
     behaviour = ClientBehaviour(
         requests_per_node=1_000_000 if is_sticky else 30,
         switch_probability=0.2 if is_sticky else 1.0,
-        timeout_s=SHORT_TIMEOUT_S if is_impatient else LONG_TIMEOUT_S,
+        timeout_s=SHORT_TIMEOUT_S if has_short_timeout else LONG_TIMEOUT_S,
         think_s=think_s,
         read_mode="follower" if reads_at_followers else "linearizable",
     )

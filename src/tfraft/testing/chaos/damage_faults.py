@@ -12,7 +12,7 @@ from tfraft.testing.chaos.chaos_cluster import TIMEOUT_S, ChaosCluster, wait_unt
 from tfraft.testing.chaos.fault_definition import ChaosFault, names_of, random_server
 from tfraft.testing.chaos.membership_faults import replace_server
 
-REFUSED: Final = (2, 7)
+BAD_DATA_EXIT_CODES: Final = (2, 7)
 """The exit codes of a server that refuses to start with its data (docs/reference/servers.md)."""
 
 Damage = Callable[[Path, Random], str]
@@ -22,19 +22,19 @@ Damage = Callable[[Path, Random], str]
 def flip_bit(path: Path, rng: Random) -> str:
     """Flip one bit, before any trailing zeros if possible."""
     data = bytearray(path.read_bytes())
-    place = rng.randrange(len(data.rstrip(b"\0")) or len(data))
-    data[place] ^= 1 << rng.randrange(8)
+    offset = rng.randrange(len(data.rstrip(b"\0")) or len(data))
+    data[offset] ^= 1 << rng.randrange(8)
     path.write_bytes(data)
-    return f"a bit of byte {place}"
+    return f"a bit of byte {offset}"
 
 
 def truncate(path: Path, rng: Random) -> str:
     """Cut off the end of a file."""
     size = path.stat().st_size
-    left = rng.randrange(size)
+    kept_bytes = rng.randrange(size)
     with path.open("r+b") as file:
-        file.truncate(left)
-    return f"all but {left} of {size} bytes"
+        file.truncate(kept_bytes)
+    return f"all but {kept_bytes} of {size} bytes"
 
 
 def delete(path: Path, rng: Random) -> str:
@@ -58,7 +58,7 @@ async def damage_random_file(cluster: ChaosCluster, rng: Random, damage: Damage)
 
 
 async def is_repaired(cluster: ChaosCluster, server_id: ServerId) -> bool:
-    """Wait until this server votes; returns False if it exits because it cannot use its data."""
+    """Wait until this server is a voter again, and return True; False if it exits because it cannot use its data."""
 
     async def is_decided() -> bool:
         if not cluster.servers[server_id].is_running:
@@ -73,7 +73,7 @@ async def is_repaired(cluster: ChaosCluster, server_id: ServerId) -> bool:
     server = cluster.servers[server_id]
     if server.is_running:
         return True
-    if server.exit_code not in REFUSED:
+    if server.exit_code not in BAD_DATA_EXIT_CODES:
         raise Unavailable(
             f"{server_id} ended with {server.exit_code} because of damaged data: {server.last_log_line()}"
         )
@@ -109,7 +109,7 @@ async def wipe(cluster: ChaosCluster, rng: Random) -> str:
     await server.start()
     async with asyncio.timeout(TIMEOUT_S):
         code = await server.wait_for_exit()
-    if code not in REFUSED:
+    if code not in BAD_DATA_EXIT_CODES:
         raise Unavailable(f"{victim} ended with {code} after losing its data: {server.last_log_line()}")
     return f"{description}; {await replace_server(cluster, victim)}"
 

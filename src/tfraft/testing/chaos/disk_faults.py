@@ -1,4 +1,4 @@
-"""Faults of disks, which fail, are slow or full, and power failures."""
+"""Disk faults: failing, slow and full disks, crashes during a write, and power failures."""
 
 import asyncio
 import shutil
@@ -21,9 +21,9 @@ from tfraft.testing.chaos.fault_definition import (
 from tfraft.testing.chaos.strace import FILE_SYSCALLS, strace_obstacle, syscall_fault
 
 MAX_CALLS_AHEAD: Final = 60
-"""A server is affected at a random one of this many next calls."""
+"""The fault hits a random one of the next system calls, at most this many calls ahead."""
 EXIT_TIMEOUT_S: Final = 5.0
-"""The time limit for that call: after it, the server is not affected."""
+"""How long to wait for the server to exit because of a fault. After that, the fault is withdrawn."""
 DELAYS_MS: Final = (5, 50, 400)
 DISK_FAILED: Final = 1
 """The exit code of a server after a disk failure (docs/reference/servers.md)."""
@@ -52,7 +52,7 @@ async def fail(cluster: ChaosCluster, rng: Random) -> str:
 
 
 async def tamper_until_exit(cluster: ChaosCluster, victim: ServerId, syscall: str, action: str) -> None:
-    """Tamper with a system call, and wait until the server has ended, or does not make the call in time."""
+    """Tamper with a system call, and wait until the server has exited, or until `EXIT_TIMEOUT_S` is over."""
     with suppress(Unavailable, TimeoutError):  # It may end before strace is attached, or not make such a call.
         async with syscall_fault(cluster.servers[victim].pid, syscall, action), asyncio.timeout(EXIT_TIMEOUT_S):
             await cluster.servers[victim].wait_for_exit()

@@ -11,9 +11,10 @@ from typing import Final
 from tfraft.errors import SettingError, Unavailable
 
 IMAGE_BYTES: Final = 512 << 20
-"""The size of such a file system. The image is sparse: it occupies only what has been written."""
+"""The size of a file system in an image file. The image is sparse: it occupies only what has been written."""
 UMOUNT_TRIES: Final = 50
 FREE_TRIES: Final = 600
+"""How often to try to unmount a disk, and to check that its image is unused. The tries are 0.1 s apart."""
 LOOP_CONTROL: Final = Path("/dev/loop-control")
 
 
@@ -33,7 +34,7 @@ class Disk:
         self.data = mount_point / "data"
         self._mount_point = mount_point
         self._image = mount_point.with_name(f"{mount_point.name}.{kind}")
-        self._balloon = mount_point / "balloon"
+        self._filler_path = mount_point / "balloon"
         self._is_mounted = False
 
     async def prepare(self) -> None:
@@ -63,15 +64,15 @@ class Disk:
 
     def fill(self) -> None:
         """Fill the disk completely."""
-        with self._balloon.open("wb") as balloon:
-            for piece in (64 << 20, 1 << 20, 4096):
+        with self._filler_path.open("wb") as filler:
+            for piece_bytes in (64 << 20, 1 << 20, 4096):
                 with suppress(OSError):
                     while True:
-                        os.posix_fallocate(balloon.fileno(), os.fstat(balloon.fileno()).st_size, piece)
+                        os.posix_fallocate(filler.fileno(), os.fstat(filler.fileno()).st_size, piece_bytes)
 
     def free(self) -> None:
         """Free the space taken by `fill`."""
-        self._balloon.unlink(missing_ok=True)
+        self._filler_path.unlink(missing_ok=True)
 
     async def release(self) -> None:
         """Unmount the disk; its contents remain in the image. No process may be using it."""
@@ -101,9 +102,9 @@ class Disk:
             await asyncio.sleep(0.1)
 
     async def _wait_until_unused(self) -> None:
-        """Wait until the file system is mounted nowhere: otherwise mounting returns the same one, still without power.
+        """Wait until the file system is mounted nowhere. Otherwise, `mount` would reuse it in its shut-down state.
 
-        For example, a container that was started meanwhile has a copy of all mounts until it ends."""
+        For example, a container that was started meanwhile has a copy of all mounts until it exits."""
         for _ in range(FREE_TRIES):
             if not is_in_use(self._image):
                 return

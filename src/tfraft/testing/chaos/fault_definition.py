@@ -1,4 +1,7 @@
-"""What a fault is: it breaks something for a while, and has repaired it when it ends, even after an error."""
+"""The class that describes a kind of fault, and helpers that choose its servers and its duration.
+
+A fault is a coroutine that breaks something for a while. It repairs the damage before it ends, even after an error.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -19,15 +22,17 @@ DURATIONS_S: Final = (0.1, 0.5, 2.0, 6.0)
 
 
 def no_obstacle() -> str:
-    """For faults that can be injected everywhere."""
+    """The default `obstacle`, for faults that can be injected on any machine."""
     return ""
 
 
 @record
 class ChaosFault:
-    """A kind of fault. `obstacle` returns the reason why it cannot be injected here; empty if it can.
+    """A kind of fault. `what` describes it for users.
 
-    Network faults (`is_network_fault`) overlap with the others. `needs_disk`: the server needs a disk of its own."""
+    `obstacle` returns the reason why the fault cannot be injected on this machine; empty if it can. Network faults
+    (`is_network_fault`) run at the same time as other faults. If `needs_disk` is set, each server needs a file system
+    of its own."""
 
     name: str
     what: str

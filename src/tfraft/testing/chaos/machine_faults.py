@@ -1,4 +1,4 @@
-"""Faults of machines: a wrong clock, too few files, or too little memory."""
+"""Faults of machines: a wrong clock, too few file descriptors, or too little memory."""
 
 import asyncio
 import resource
@@ -14,13 +14,15 @@ from tfraft.testing.chaos.server_process import LaunchOptions
 
 FAKETIME: Final = ("/usr/lib/*/faketime/libfaketime.so.1", "/usr/lib*/faketime/libfaketime.so.1")
 JUMPS_S: Final = (-7200, -60, -1, 1, 60, 7200)
+"""The possible offsets of the wall clock."""
 JUMPS: Final = 4
+"""How often the offset changes during one fault."""
 SPARE_BYTES: Final = (0, 1 << 20)
 """The extra memory that a server can allocate before requests fail."""
 
 
 def faketime() -> Path | None:
-    """The library that changes the time for a process, if it is installed."""
+    """The path of libfaketime, which changes the time for a process; None if it is not installed."""
     for pattern in FAKETIME:
         for path in Path("/").glob(pattern.lstrip("/")):
             return path
@@ -69,7 +71,7 @@ async def files(cluster: ChaosCluster, rng: Random) -> str:
 
 
 async def memory(cluster: ChaosCluster, rng: Random) -> str:
-    """Limit the memory of a server for a while. It may exit because of that, but must not continue partially."""
+    """Limit the memory of a server for a while. The server may exit, but must not continue half broken."""
     victim = random_server(cluster, rng)
     limit = memory_of(cluster.servers[victim].pid) + rng.choice(SPARE_BYTES)
     return await limit_resource(cluster, rng, victim, resource.RLIMIT_AS, limit)

@@ -1,4 +1,4 @@
-"""Operations such as membership changes. They are not faults, but the moments when a fault is most harmful."""
+"""Leadership transfers and membership changes. They are not faults, but faults do most harm while they run."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,9 +14,9 @@ from tfraft.testing.chaos.process_faults import kill_and_restart
 
 RETRY_INTERVAL_S: Final = 0.5
 REQUEST_TIMEOUT_S: Final = 3.0
-"""A timeout after which the answer does not matter any more."""
+"""How long to wait for the answer to a transfer. The answer itself is ignored."""
 MAX_KILL_DELAY_S: Final = 0.02
-"""The maximum time between the beginning of an operation and the death of a server."""
+"""The maximum time between the start of a transfer and the kill of a server."""
 
 
 async def transfer(cluster: ChaosCluster, rng: Random) -> str:
@@ -45,15 +45,15 @@ async def replace(cluster: ChaosCluster, rng: Random) -> str:
 async def replace_and_kill(cluster: ChaosCluster, rng: Random) -> str:
     """Add a server and remove another one, while a third one is killed repeatedly."""
     leaving, victim = random_servers(cluster, rng, 2)
-    changing = asyncio.create_task(replace_server(cluster, leaving))
+    replacement = asyncio.create_task(replace_server(cluster, leaving))
     description = names_of(cluster, [victim])
     try:
-        while not changing.done():
+        while not replacement.done():
             await kill_and_restart(cluster, rng, [victim])
             await asyncio.sleep(2 * rng.random())
     finally:
-        changing.cancel()
-    return f"{changing.result()}, and kill {description}"
+        replacement.cancel()
+    return f"{replacement.result()}, and kill {description}"
 
 
 async def replace_server(cluster: ChaosCluster, leaving: ServerId) -> str:

@@ -1,4 +1,7 @@
-"""Injects faults into the cluster: one after the other, and in parallel one network fault after the other."""
+"""The nemesis (Jepsen's term): the part of a test that injects the faults.
+
+Two sequences run in parallel, one of network faults and one of all others. Each injects one fault at a time.
+"""
 
 import asyncio
 from collections.abc import Iterator, Sequence
@@ -28,7 +31,9 @@ class Nemesis:
         self._stopping.set()
 
     async def run(self) -> None:
-        """Inject faults until `stop` is called, then wait for repairs. Raises Unavailable if a server stays away."""
+        """Inject faults until `stop` is called, then wait for their repair.
+
+        Raises Unavailable if a server does not come back."""
         async with asyncio.TaskGroup() as group:
             for is_network_fault in (True, False):
                 faults = [fault for fault in self._faults if fault.is_network_fault is is_network_fault]

@@ -14,15 +14,18 @@ from tfraft.testing.chaos.fault_definition import (
 
 DELAYS_S: Final = (0.005, 0.05, 0.3)
 CUT_RATES: Final = (0.001, 0.02)
+"""Probabilities that a relay closes the connection while it forwards a piece of data."""
 
 
 async def partition(cluster: ChaosCluster, rng: Random) -> str:
     """Separate the servers into two groups."""
-    one = random_servers(cluster, rng, rng.randint(1, len(cluster.servers) - 1))
-    other = [server_id for server_id in cluster.servers if server_id not in one]
-    cluster.links.block(one, other)
-    cluster.links.block(other, one)
-    return await repair_after_random_duration(cluster, rng, f"{names_of(cluster, one)} | {names_of(cluster, other)}")
+    first_group = random_servers(cluster, rng, rng.randint(1, len(cluster.servers) - 1))
+    second_group = [server_id for server_id in cluster.servers if server_id not in first_group]
+    cluster.links.block(first_group, second_group)
+    cluster.links.block(second_group, first_group)
+    return await repair_after_random_duration(
+        cluster, rng, f"{names_of(cluster, first_group)} | {names_of(cluster, second_group)}"
+    )
 
 
 async def deaf(cluster: ChaosCluster, rng: Random) -> str:
@@ -41,11 +44,11 @@ async def mute(cluster: ChaosCluster, rng: Random) -> str:
 
 async def cut_link(cluster: ChaosCluster, rng: Random) -> str:
     """Separate two servers from each other, but not from the others."""
-    one, other = random_servers(cluster, rng, 2)
-    cluster.links.block([one], [other])
-    cluster.links.block([other], [one])
+    first, second = random_servers(cluster, rng, 2)
+    cluster.links.block([first], [second])
+    cluster.links.block([second], [first])
     return await repair_after_random_duration(
-        cluster, rng, f"{names_of(cluster, [one])} - {names_of(cluster, [other])}"
+        cluster, rng, f"{names_of(cluster, [first])} - {names_of(cluster, [second])}"
     )
 
 
@@ -62,9 +65,9 @@ async def delay(cluster: ChaosCluster, rng: Random) -> str:
 async def lose(cluster: ChaosCluster, rng: Random) -> str:
     """Close connections repeatedly, in the middle of the data."""
     rate = rng.choice(CUT_RATES)
-    for one in cluster.servers:
-        for other in cluster.servers:
-            cluster.links.between(one, other).cut_rate = rate
+    for sender in cluster.servers:
+        for receiver in cluster.servers:
+            cluster.links.between(sender, receiver).cut_rate = rate
     return await repair_after_random_duration(cluster, rng, f"at one piece in {1 / rate:.0f}")
 
 

@@ -8,7 +8,7 @@ from tfraft.record import record
 from tfraft.testing.judge.history import Reply, Words
 
 EPOCH_S: Final = 20.0
-"""The interval after which new keys are used: short histories can be judged, and all keys are read at the end."""
+"""The length of an epoch. Each epoch has new keys, so that the history of a key stays short enough to check."""
 KEYS: Final = 3
 """The number of strings, of fields in a hash, and of members in a set, that are in use at a time."""
 SIZES: Final = (0, 0, 0, 100, 5_000, 60_000)
@@ -53,10 +53,10 @@ def random_operation(rng: Random, epoch: int, value: bytes) -> ChaosOperation:
     names = rng.choice(_NAMES)
     read, write, remove = names
     key = key_of(_NAMES.index(names), epoch, rng.randrange(KEYS))
-    share = rng.random()
-    if share < 0.5:
+    chance = rng.random()
+    if chance < 0.5:
         return ChaosOperation(read, key)
-    if share < 0.6:
+    if chance < 0.6:
         return ChaosOperation(remove, key)
     if write == "SSET":
         return ChaosOperation(write, key)
@@ -81,7 +81,7 @@ def key_of(kind: int, epoch: int, number: int) -> Key:
 
 
 def padded(value: bytes, size: int) -> bytes:
-    """A longer value, in a form that shows if a part is missing."""
+    """`value` with `size` bytes of padding. The size is included, so that a truncated value is detected."""
     return b"%b:%d:%b" % (value, size, b"x" * size)
 
 

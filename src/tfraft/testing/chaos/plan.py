@@ -37,8 +37,8 @@ class ChaosPlan:
 def random_options(rng: Random) -> tuple[str, ...]:
     """Random options for servers that cause frequent snapshots and compactions."""
     entries = rng.choice((200, 1_000, 5_000))
-    kept = rng.choice((0, 50, entries))
-    return ("--snapshot-log-entries", str(entries), "--keep-entries", str(kept))
+    kept_entries = rng.choice((0, 50, entries))
+    return ("--snapshot-log-entries", str(entries), "--keep-entries", str(kept_entries))
 
 
 def disks_for(faults: Iterable[ChaosFault]) -> tuple[FileSystem, ...]:
@@ -50,7 +50,10 @@ def disks_for(faults: Iterable[ChaosFault]) -> tuple[FileSystem, ...]:
 
 @record
 class ChaosResult:
-    """The result of a run. `broken` has a sentence for each violation; if it is empty, everything held."""
+    """The result of a run. `broken` has a sentence for each violation, and is empty if the run passed.
+
+    `answered` counts the successful operations by name. `refused` and `unknown` count the requests with those
+    outcomes."""
 
     plan: ChaosPlan
     elapsed_s: float

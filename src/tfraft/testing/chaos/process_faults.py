@@ -17,8 +17,8 @@ from tfraft.testing.chaos.fault_definition import (
     wait_random_duration,
 )
 
-STORM: Final = 6
-"""How often a server is killed in a row, about once a second, so sometimes during its start."""
+KILLS_PER_STORM: Final = 6
+"""How often a server is killed in a row. The kills are about a second apart, so some hit its start-up."""
 
 
 async def kill(cluster: ChaosCluster, rng: Random) -> str:
@@ -53,7 +53,7 @@ async def storm(cluster: ChaosCluster, rng: Random) -> str:
     """Kill one server about once a second, and restart it immediately each time."""
     victim = random_server(cluster, rng)
     description = names_of(cluster, [victim])
-    for _ in range(STORM):
+    for _ in range(KILLS_PER_STORM):
         await cluster.servers[victim].kill()
         await cluster.servers[victim].start()
         await asyncio.sleep(2 * rng.random())

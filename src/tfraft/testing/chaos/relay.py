@@ -1,7 +1,8 @@
 """Simulates network faults without special privileges: all connections between servers go through relays.
 
-The calling server identifies itself, so each direction between two servers can be blocked separately. Data that were
-blocked arrive later, as on a real network that is repaired in time.
+A relay is a TCP proxy in front of one server. The calling server names itself in its first frame, so each direction
+between two servers can be blocked separately. Blocked data arrive later, as on a real network that is repaired before
+the connection times out.
 """
 
 import asyncio
@@ -103,25 +104,27 @@ class Relay:
 
     async def _forward(self, reader: StreamReader, writer: StreamWriter) -> None:
         """Forward one connection until it ends."""
-        ends = [writer]
+        writers = [writer]
         try:
-            first, caller = await read_caller(reader)
-            inner_reader, inner = await asyncio.open_connection(host_of(self._address), port_of(self._address))
-            ends.append(inner)
+            first_bytes, caller = await read_caller(reader)
+            server_reader, server_writer = await asyncio.open_connection(host_of(self._address), port_of(self._address))
+            writers.append(server_writer)
             to_server = self._links.between(caller, self._server_id)
             to_caller = self._links.between(self._server_id, caller)
             async with asyncio.TaskGroup() as group:
-                group.create_task(self._pump(first, reader, inner, to_server))
-                group.create_task(self._pump(b"", inner_reader, writer, to_caller))
+                group.create_task(self._pump(first_bytes, reader, server_writer, to_server))
+                group.create_task(self._pump(b"", server_reader, writer, to_caller))
         except* (OSError, RuntimeError):
             pass  # One end has closed the connection (uvloop raises RuntimeError then), so we close the other.
         finally:
-            for end in ends:
-                end.transport.abort()
+            for open_writer in writers:
+                open_writer.transport.abort()
 
     async def _pump(self, first: bytes, reader: StreamReader, writer: StreamWriter, link: RelayLink) -> None:
-        """Forward the data of one direction. Raises ConnectionError at its end, to close the other direction."""
-        # With this limit, `drain` waits until everything is sent; buffered data would be lost at the end.
+        """Forward the data of one direction, starting with `first`, which has already been read.
+
+        Always ends with an error, so that the task group also cancels the other direction."""
+        # With a limit of 0, `drain` waits until everything is sent. Buffered data would be lost in the abort.
         writer.transport.set_write_buffer_limits(0)
         data = first or await reader.read(PIECE_BYTES)
         while data:

@@ -18,7 +18,7 @@ def lines_of(result: ChaosResult, skipped: Mapping[str, str]) -> list[str]:
     lines = [f"{name:16}{text}" for name, text in summary_rows(result)]
     lines.append("")
     for name, faults in by_name(result.injected_faults).items():
-        lines.append(f"{len(faults):6}  {name:14} {longest(faults)}")
+        lines.append(f"{len(faults):6}  {name:14} {describe_longest(faults)}")
     for name, why in skipped.items():
         lines.append(f"     -  {name:14} skipped: {why}")
     lines.append("")
@@ -40,7 +40,7 @@ def summary_rows(result: ChaosResult) -> list[tuple[str, str]]:
         ("operations", f"{result.answered.total():,} succeeded, {writes:,} of them writes"),
         ("", f"{result.refused:,} refused, {result.unknown:,} of unknown outcome"),
         ("faults", f"{len(result.injected_faults):,}"),
-        ("without a write", f"{gap.length_s:.2f} s at most, from {gap.from_s:.2f} s on{during(result)}"),
+        ("without a write", f"{gap.length_s:.2f} s at most, from {gap.from_s:.2f} s on{faults_during_gap(result)}"),
         ("writes again", recovery),
     ]
 
@@ -58,14 +58,14 @@ def by_name(injected_faults: list[RecordedFault]) -> dict[str, list[RecordedFaul
     return dict(sorted(found.items()))
 
 
-def longest(injected_faults: list[RecordedFault]) -> str:
-    """The longest of these faults, as text."""
+def describe_longest(injected_faults: list[RecordedFault]) -> str:
+    """The duration and the targets of the longest of these faults, as text."""
     fault = max(injected_faults, key=lambda fault: fault.to_s - fault.from_s)
     return f"up to {fault.to_s - fault.from_s:.1f} s: {fault.targets}"
 
 
-def during(result: ChaosResult) -> str:
-    """The faults during the longest gap."""
+def faults_during_gap(result: ChaosResult) -> str:
+    """The names of the faults that overlap the longest gap between writes, in parentheses; empty if there are none."""
     gap = result.longest_gap
     names = [fault.name for fault in result.injected_faults if fault.from_s < gap.to_s and gap.from_s < fault.to_s]
     return f" ({', '.join(dict.fromkeys(names))})" if names else ""

@@ -24,7 +24,7 @@ from tfraft.testing.load.workload import packed
 PROGRESS_INTERVAL_S: Final = 0.5
 
 Scenario = Callable[[ChaosCluster, RunRecorder], Awaitable[None]]
-"""What happens to a cluster under load. Raises Unavailable if the cluster violates a requirement."""
+"""What a test does to a cluster under load. Raises Unavailable if the cluster violates a requirement."""
 
 
 async def run_chaos(
@@ -109,9 +109,9 @@ async def stop_after_duration(
     """Stop `nemesis` after the planned time or when `stop_requested` is set; show the progress until then."""
     progress.begin("breaking", plan.duration_s)
     while recorder.now() < plan.duration_s and not stop_requested.is_set():
-        now = " ".join(nemesis.active) or "nothing"
+        active = " ".join(nemesis.active) or "nothing"
         done = f"{recorder.answered.total():,} operations, {len(recorder.injected_faults)} faults"
-        progress.show(recorder.now(), f"{done}, now {now}")
+        progress.show(recorder.now(), f"{done}, now {active}")
         await asyncio.sleep(PROGRESS_INTERVAL_S)
     nemesis.stop()
 

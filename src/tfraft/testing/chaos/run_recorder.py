@@ -29,7 +29,7 @@ class WriteGap:
 
 @record
 class RecordedFault:
-    """An injected fault: its beginning and end, in seconds since the beginning, and the affected servers."""
+    """An injected fault: its name, the affected servers, and its start and end in seconds since the run began."""
 
     name: str
     targets: str

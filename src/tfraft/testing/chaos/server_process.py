@@ -17,8 +17,9 @@ from tfraft.errors import Unavailable
 from tfraft.record import record
 
 STOP_TIMEOUT_S: Final = 20.0
-"""A server that takes longer than this to stop has a fault."""
+"""A server that takes longer than this to stop is taken to hang, and is killed."""
 LAST_LINES_BYTES: Final = 8192
+"""How much of the end of a log is read to find its last line."""
 
 
 @record
@@ -55,7 +56,7 @@ class ServerProcess:
 
     @property
     def exit_code(self) -> int | None:
-        """The exit code of its last process; None if that is still running."""
+        """The exit code of the server's last process; None if that process is still running."""
         return None if self._process is None else self._process.returncode
 
     async def start(self, launch_options: LaunchOptions = PLAIN, *options: str) -> None:
@@ -80,11 +81,11 @@ class ServerProcess:
         if not self.is_running:
             raise Unavailable(f"{self.server_id} has ended with {self.exit_code}: {self.last_log_line()}")
 
-    def send(self, number: int) -> None:
+    def send(self, signal_number: int) -> None:
         """Send a signal to the process, if it still exists."""
         with suppress(ProcessLookupError):
             if self._process is not None:
-                self._process.send_signal(number)
+                self._process.send_signal(signal_number)
 
     async def wait_for_exit(self) -> int:
         """Wait for the end of the process; returns its exit code."""

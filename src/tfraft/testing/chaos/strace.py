@@ -1,4 +1,4 @@
-"""Makes system calls of a running server fail, take long, or kill it, by means of strace."""
+"""Uses strace to make a system call of a running server fail, take long, or kill the server."""
 
 import asyncio
 import os
@@ -31,9 +31,9 @@ def strace_obstacle() -> str:
 
 @asynccontextmanager
 async def syscall_fault(pid: int, syscall: str, action: str) -> AsyncIterator[None]:
-    """During the block, tamper with this call of a process: `error=EIO:when=3`, `delay_exit=50ms`, `signal=KILL`.
+    """During the block, tamper with a system call of a process. Raises Unavailable if the process has exited.
 
-    Raises Unavailable if the process has already ended."""
+    `action` is in the syntax of strace, for example `error=EIO:when=3`, `delay_exit=50ms` or `signal=KILL`."""
     tampering = ("-e", f"trace={syscall}", "-e", f"inject={syscall}:{action}")
     strace = ("strace", "-f", "-o", os.devnull, *tampering, "-p", str(pid))
     tracer = await asyncio.create_subprocess_exec(
@@ -41,9 +41,9 @@ async def syscall_fault(pid: int, syscall: str, action: str) -> AsyncIterator[No
     )
     assert tracer.stderr is not None, "its standard error is a pipe"
     try:
-        first = await tracer.stderr.readline()
-        if b"attached" not in first:
-            raise Unavailable(first.decode(errors="replace").strip())
+        first_line = await tracer.stderr.readline()
+        if b"attached" not in first_line:
+            raise Unavailable(first_line.decode(errors="replace").strip())
         yield
     finally:
         with suppress(ProcessLookupError):

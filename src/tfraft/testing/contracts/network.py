@@ -1,4 +1,4 @@
-"""The contract of the ports Server and PeerConnection."""
+"""The contract of the ports Server and PeerConnection: the tests that every network adapter must pass."""
 
 import asyncio
 from collections.abc import AsyncIterator, Coroutine
@@ -20,6 +20,7 @@ from tfraft.testing.recorder import DEADLINE_S, Recorder, eventually
 
 
 async def started(network: "NetworkContract", handler: Recorder, address: str = "") -> Server:
+    """Create and start a server that passes what it receives to `handler`."""
     server = network.server(address)
     await server.start(handler)
     return server
@@ -45,7 +46,7 @@ async def connected(network: "NetworkContract", handler: Recorder) -> AsyncItera
 
 
 def replicating(messages: list[Message]) -> list[Message]:
-    """The messages whose order matters."""
+    """The AppendEntries and InstallSnapshot messages among `messages`. Their order matters."""
     return [message for message in messages if isinstance(message, AppendEntries | InstallSnapshot)]
 
 
@@ -61,7 +62,7 @@ class NetworkContract:
         raise NotImplementedError(f"{type(self).__name__} needs a method connect(self, server_id, address)")
 
     def run(self, scenario: Coroutine[Any, Any, None]) -> None:
-        """Run a test on a new event loop. It also fails if it hangs, or after an exception in a callback or task."""
+        """Run a test on a new event loop. The test also fails if it hangs, or if a callback or a task raises."""
         errors: list[dict[str, Any]] = []
         with asyncio.Runner() as runner:
             runner.get_loop().set_exception_handler(lambda _, error: errors.append(error))
@@ -180,7 +181,7 @@ class NetworkContract:
         self.run(scenario())
 
     def test_messages_arrive_unchanged_and_replication_messages_in_order(self) -> None:
-        """All other messages also keep their order, but may overtake a queue of entries."""
+        """The other messages keep their order among themselves, but may overtake queued replication messages."""
 
         async def scenario() -> None:
             received = Recorder()
@@ -223,7 +224,7 @@ class NetworkContract:
         self.run(scenario())
 
     def test_a_request_that_was_answered_with_not_leader_never_arrives(self) -> None:
-        """The client sends it to another server, or reports that it was not executed."""
+        """After NOT_LEADER, a client sends the request to another server, or reports that it was not executed."""
 
         async def scenario() -> None:
             address = await unused_address(self)
@@ -280,12 +281,12 @@ class NetworkContract:
         async def scenario() -> None:
             received = Recorder()
             async with connected(self, received) as (_, peer):
-                asked = [asyncio.create_task(peer.request(ClientRequest(b"%d" % number), 20)) for number in range(20)]
+                tasks = [asyncio.create_task(peer.request(ClientRequest(b"%d" % number), 20)) for number in range(20)]
                 await received.until(lambda: len(received.requests) == 20)
                 for request, on_answer in reversed(list(zip(received.requests, received.on_answers, strict=True))):
                     assert isinstance(request, ClientRequest)
                     on_answer(Answer(AnswerStatus.OK, b"done " + request.command))
-                for number, answer in enumerate(await asyncio.gather(*asked)):
+                for number, answer in enumerate(await asyncio.gather(*tasks)):
                     assert answer == Answer(AnswerStatus.OK, b"done %d" % number)
 
         self.run(scenario())
@@ -325,10 +326,10 @@ class NetworkContract:
         async def scenario() -> None:
             received = Recorder()
             async with connected(self, received) as (server, peer):
-                asked = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
+                task = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
                 await received.until(lambda: received.requests)
                 await server.stop()
-                assert await asked == Answer(AnswerStatus.TIMEOUT)
+                assert await task == Answer(AnswerStatus.TIMEOUT)
 
         self.run(scenario())
 
@@ -338,12 +339,12 @@ class NetworkContract:
         async def scenario() -> None:
             received = Recorder()
             async with connected(self, received) as (server, peer):
-                asked = [asyncio.create_task(peer.request(request, 20)) for request in REQUESTS]
+                tasks = [asyncio.create_task(peer.request(request, 20)) for request in REQUESTS]
                 await received.until(lambda: len(received.requests) == len(REQUESTS))
                 for on_answer in received.on_answers:
                     on_answer(ANSWERS[1])
                 await server.stop()
-                assert await asyncio.gather(*asked) == [ANSWERS[1]] * len(REQUESTS)
+                assert await asyncio.gather(*tasks) == [ANSWERS[1]] * len(REQUESTS)
 
         self.run(scenario())
 
@@ -351,10 +352,10 @@ class NetworkContract:
         async def scenario() -> None:
             received = Recorder()
             async with connected(self, received) as (_, peer):
-                asked = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
+                task = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
                 await received.until(lambda: received.requests)
                 await peer.close()
-                assert await asked == Answer(AnswerStatus.TIMEOUT)
+                assert await task == Answer(AnswerStatus.TIMEOUT)
 
         self.run(scenario())
 
@@ -362,11 +363,11 @@ class NetworkContract:
         async def scenario() -> None:
             received = Recorder()
             async with connected(self, received) as (_, peer):
-                asked = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
+                task = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
                 await received.until(lambda: received.requests)
-                asked.cancel()
+                task.cancel()
                 with pytest.raises(asyncio.CancelledError):
-                    await asked
+                    await task
                 received.on_answers[0](ANSWERS[0])
 
         self.run(scenario())

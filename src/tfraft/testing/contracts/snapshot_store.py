@@ -1,4 +1,7 @@
-"""The contract of the port SnapshotStore."""
+"""The contract of the port SnapshotStore: the tests that every adapter for snapshots must pass.
+
+The *base* of a snapshot is the index and term of its last entry, with the configuration at that index.
+"""
 
 import asyncio
 import threading
@@ -44,7 +47,7 @@ async def finish(writer: SnapshotWriter, expected: Snapshot | None = None) -> Sn
 
 
 async def made(store: SnapshotStore, index: int, *pieces: bytes) -> Snapshot:
-    """Write a snapshot of these pieces."""
+    """Write and finish a snapshot that consists of these pieces, and return it."""
     writer = store.create(base_at(index))
     await write(writer, *pieces)
     snapshot = await finish(writer)
@@ -57,7 +60,9 @@ async def read(store: SnapshotStore, snapshot: Snapshot, offset: int, size: int)
 
 
 def run(new_store: NewStore, use: Callable[[SnapshotStore], Awaitable[T]]) -> tuple[Snapshot | None, T]:
-    """Run a server once. Returns the snapshot that it has loaded, and the result of `use`."""
+    """Simulate one run of a server: load a new store, call `use`, and close the store.
+
+    Returns the snapshot that was loaded, and the result of `use`."""
 
     async def one_run() -> tuple[Snapshot | None, T]:
         store = new_store()
@@ -70,6 +75,7 @@ def run(new_store: NewStore, use: Callable[[SnapshotStore], Awaitable[T]]) -> tu
 
 
 async def all_of(store: SnapshotStore, snapshot: Snapshot) -> bytes:
+    """The data of `snapshot` in one piece."""
     return b"".join(store.pieces(snapshot))
 
 
@@ -102,8 +108,8 @@ class SnapshotStoreContract:
 
     def test_base_size_and_checksum_of_a_snapshot_survive_a_restart(self, new_store: NewStore) -> None:
         """§5.1: the base contains the last index and term, and the configuration as of that index."""
-        _, made_now = run(new_store, lambda store: made(store, 7, *PIECES))
-        assert made_now == snapshot_of(7, DATA)
+        _, written = run(new_store, lambda store: made(store, 7, *PIECES))
+        assert written == snapshot_of(7, DATA)
         assert found(new_store) == (snapshot_of(7, DATA), DATA)
 
     def test_a_snapshot_can_be_empty(self, new_store: NewStore) -> None:
@@ -174,12 +180,12 @@ class SnapshotStoreContract:
 
     def test_a_local_snapshot_and_one_of_a_leader_can_be_written_concurrently(self, new_store: NewStore) -> None:
         async def use(store: SnapshotStore) -> list[Snapshot | TfRaftError]:
-            own = store.create(base_at(9))
-            leaders = store.create(base_at(9))
-            await write(own, b"a")
-            await write(leaders, b"x")
-            await write(own, b"b")
-            return [await finish(leaders), await finish(own)]
+            local = store.create(base_at(9))
+            from_leader = store.create(base_at(9))
+            await write(local, b"a")
+            await write(from_leader, b"x")
+            await write(local, b"b")
+            return [await finish(from_leader), await finish(local)]
 
         assert run(new_store, use)[1] == [snapshot_of(9, b"x"), snapshot_of(9, b"ab")]
         assert found(new_store) == (snapshot_of(9, b"ab"), b"ab")
@@ -241,13 +247,13 @@ class SnapshotStoreContract:
                 calls.put_nowait((threading.get_ident(), answer))
 
             writer = store.create(base_at(7))
-            asked: list[Callable[[], None]] = [
+            operations: list[Callable[[], None]] = [
                 lambda: writer.write(DATA, on_answer),
                 lambda: writer.finish(None, on_answer),
                 lambda: store.read(snapshot_of(7, DATA), 0, 1, on_answer),
             ]
-            for ask, answer in zip(asked, [None, snapshot_of(7, DATA), DATA[:1]], strict=True):
-                ask()
+            for operation, answer in zip(operations, [None, snapshot_of(7, DATA), DATA[:1]], strict=True):
+                operation()
                 assert await asyncio.wait_for(calls.get(), 60) == (threading.get_ident(), answer)
             store.close()
             # A second call would happen now.
@@ -259,15 +265,15 @@ class SnapshotStoreContract:
     def test_a_closed_store_refuses_all_operations_and_keeps_its_snapshot(self, new_store: NewStore) -> None:
         async def use(store: SnapshotStore) -> None:
             latest = await made(store, 7, DATA)
-            begun = store.create(base_at(8))
-            await write(begun, b"begun")
+            unfinished = store.create(base_at(8))
+            await write(unfinished, b"begun")
             store.close()
             store.close()
-            assert isinstance(await answer_of(partial(begun.write, b"more")), StorageFailed)
-            assert isinstance(await finish(begun), StorageFailed)
+            assert isinstance(await answer_of(partial(unfinished.write, b"more")), StorageFailed)
+            assert isinstance(await finish(unfinished), StorageFailed)
             assert isinstance(await finish(store.create(base_at(9))), StorageFailed)
             assert await read(store, latest, 0, 1) is None
-            begun.abort()
+            unfinished.abort()
 
         run(new_store, use)
         assert found(new_store) == (snapshot_of(7, DATA), DATA)

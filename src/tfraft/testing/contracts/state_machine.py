@@ -1,4 +1,7 @@
-"""The contract of the port StateMachine. It finds the mistakes that a cluster would show only after a snapshot."""
+"""The contract of the port StateMachine: the tests that every state machine must pass.
+
+They find mistakes that a cluster would show only after a snapshot.
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -10,9 +13,9 @@ class StateMachineContract:
     """The tests of a `StateMachine`. A subclass defines `create`, `commands` and `queries`."""
 
     commands: Sequence[bytes] = ()
-    """Commands that do not raise, and together change every part of the state."""
+    """Commands that do not raise. Together, they should change every part of the state."""
     queries: Sequence[bytes] = ()
-    """Queries that do not raise in any state, and together show every part of it."""
+    """Queries that do not raise in any state. Together, they should show every part of the state."""
 
     def create(self) -> StateMachine:
         """A new state machine, in its initial state."""
@@ -30,14 +33,18 @@ class StateMachineContract:
         return [machine.query(query) for query in self.queries]
 
     def _future(self, machine: OwnMachine, count: int) -> list[bytes]:
-        """The answers now, and all results and answers for the commands after the first `count`."""
-        seen = self._answers(machine)
+        """Apply the commands after the first `count`, and return everything that can be observed.
+
+        That is the current answers to the queries, and for each command its result and the answers after it."""
+        observed = self._answers(machine)
         for command in self.commands[count:]:
-            seen += [machine.apply(command), *self._answers(machine)]
-        return seen
+            observed += [machine.apply(command), *self._answers(machine)]
+        return observed
 
     def _check_restored(self, pieces: Iterable[bytes], count: int, *, earlier: int = 0) -> None:
-        """Restore `pieces` after `earlier` commands, and compare with the state after `count` commands."""
+        """Restore `pieces` into a machine that has applied `earlier` commands.
+
+        It must then behave like a machine that has applied `count` commands."""
         machine = self._after(earlier)
         machine.restore(pieces)
         restored = self._future(machine, count)
@@ -53,9 +60,9 @@ class StateMachineContract:
         assert self._future(self._after(0), 0) == self._future(self._after(0), 0)
 
     def test_queries_do_not_change_the_state(self) -> None:
-        asked = self._after(0)
-        self._future(asked, 0)
-        assert self._answers(asked) == self._answers(self._after(len(self.commands)))
+        queried = self._after(0)
+        self._future(queried, 0)
+        assert self._answers(queried) == self._answers(self._after(len(self.commands)))
 
     def test_a_snapshot_restores_the_state(self) -> None:
         for count in range(len(self.commands) + 1):

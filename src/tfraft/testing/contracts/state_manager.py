@@ -1,4 +1,8 @@
-"""The contract of the port StateManager."""
+"""The contract of the port StateManager: the tests that every adapter for term, vote and log must pass.
+
+A *save* writes term, vote and new entries. The *base* of a log is the index and term before its first entry, with the
+configuration at that index. A *trim* removes the entries up to a new base.
+"""
 
 import asyncio
 import shutil
@@ -54,7 +58,7 @@ ANY_BYTES = (
 
 
 async def acknowledged(manager: StateManager, step: Step) -> TfRaftError | None:
-    """Save or trim, and wait. Returns the argument of the callback."""
+    """Save or trim, and wait until that is done. Returns the error; None after success."""
     if isinstance(step, Base):
         return await answer_of(partial(manager.trim, step))
     return await answer_of(partial(manager.save, step))
@@ -77,11 +81,12 @@ def run(new_manager: NewManager, *steps: Step) -> Saved | None:
 
 
 def commands(*data: bytes, term: int = 1) -> Entries:
+    """Log entries of this term, one for each of these commands."""
     return Entries.of(*(Entry(term, EntryKind.COMMAND, each) for each in data))
 
 
 def copy_at_one_moment(source: Path, target: Path) -> None:
-    """Copy a directory, and again if its files have changed meanwhile: an adapter may work in the background."""
+    """Copy a directory. Try again if its files change meanwhile, since an adapter may work in the background."""
 
     def files() -> list[tuple[Path, int, int]]:
         return sorted((path, path.stat().st_size, path.stat().st_mtime_ns) for path in source.rglob("*"))
@@ -186,7 +191,7 @@ class StateManagerContract:
 
     @pytest.mark.parametrize("cut", [4, 5])
     def test_entries_before_the_base_never_reappear(self, manager: NewManager, cut: int) -> None:
-        """Neither after a restart, nor after later entries are truncated."""
+        """They return neither after a restart, nor after later entries are truncated."""
         run(manager, Save(2, None, 1, commands(b"a", b"b", b"c", b"d", b"e")), SNAPSHOT, Save(2, None, cut))
         run(manager)
         kept = [b"d"] if cut > 4 else []
@@ -315,7 +320,7 @@ class StateManagerContract:
             assert run(partial(self.create, tmp_path / "copy")) == Saved(1, "n2", FOUNDING, commands(b"x"))
 
     def test_two_runs_of_a_server_cannot_both_save(self, manager: NewManager) -> None:
-        """The second `load` raises DataError, or takes the disk from the first run: a server must vote once."""
+        """The second `load` must raise DataError, or stop the first run from saving. Else a server could vote twice."""
 
         async def both_save() -> bool:
             with closing(manager()) as first, closing(manager()) as second:

@@ -1,4 +1,7 @@
-"""Divides operations into steps that access one place each."""
+"""Divides operations into steps that access one place each.
+
+A *place* holds one value: it is a string, one field of a hash, or one member of a set (see `models.py`).
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
@@ -38,8 +41,8 @@ class CommandSteps:
                     self._members[words[1]][words[2]] = None
                 else:
                     strings.add(words[1])
-        if both := strings & self._members.keys():
-            raise SettingError(f"{min(both)!r} is used as a string and as a hash or set, which cannot be checked")
+        if mixed_keys := strings & self._members.keys():
+            raise SettingError(f"{min(mixed_keys)!r} is used as a string and as a hash or set, which cannot be checked")
 
     def of(self, operation: Operation) -> Iterator[CommandStep]:
         """The steps of `operation`, which take effect in this order at the same moment."""
@@ -47,8 +50,8 @@ class CommandSteps:
             if model.whole:
                 members = members_in_reply(words, reply)
                 reply_if_missing = reply if reply is NOT_RECORDED else model.reply_to(None, ())
-                for part in self._members[words[1]]:
-                    yield CommandStep((words[1], part), model, (), members.get(part, reply_if_missing))
+                for member in self._members[words[1]]:
+                    yield CommandStep((words[1], member), model, (), members.get(member, reply_if_missing))
             else:
                 end = 1 + model.place
                 yield CommandStep(words[1:end], model, words[end:], reply)

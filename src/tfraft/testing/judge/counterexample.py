@@ -1,8 +1,8 @@
 """Reduces a history that is not linearizable to a few operations that already contradict each other.
 
-Reads can always be left out: if the rest is not linearizable, neither was the whole. Writes in general cannot. But if
-all writes overwrite the previous value, and only reads reveal values, the writes that no remaining read has seen can be
-left out.
+Reads can always be left out: if the remaining operations are not linearizable, neither was the whole history. In
+general, writes cannot be left out. The exception is a history in which all writes overwrite the previous value and only
+reads reveal values. There, a write can be left out if no remaining read has seen it.
 """
 
 from collections.abc import Sequence
@@ -19,7 +19,7 @@ from tfraft.testing.judge.models import COMMANDS
 TRIES: Final = 100
 """Maximum number of subsets to try."""
 STEPS: Final = 5_000
-"""Maximum number of search steps for each of them."""
+"""Maximum number of search steps for each subset."""
 
 Numbers = tuple[int, ...]
 """Operations, as indexes into the history."""
@@ -49,7 +49,7 @@ class Subhistories:
     def minimize(self) -> Numbers:
         """The smallest subset that is quickly found not to be linearizable; empty if there is none.
 
-        The latest operations are tried first, because contradictory operations are usually close together."""
+        The last 1, 2, 4 … of `choices` are tried first, because contradictory operations are usually close together."""
         tries_left = TRIES
 
         def is_contradictory(chosen: Numbers) -> bool:
@@ -67,7 +67,7 @@ class Subhistories:
         return ()
 
     def complete(self, chosen: Numbers) -> Numbers:
-        """The complete subset for a selection of `choices`."""
+        """The subset for a selection of `choices`: the selection, and the operations that cannot be left out."""
         return tuple(sorted({*chosen, *self.writes, self.impossible}))
 
     def operations(self, chosen: Numbers) -> list[Operation]:
@@ -104,10 +104,10 @@ class SeenWrites(Subhistories):
         return operations
 
     def _seen(self, reader: int, read: CommandStep) -> list[int]:
-        """The writes that may have caused the reply `read` to `reader`; none if that was OK.
+        """The writes that may have caused the reply of the step `read` of operation `reader`; none for the reply OK.
 
-        Writes that were overwritten before the read was invoked are excluded, unless there is no other; then the last
-        one counts."""
+        A write is excluded if it was overwritten before the read was invoked. If that would exclude all writes that fit
+        the reply, the last of them is kept."""
         if not read.model.reads and (reader != self.impossible or read.reply == b"OK"):
             return []
         history = self.history
@@ -121,7 +121,7 @@ class SeenWrites(Subhistories):
 
 
 def can_follow(write: CommandStep, read: CommandStep) -> bool:
-    """Whether the reply `read` is possible after `write`."""
+    """Whether the step `read` gets its recorded reply if it directly follows the step `write`."""
     if read.place != write.place or read.reply is NOT_RECORDED or write.model.reads:
         return False
     value = write.model.value_after(None, write.args)
@@ -129,7 +129,7 @@ def can_follow(write: CommandStep, read: CommandStep) -> bool:
 
 
 def with_read_replies_only(operation: Operation, keep_reads: bool) -> Operation:
-    """The operation without its replies to writes, and to reads unless `keep_reads`."""
+    """The operation without the replies to its writes. The replies to its reads are kept only if `keep_reads`."""
     replies = []
     for words, reply in zip(operation.commands, operation.replies, strict=False):
         is_kept = keep_reads and COMMANDS[words[0]].reads

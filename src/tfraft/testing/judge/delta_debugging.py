@@ -8,7 +8,7 @@ T = TypeVar("T")
 
 
 def minimize(items: tuple[T, ...], is_sufficient: Callable[[tuple[T, ...]], bool]) -> tuple[T, ...]:
-    """A subset of `items` for which `is_sufficient` is true, but no longer if it is reduced further.
+    """A subset of `items` for which `is_sufficient` is true, and from which no single item can be removed.
 
     The algorithm is ddmin (Zeller and Hildebrandt, 2002)."""
     if is_sufficient(()):
@@ -16,10 +16,10 @@ def minimize(items: tuple[T, ...], is_sufficient: Callable[[tuple[T, ...]], bool
     parts = 2
     while len(items) > 1:
         size = ceil(len(items) / parts)
-        rests = (items[:start] + items[start + size :] for start in range(0, len(items), size))
-        fewer = next((rest for rest in rests if is_sufficient(rest)), None)
-        if fewer is not None:
-            items = fewer
+        remainders = (items[:start] + items[start + size :] for start in range(0, len(items), size))
+        smaller = next((remainder for remainder in remainders if is_sufficient(remainder)), None)
+        if smaller is not None:
+            items = smaller
             parts = max(parts - 1, 2)
         elif parts >= len(items):
             break

@@ -26,7 +26,7 @@ _SKIP: Final = object()
 
 def values_in(text: str) -> Iterator[Any]:
     """The values in `text`. Raises SettingError if it is not valid EDN."""
-    around: list[tuple[str, list[Any]]] = []  # Each open bracket, with the values before it.
+    open_brackets: list[tuple[str, list[Any]]] = []  # Each with the values that precede it.
     values: list[Any] = []
     end = 0
     for token in _TOKEN.finditer(text):
@@ -35,27 +35,29 @@ def values_in(text: str) -> Iterator[Any]:
         end = token.end()
         match token.lastgroup:
             case "open":
-                around.append((token["open"], values))
+                open_brackets.append((token["open"], values))
                 values = []
             case "close":
-                opened, inside = around.pop() if around else ("", [])
-                if _CLOSES.get(opened) != token["close"]:
+                bracket, outer_values = open_brackets.pop() if open_brackets else ("", [])
+                if _CLOSES.get(bracket) != token["close"]:
                     raise SettingError(f"{token['close']} closes nothing in line {_line(text, end)}")
-                values, inside = inside, values
-                _put(values, _map(inside, text, end) if opened == "{" else inside)
+                collection = _map(values, text, end) if bracket == "{" else values
+                values = outer_values
+                _put(values, collection)
             case "skip":
                 values.append(_SKIP)
             case "string":
                 _put(values, re.sub(r"\\(.)", lambda found: _ESCAPES.get(found[1], found[1]), token["string"]))
             case "atom":
                 _put(values, _atom(token["atom"]))
-        if not around and values and values[-1] is not _SKIP:
+        if not open_brackets and values and values[-1] is not _SKIP:
             yield values.pop()
-    if around or end < len(text):
+    if open_brackets or end < len(text):
         raise SettingError(f"invalid EDN in line {_line(text, end)}")
 
 
 def _put(values: list[Any], value: Any) -> None:
+    """Append `value`, unless `#_` precedes it."""
     if values and values[-1] is _SKIP:
         values.pop()
     else:

@@ -27,8 +27,9 @@ TRIES: Final = 12
 class Explanation:
     """Why the reply to `operation` is impossible.
 
-    `counterexample` contains a few operations, including this one, that are already contradictory. `linearization` is a
-    possible order of the others, and `alternatives` contains replies that would have been possible."""
+    `counterexample` contains a few operations, including `operation`, that already contradict each other.
+    `linearization` is a possible order of these without `operation`. `alternatives` contains replies that would have
+    been possible."""
 
     operation: Operation
     counterexample: list[Operation]
@@ -74,16 +75,18 @@ def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
     operation = impossible.operation
     history = impossible.history
     steps = CommandSteps(history)
-    own, *more = steps.of(operation)
-    if more:
+    own_step, *further_steps = steps.of(operation)
+    if further_steps:
         return
     values: list[Value] = []
     for other in reversed(history):
         for step in steps.of(other):
-            if step.place == own.place:
+            if step.place == own_step.place:
                 values += values_of(step)
     values.append(None)
-    replies = dict.fromkeys(own.model.reply_to(value, own.args) for value in values)  # In order, without duplicates.
+    replies = dict.fromkeys(
+        own_step.model.reply_to(value, own_step.args) for value in values
+    )  # In order, without duplicates.
     for reply in islice(replies, TRIES):
         changed = replace(operation, replies=(reply,))
         changed_history = [changed if other is operation else other for other in history]

@@ -1,7 +1,8 @@
 """Divides a history into groups that can be checked independently.
 
-Operations belong to the same group if they access the same place, or places that are connected by a transaction or by a
-read of a whole hash or set. A history is linearizable if each group is (Herlihy and Wing: locality).
+A *place* holds one value (see `models.py`). Operations belong to the same group if they access the same place, or
+places that a transaction or a read of a whole hash or set connects. A history is linearizable if each group is
+linearizable (Herlihy and Wing: locality).
 """
 
 from collections import defaultdict
@@ -79,7 +80,7 @@ def group_of(operation_steps: Iterable[OperationSteps]) -> OperationGroup:
 
 
 def part_of(step: CommandStep, place: int, seen_values: SeenValues) -> PlacedCommand:
-    """`step` at place number `place`, with a placeholder for its value if that appears in no reply."""
+    """`step` as a command at place number `place`. A value that appears in no reply is replaced by a placeholder."""
     args = step.args
     if step.model.stores:
         stored = seen_values.canonical(args[-1]) or b""

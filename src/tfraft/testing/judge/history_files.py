@@ -37,6 +37,6 @@ def read_history(path: Path, kind: str | None = None) -> list[Operation]:
             operations = list(json_lines.operations_in(text.encode().split(b"\n")))
         else:
             operations = jepsen.operations_in(text, kind)
-    except ValueError as error:  # Raised by this module, or because the file has another encoding.
+    except ValueError as error:  # A SettingError from above, or a file in another encoding.
         raise SettingError(f"{path}: {error}") from None
     return sorted(operations, key=lambda operation: operation.invoked_at)

@@ -20,7 +20,7 @@ Event = dict[Any, Any]
 """An invocation or a completion, such as {:type :invoke, :process 0, :f :read, :value nil}."""
 
 Conversion = Callable[[Any, Any], tuple[list[bytes], Reply]]
-"""Converts the values of an invocation and its completion to a command, its arguments after the key, and the reply."""
+"""Converts the values of an invocation and of its completion. Returns the command without its key, and the reply."""
 
 _LOG_LINE: Final = re.compile(r"^INFO\s+jepsen\.util\s+-\s+(\S+)\s+(:\w+)\s+(:\w+)\s+(\S.*)$", re.MULTILINE)
 """The format of events in old Jepsen logs."""
@@ -62,7 +62,7 @@ KINDS: Final[dict[str, dict[str, Conversion]]] = {
 """The conversion for each function, by kind of history."""
 
 _INITIAL_VALUES: Final = {"counter": b"0", "strings": b""}
-"""The initial value of each key, if it is not empty."""
+"""The initial value of each key, for the kinds of histories in which keys exist from the start."""
 
 Part = tuple[str, bytes, Any]
 """An access to a key: the function, the key, and the value."""
@@ -79,6 +79,7 @@ def operations_in(text: str, kind: str | None = None) -> list[Operation]:
 
 
 def _operations_of(events: Sequence[Event], kind: str | None) -> list[Operation]:
+    # In a history with several keys, each value is a pair [key value], even in the invocation of a read.
     has_keys = any(event[":type"] == ":invoke" and _is_pair(event) for event in events if event.get(":f") == ":read")
     parts_of_events = [parts_of(event, has_keys) if event[":type"] in (":invoke", ":ok") else [] for event in events]
     kind = kind or kind_of([part for parts in parts_of_events for part in parts])
@@ -140,31 +141,32 @@ def kind_of(parts: Sequence[Part]) -> str:
 def _operations(
     events: Sequence[Event], parts_of_events: Sequence[list[Part]], conversions: dict[str, Conversion]
 ) -> Iterator[Operation]:
-    """Pairs invocations with completions. Failed operations are left out, those without completion are not."""
+    """Pair invocations with completions. Failed operations are left out; those without a completion are kept."""
     has_times = all(isinstance(event.get(":time"), int) for event in events)
     invocations: dict[Any, tuple[float, list[Part]]] = {}
     for number, (event, parts) in enumerate(zip(events, parts_of_events, strict=True)):
+        # Jepsen's times are in nanoseconds.
         now = event[":time"] / 1e9 if has_times else float(number)
         process = event.get(":process")
         if event[":type"] == ":invoke":
             invocations[process] = now, parts
         elif process in invocations:
-            at, invoked = invocations.pop(process)
+            invoked_at, invoked = invocations.pop(process)
             if event[":type"] == ":ok":
-                yield _operation(process, invoked, at, conversions, parts, now)
+                yield _operation(process, invoked, invoked_at, conversions, parts, now)
             elif event[":type"] == ":info":
-                yield _operation(process, invoked, at, conversions)
-    for process, (at, invoked) in invocations.items():
-        yield _operation(process, invoked, at, conversions)
+                yield _operation(process, invoked, invoked_at, conversions)
+    for process, (invoked_at, invoked) in invocations.items():
+        yield _operation(process, invoked, invoked_at, conversions)
 
 
 def _operation(
     process: Any,
     invoked: list[Part],
-    at: float,
+    invoked_at: float,
     conversions: dict[str, Conversion],
     completed: list[Part] | None = None,
-    now: float = inf,
+    returned_at: float = inf,
 ) -> Operation:
     commands = []
     replies = []
@@ -172,7 +174,7 @@ def _operation(
         (command, *args), reply = conversions[name](value, result)
         commands.append((command, key, *args))
         replies.append(reply)
-    return Operation(str(process), tuple(commands), at, now, tuple(replies) if completed else ())
+    return Operation(str(process), tuple(commands), invoked_at, returned_at, tuple(replies) if completed else ())
 
 
 def _is_pair(event: Event) -> bool:

@@ -114,7 +114,7 @@ def operations_in(lines: Iterable[bytes]) -> Iterator[Operation]:
             continue
         try:
             if not has_header:
-                _check(msgspec.json.decode(line, type=HistoryHeader))
+                _check_version(msgspec.json.decode(line, type=HistoryHeader))
                 has_header = True
                 continue
             decoded = _LINES.decode(line)
@@ -124,7 +124,7 @@ def operations_in(lines: Iterable[bytes]) -> Iterator[Operation]:
             raise SettingError(f"line {number} is not a valid line of a history: {error}") from None
 
 
-def _check(header: HistoryHeader) -> None:
+def _check_version(header: HistoryHeader) -> None:
     if header.version > VERSION:
         raise ValueError(f"it has version {header.version} of a newer tf-raft; this version reads version {VERSION}")
 

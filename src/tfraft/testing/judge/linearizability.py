@@ -1,4 +1,8 @@
-"""Whether a history is linearizable: each operation took effect at one moment between invocation and response."""
+"""Decides whether a history is linearizable.
+
+It is if each operation can have taken effect at one moment between its invocation and its response. The history is
+divided into independent groups (`groups.py`), and an order is searched for each group (`search.py`).
+"""
 
 from bisect import bisect_left
 from collections.abc import Collection, Sequence
@@ -17,9 +21,10 @@ STEPS: Final = 5_000_000
 
 @record
 class ImpossibleReply:
-    """`operation` has a reply that cannot be explained, although all earlier ones can.
+    """`operation` has a reply that cannot be explained, although all earlier replies can.
 
-    `history` contains the related operations, including this one, as known at that moment."""
+    `history` contains the operations of its group, including `operation`, as they were known at the time of the
+    reply."""
 
     operation: Operation
     history: list[Operation]
@@ -44,18 +49,18 @@ def judge(operations: Sequence[Operation], steps: int = STEPS) -> Verdict:
     The steps are divided among the groups, so that a difficult group does not hide an error in another one."""
     waiting = groups_of(operations)
     while waiting:
-        share = steps // len(waiting)
-        if share == 0:
+        steps_per_group = steps // len(waiting)
+        if steps_per_group == 0:
             break
         undecided = []
         for group in waiting:
-            search = OrderSearch(group, share)
+            search = OrderSearch(group, steps_per_group)
             try:
                 if not search.run():
-                    return Verdict(first_impossible(group, share))
+                    return Verdict(first_impossible(group, steps_per_group))
             except OutOfSteps:
                 undecided.append(group)
-            steps -= share - search.steps
+            steps -= steps_per_group - search.steps
         waiting = undecided
     return Verdict(undecided=len(waiting))
 
@@ -63,12 +68,13 @@ def judge(operations: Sequence[Operation], steps: int = STEPS) -> Verdict:
 def first_impossible(group: OperationGroup, steps: int) -> ImpossibleReply:
     """The first reply in a history that cannot be explained, as far as it can be found within `steps`.
 
-    A search that looks ahead may fail before that reply: it detects early that no write will produce the value of a
-    read. But at that time, the write could still have had another reply, so this search does not look ahead."""
+    This search does not look ahead. A search that does may fail too early: it detects that no write will produce the
+    value of a pending read, although at that time the reply to the write is not known yet."""
     search = OrderSearch(group, steps, look_ahead=False)
     with suppress(OutOfSteps):
         search.run()
     responses = [response.transition for response in search.responses]
+    # The candidates for the smallest number of responses that cannot be explained together.
     counts = range(search.explained + 1, len(responses) + 1)
 
     def is_impossible(count: int) -> bool:

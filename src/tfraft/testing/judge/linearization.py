@@ -1,4 +1,4 @@
-"""The linearization that a search has found: the order in which the operations can have taken effect."""
+"""Extracts from a finished search (`search.py`) the order in which the operations can have taken effect."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,9 @@ Linearization = list[tuple[float, Operation]]
 
 
 def linearization_of(search: OrderSearch) -> Linearization:
-    """A time for each operation up to the last explained response, except for those that need not have happened."""
+    """The operations up to the last explained response, each with a time.
+
+    Operations that need not have happened are left out."""
     trail = search.trail
     taken = []
     while trail is not None:
@@ -26,8 +28,10 @@ def linearization_of(search: OrderSearch) -> Linearization:
 
 
 def _in_order(search: OrderSearch, taken: list[tuple[int, Transition]]) -> Iterator[Transition]:
-    """The transitions that were chosen to explain each response, and those that were possible without a choice."""
-    seen = {transition for _, transition in taken}
+    """The transitions in order: those that the search chose, and those that took effect without a choice.
+
+    `taken` has the chosen ones, each with the number of the response that it helped to explain."""
+    chosen = {transition for _, transition in taken}
     search_state = search.beginning
     for response in search.responses[: search.explained]:
         before = search_state
@@ -41,7 +45,7 @@ def _in_order(search: OrderSearch, taken: list[tuple[int, Transition]]) -> Itera
                 gained = after.freedom & ~search_state.freedom
                 search_state = after
                 # Writes that were overwritten unseen took effect just before.
-                yield from (write for write in response.writes if write.optional_bit & gained and write not in seen)
+                yield from (write for write in response.writes if write.optional_bit & gained and write not in chosen)
                 yield transition
                 yield from (read for read in response.reads if read.optional_bit & gained)
         search_state = response.end(search_state)

@@ -72,10 +72,12 @@ def _set(_: Value, args: Words) -> Outcome:
 
 
 def _put(value: Value, args: Words) -> Outcome:
+    """HSET, whose reply is 1 if the field is new."""
     return args[0], int(value is None)
 
 
 def _put_new(value: Value, args: Words) -> Outcome:
+    """SETNX and HSETNX."""
     return (args[0], 1) if value is None else (value, 0)
 
 
@@ -92,8 +94,8 @@ def _compare_and_set(value: Value, args: Words) -> Outcome:
 
 
 def _append(value: Value, args: Words) -> Outcome:
-    whole = (value or b"") + args[0]
-    return whole, len(whole)
+    appended = (value or b"") + args[0]
+    return appended, len(appended)
 
 
 def _increase(sign: int) -> Callable[[Value, Words], Outcome]:

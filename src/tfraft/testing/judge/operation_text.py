@@ -2,7 +2,7 @@
 
 from tfraft.testing.judge.history import NotRecorded, Operation, Reply, Words
 
-_LONGEST = 60
+_MAX_WORD_LENGTH = 60
 
 
 def command_text(operation: Operation) -> str:
@@ -26,15 +26,15 @@ def format_reply(reply: Reply) -> str:
         case b"OK":
             return "OK"
         case bytes():
-            return f'"{_cut(reply)}"'
+            return f'"{_shortened(reply)}"'
         case _:
             return str(int(reply))
 
 
 def _line(words: Words) -> str:
-    return " ".join(_cut(word) or '""' for word in words)
+    return " ".join(_shortened(word) or '""' for word in words)
 
 
-def _cut(word: bytes) -> str:
+def _shortened(word: bytes) -> str:
     text = word.decode(errors="backslashreplace")
-    return text if len(text) <= _LONGEST else f"{text[: _LONGEST - 1]}…"
+    return text if len(text) <= _MAX_WORD_LENGTH else f"{text[: _MAX_WORD_LENGTH - 1]}…"

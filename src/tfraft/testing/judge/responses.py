@@ -1,4 +1,8 @@
-"""The responses of a history in order of time, and the transitions that are possible before each of them."""
+"""The responses of a history in order of time, and the transitions that are possible before each response.
+
+A *transition* is an operation as a function of the state (see `transitions.py`). `search_states.py` explains *freedom*,
+`pending_bit` and `optional_bit`.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -8,20 +12,20 @@ from tfraft.testing.judge.search_states import SearchState, VisitedStates
 from tfraft.testing.judge.transitions import Condition, State, Transition
 
 LastFulfilment = defaultdict[Condition, float]
+"""For each condition: the number of the first response after the last invocation that may fulfil it."""
 
 
 class Response:
     """The response to `transition`, with its number, and the operations that are pending at that time.
 
-    `writes` may change something, `reads` cannot; both are sorted by the time of their responses. `invoked` are the
-    operations invoked since the previous response. `last` maps each condition to the number of the response before
-    which the last operation that may fulfil it was invoked."""
+    `writes` are the pending operations that may change something, and `reads` the other pending ones. Both lists are
+    sorted by response time. `invoked` are the operations invoked since the previous response."""
 
     __slots__ = (
         "_all_overwrite",
         "_invoked",
-        "_last",
-        "_readers",
+        "_last_fulfilment",
+        "_read_bits",
         "number",
         "reads",
         "transition",
@@ -36,7 +40,7 @@ class Response:
         writes: list[Transition],
         reads: list[Transition],
         invoked: list[Transition],
-        last: LastFulfilment,
+        last_fulfilment: LastFulfilment,
     ) -> None:
         self.number = number
         self.transition = transition
@@ -44,9 +48,9 @@ class Response:
         self.writes = writes
         self.reads = reads
         self._invoked = invoked
-        self._readers = sum(read.optional_bit for read in reads)
+        self._read_bits = sum(read.optional_bit for read in reads)
         self._all_overwrite = all(write.overwrites and write.places == writes[0].places for write in writes)
-        self._last = last
+        self._last_fulfilment = last_fulfilment
 
     def begin(self, search_state: SearchState) -> SearchState:
         """`search_state` after the invocations since the previous response."""
@@ -66,7 +70,7 @@ class Response:
         return SearchState(state, freedom & ~(self.transition.pending_bit | self.transition.optional_bit), trail)
 
     def choices(self, search_state: SearchState) -> Iterator[Transition]:
-        """The writes that can take effect next. If several do the same, only the one that returns first."""
+        """The writes that can take effect next. Of several writes with the same effect, only the first to return."""
         kinds = set()
         for transition in self.writes:
             if search_state.freedom & transition.pending_bit and transition.kind not in kinds:
@@ -75,9 +79,10 @@ class Response:
                     yield transition
 
     def _has_answered_twin(self, unanswered: Transition, search_state: SearchState) -> bool:
-        """Whether the same commands, with a reply that is correct now, can take effect instead.
+        """Whether a pending write with a response has the same commands and effect as `unanswered`.
 
-        In any order that has them later, the two can be swapped. Trying both takes exponential time with INCR."""
+        That twin can take effect instead: in any order that has it later, the two can be swapped. Trying both would
+        take exponential time with INCR."""
         return any(
             other.has_returned
             and search_state.freedom & other.pending_bit
@@ -108,14 +113,14 @@ class Response:
 
     def _can_be_fulfilled(self, condition: Condition, freedom: int) -> bool:
         """Whether a pending or a later operation can fulfil the condition."""
-        if self._last[condition] > self.number:
+        if self._last_fulfilment[condition] > self.number:
             return True
         return any(freedom & write.pending_bit and condition in write.can_fulfil for write in self.writes)
 
     def is_useless(self, before: SearchState, after: SearchState) -> bool:
         """Whether the transition between these states is useless: no read has seen it, and it will be overwritten."""
-        readers = after.freedom & ~before.freedom & self._readers
-        return self._all_overwrite and not readers and have_same_empty_places(before.state, after.state)
+        satisfied_reads = after.freedom & ~before.freedom & self._read_bits
+        return self._all_overwrite and not satisfied_reads and have_same_empty_places(before.state, after.state)
 
     def distance(self, search_state: SearchState) -> int:
         """The minimum number of places that must change before this response can be explained."""
@@ -125,7 +130,9 @@ class Response:
 
 
 def is_unobservable(other: Transition, transition: Transition, state: State) -> bool:
-    """Whether `other` can take effect unnoticed just before `transition`, as can all others for which this is true."""
+    """Whether `other` can take effect just before `transition`, which overwrites it, without any reply showing that.
+
+    All writes for which this is true can do so together."""
     if not other.overwrites or not other.places <= transition.places:
         return False
     after = other.after(state)
@@ -138,9 +145,11 @@ def have_same_empty_places(one: State, other: State) -> bool:
 
 
 def responses_of(transitions: Sequence[Transition], *, look_ahead: bool) -> list[Response]:
-    """All responses. At the same time, invocations come first, because such operations may be in either order.
+    """All responses in order of time.
 
-    With `look_ahead`, the search fails as soon as a pending read can no longer be correct, not only at its response."""
+    If an invocation and a response have the same time, the invocation counts as earlier, because the two operations may
+    be in either order. With `look_ahead`, the search fails as soon as a pending read can no longer be correct, not only
+    at the response to that read."""
     # Each event is (time, whether it is a response, number of the transition).
     events = [(transition.operation.invoked_at, False, number) for number, transition in enumerate(transitions)]
     events += [
@@ -152,19 +161,21 @@ def responses_of(transitions: Sequence[Transition], *, look_ahead: bool) -> list
     writes: list[Transition] = []
     reads: list[Transition] = []
     invoked: list[Transition] = []
-    unused: list[int] = []
-    last = LastFulfilment(lambda: -1 if look_ahead else inf)
+    free_bits: list[int] = []
+    last_fulfilment = LastFulfilment(lambda: -1 if look_ahead else inf)
     for _, is_response, number in sorted(events):
         transition = transitions[number]
         pending_now = reads if transition.changes_nothing else writes
         if is_response:
-            responses.append(Response(len(responses), transition, writes.copy(), reads.copy(), invoked, last))
+            responses.append(
+                Response(len(responses), transition, writes.copy(), reads.copy(), invoked, last_fulfilment)
+            )
             invoked = []
             pending_now.remove(transition)
-            unused.append(transition.pending_bit)
+            free_bits.append(transition.pending_bit)
         else:
-            if unused:
-                transition.pending_bit = unused.pop()
+            if free_bits:
+                transition.pending_bit = free_bits.pop()
             else:
                 bits_in_use = 2 * (len(writes) + len(reads))
                 transition.pending_bit = 1 << bits_in_use
@@ -173,5 +184,5 @@ def responses_of(transitions: Sequence[Transition], *, look_ahead: bool) -> list
             pending_now.append(transition)
             pending_now.sort(key=lambda pending: pending.returned_at)
             if look_ahead:
-                last.update(dict.fromkeys(transition.can_fulfil, len(responses)))
+                last_fulfilment.update(dict.fromkeys(transition.can_fulfil, len(responses)))
     return responses

@@ -57,16 +57,16 @@ class OrderSearch:
     def _explanations(self, number: int, search_state: SearchState) -> Iterator[SearchState]:
         """The states in which response `number` is explained, the most promising ones first.
 
-        Those contain values that appear in replies, and needed few transitions."""
+        A state is promising if its values appear in replies, and few transitions were needed to reach it."""
         response = self.responses[number]
         transition = response.transition
         search_state = response.begin(search_state)
         if not response.visited.add(search_state):
             return
-        found = 0
+        found_count = 0
         is_explained = bool(search_state.freedom & transition.optional_bit)
         # A heap of (rank, number of transitions taken, whether the response is explained, state).
-        waiting = [((0, 0, 0, found), 0, is_explained, search_state)]
+        waiting = [((0, 0, 0, found_count), 0, is_explained, search_state)]
         while waiting:
             _, taken, is_explained, before = heappop(waiting)
             if is_explained:
@@ -85,7 +85,8 @@ class OrderSearch:
                 if not explains and response.is_useless(before, after):
                     continue
                 if response.visited.add(after):
-                    found += 1
+                    found_count += 1
                     distance = response.distance(after)
-                    rank = (transition.placeholders(after.state), taken + distance, distance, found)
+                    # `found_count` breaks ties, so that the heap never compares states.
+                    rank = (transition.placeholders(after.state), taken + distance, distance, found_count)
                     heappush(waiting, (rank, taken + 1, explains, after))

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from tfraft.testing.judge.transitions import State, Transition
 
 Trail = tuple["Trail", int, Transition] | None
-"""The transitions so far, latest first, each with the number of the response that it helped to explain."""
+"""The transitions so far, as a linked list: (earlier trail, number of the response, transition that explains it)."""
 
 
 class SearchState(NamedTuple):

@@ -1,7 +1,7 @@
-"""Determines which values of a place appear in replies. All other values are indistinguishable for clients.
+"""Determines which values of a place (see `models.py`) appear in replies. Clients cannot tell other values apart.
 
-Treating them as equal keeps the search small: a history with a hundred lost writes that no client has seen has no more
-possibilities than a history with one.
+Treating all unseen values as equal keeps the search small: a history with a hundred lost writes that no client has seen
+has no more possibilities than a history with one such write.
 """
 
 from bisect import bisect_left
@@ -16,6 +16,7 @@ class SeenValues:
 
     def __init__(self, steps: Iterable[CommandStep]) -> None:
         replies = {step.reply for step in steps if isinstance(step.reply, bytes)}
+        # The expected value of a CAS counts as seen, too.
         replies.update(value for step in steps if step.model.stores for value in step.args[:-1])
         self._replies = sorted(replies)
         first_bytes = {reply[:1] for reply in replies}
@@ -37,13 +38,13 @@ class SeenValues:
         commands use the value as a number, it is never replaced."""
         if not value or not self._placeholder:
             return value
-        place = bisect_left(self._replies, value)
-        if place < len(self._replies) and self._replies[place].startswith(value):
+        position = bisect_left(self._replies, value)
+        if position < len(self._replies) and self._replies[position].startswith(value):
             return value
         return self._placeholder * len(value) if self._has_length else self._placeholder
 
     def is_placeholder(self, value: Value) -> bool:
-        """Whether `value` is such a placeholder."""
+        """Whether `value` is a placeholder that `canonical` has returned, or starts with one."""
         if value is None or not self._placeholder:
             return False
         return value.startswith(self._placeholder)

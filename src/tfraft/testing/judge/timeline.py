@@ -19,11 +19,12 @@ from tfraft.testing.judge.models import COMMANDS
 from tfraft.testing.judge.operation_text import command_text, reply_text
 from tfraft.testing.report.html_document import html
 
-_ROW: Final = 36
-_BAR: Final = 22
-_STEP: Final = 16
-_CHARACTER: Final = 7.3
-_TICKS_APART: Final = 90
+# Sizes in pixels.
+_ROW_HEIGHT: Final = 36
+_BAR_HEIGHT: Final = 22
+_MIN_COLUMN_WIDTH: Final = 16
+_CHARACTER_WIDTH: Final = 7.3
+_TICK_DISTANCE: Final = 90
 # The right-to-left direction makes the browser scroll to the end at first, where the impossible answer is.
 _STYLE: Final = """
 body { max-width: 1500px; } h1 ~ p { max-width: 860px; } .timeline { display: flex; } .timeline svg { flex: none; }
@@ -36,9 +37,9 @@ svg.timeline polyline { stroke: var(--c); stroke-width: 1; stroke-opacity: .6; }
 """
 
 MAX_CONTRADICTING: Final = 300
-"""The maximum number of contradictory operations that are drawn, the latest ones."""
+"""The maximum number of contradictory operations that are drawn. Earlier ones are left out."""
 MAX_CONTEXT: Final = 60
-"""The maximum number of all operations on the same keys that are drawn."""
+"""The maximum number of operations in the second drawing, which shows all operations on the same keys."""
 
 
 @record
@@ -70,9 +71,9 @@ def timeline(title: str, operations: Sequence[Operation], linearization: Lineari
     """The drawing, with `impossible` marked, and the `linearization` of the other operations. Scrolls if wide."""
     layout = laid_out(operations, linearization)
     positions = positions_of(layout.bars, len(layout.times))
-    height = len(layout.names) * _ROW + 24
+    height = len(layout.names) * _ROW_HEIGHT + 24
     dots = sorted(
-        (positions[bar.linearization_point], bar.row * _ROW + _BAR)
+        (positions[bar.linearization_point], bar.row * _ROW_HEIGHT + _BAR_HEIGHT)
         for bar in layout.bars
         if bar.linearization_point is not None
     )
@@ -81,12 +82,14 @@ def timeline(title: str, operations: Sequence[Operation], linearization: Lineari
     drawing += [_drawn(bar, positions, bar.operation is impossible) for bar in layout.bars]
     drawing += [f'<circle class="c" cx="{x:.0f}" cy="{y}" r="3.5"/>' for x, y in dots]
     drawing += _ticks(positions, layout.times, height - 8)
-    labels = [f'<text x="0" y="{row * _ROW + 16}">{escape(safe(name))}</text>' for row, name in enumerate(layout.names)]
-    labels_width = 12 + _CHARACTER * max((len(name) for name in layout.names), default=0)
+    labels = [
+        f'<text x="0" y="{row * _ROW_HEIGHT + 16}">{escape(safe(name))}</text>' for row, name in enumerate(layout.names)
+    ]
+    labels_width = 12 + _CHARACTER_WIDTH * max((len(name) for name in layout.names), default=0)
     return (
         f'<figure><figcaption>{escape(title)}</figcaption><style>{_STYLE}</style>\n<div class="timeline">'
         f"{_svg(labels_width, height, labels, 'clients')}\n"
-        f"<div>{_svg(positions[-1] + _TICKS_APART, height, drawing, title)}</div></div></figure>"
+        f"<div>{_svg(positions[-1] + _TICK_DISTANCE, height, drawing, title)}</div></div></figure>"
     )
 
 
@@ -122,21 +125,21 @@ def laid_out(operations: Sequence[Operation], linearization: Linearization) -> T
 
 def positions_of(bars: Iterable[TimelineBar], columns: int) -> list[float]:
     """The horizontal position of each column, so that each text fits into its bar."""
-    ending: dict[int, list[TimelineBar]] = defaultdict(list)
+    bars_by_end: dict[int, list[TimelineBar]] = defaultdict(list)
     for bar in bars:
-        ending[bar.end].append(bar)
+        bars_by_end[bar.end].append(bar)
     positions: list[float] = []
     for column in range(columns):
-        least = [positions[bar.start] + _CHARACTER * len(bar.text) + 14 for bar in ending[column]]
-        after_previous = positions[-1] + _STEP if positions else 2
-        positions.append(max([after_previous, *least]))
+        text_ends = [positions[bar.start] + _CHARACTER_WIDTH * len(bar.text) + 14 for bar in bars_by_end[column]]
+        after_previous = positions[-1] + _MIN_COLUMN_WIDTH if positions else 2
+        positions.append(max([after_previous, *text_ends]))
     return positions
 
 
 def _drawn(bar: TimelineBar, positions: Sequence[float], is_impossible: bool) -> str:
     operation = bar.operation
     left = positions[bar.start]
-    top = bar.row * _ROW + 2
+    top = bar.row * _ROW_HEIGHT + 2
     is_read = all(COMMANDS[words[0]].reads for words in operation.commands)
     if is_impossible:
         css_classes = ["bad"]
@@ -149,18 +152,18 @@ def _drawn(bar: TimelineBar, positions: Sequence[float], is_impossible: bool) ->
     until = f"{operation.returned_at:.6f} s" if operation.has_returned else "unknown"
     client = escape(safe(operation.client))
     tip = f"<title>{client}: {escape(bar.text)}, from {operation.invoked_at:.6f} s to {until}</title>"
-    size = f'x="{left:.0f}" y="{top}" width="{positions[bar.end] - left:.0f}" height="{_BAR}" rx="3"'
+    size = f'x="{left:.0f}" y="{top}" width="{positions[bar.end] - left:.0f}" height="{_BAR_HEIGHT}" rx="3"'
     text = f'<text x="{left + 7:.0f}" y="{top + 15}">{escape(bar.text)}</text>'
     return f'<g>{tip}<rect class="{" ".join(css_classes)}" {size}/>{text}</g>'
 
 
 def _ticks(positions: Sequence[float], times: Sequence[float], y: int) -> Iterator[str]:
     """The time, below some of the columns."""
-    free = 0.0
-    for place, time in zip(positions, times, strict=True):
-        if place >= free and time < inf:
-            free = place + _TICKS_APART
-            yield f'<text class="faint" x="{place:.0f}" y="{y}">{time:.3f} s</text>'
+    next_free_x = 0.0
+    for x, time in zip(positions, times, strict=True):
+        if x >= next_free_x and time < inf:
+            next_free_x = x + _TICK_DISTANCE
+            yield f'<text class="faint" x="{x:.0f}" y="{y}">{time:.3f} s</text>'
 
 
 def _svg(width: float, height: int, parts: Iterable[str], label: str) -> str:
@@ -193,5 +196,5 @@ def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -
 
 
 def last_of(operations: Sequence[Operation], most: int) -> list[Operation]:
-    """The last operations; the history is ordered by the time of the request."""
+    """The latest `most` operations. `operations` must be sorted by invocation time."""
     return list(operations[-most:])

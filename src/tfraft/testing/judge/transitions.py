@@ -1,4 +1,7 @@
-"""Operations as state transitions: functions from one state to the next, given the recorded replies."""
+"""Operations as state transitions: functions from one state to the next, given the recorded replies.
+
+A *place* holds one value (see `models.py`), and a state has the values of all places in a group (see `groups.py`).
+"""
 
 from collections.abc import Iterator
 from math import inf
@@ -13,11 +16,11 @@ State = tuple[Value, ...]
 """The value of each place in a group."""
 
 Condition = tuple[int, CommandModel | bool, Reply]
-"""A condition that a read waits for: the place with this number must give this reply to reads of this model.
+"""What a pending read waits for: (number of the place, model of the read, reply that it must get).
 
-If strings grow or are used as counters, the effect of a command is not known in advance. The condition is then only
-that something is added to the value or, if the expected reply does not start with the current value, that it is
-replaced (`NEW`)."""
+If strings grow or are used as counters, the effect of a command is not known in advance. Then the condition is (number
+of the place, `ADDED`, None): something must be added to the value. If the expected reply does not start with the
+current value, it is `NEW` instead of `ADDED`: the value must be replaced."""
 
 ADDED: Final = False
 NEW: Final = True
@@ -98,7 +101,7 @@ class Transition:
 
     @property
     def has_returned(self) -> bool:
-        """Whether the operation has certainly taken effect."""
+        """Whether the client has received a response, so that the operation has certainly taken effect."""
         return self.returned_at < inf
 
     def after(self, state: State) -> State | None:

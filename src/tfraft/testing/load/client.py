@@ -1,4 +1,4 @@
-"""One client of a load: a connection with a number of pending requests, which reconnects when it is lost."""
+"""One client of `tf-raft bench`: it keeps a number of requests pending, and reconnects if its connection is lost."""
 
 import asyncio
 from collections import deque
@@ -23,6 +23,7 @@ _RETRY_S: Final = 0.1
 _ERROR_PAUSE_S: Final = 0.01
 """The pause after an error reply: otherwise a server that refuses at once would be kept busy with refusals."""
 _NOTHING: Final = object()
+"""What the reader returns while a reply is incomplete. None would be a nil reply."""
 
 
 @record
@@ -68,10 +69,10 @@ class LoadConnection(asyncio.Protocol):
         self._is_open = self._transport is not None and not self.lost.done()
         self._fill()
 
-    def close(self, word: str, now_s: float) -> None:
+    def close(self, error: str, now_s: float) -> None:
         """Close the connection, and count pending requests as failed with this error."""
         self._is_open = False
-        self._load.counts.fail(word, now_s, len(self._pending))
+        self._load.counts.fail(error, now_s, len(self._pending))
         self._pending.clear()
         if self._transport is not None:
             self._transport.abort()
@@ -181,10 +182,10 @@ class LoadClient:
         """The number of pending requests."""
         return self.connection.pending if self.connection else 0
 
-    def end(self, word: str, now_s: float) -> None:
+    def end(self, error: str, now_s: float) -> None:
         """Close the connection, and count pending requests as failed with this error."""
         if self.connection is not None:
-            self.connection.close(word, now_s)
+            self.connection.close(error, now_s)
 
     async def connect(self) -> LoadConnection:
         """Try until a handshake has succeeded. The connection may already be lost again."""
@@ -211,18 +212,18 @@ class LoadClient:
 
     async def _open(self, address: str) -> LoadConnection:
         loop = asyncio.get_running_loop()
-        made: list[LoadConnection] = []
+        created: list[LoadConnection] = []
 
         def make() -> LoadConnection:
-            made.append(LoadConnection(self._load))
-            return made[-1]
+            created.append(LoadConnection(self._load))
+            return created[-1]
 
         try:
             tls = self._load.credentials.tls_arguments(address)
             _, connection = await loop.create_connection(make, host_of(address), port_of(address), **tls)
             await asyncio.shield(connection.handshake_done)
         except BaseException:
-            for unfinished in made:
+            for unfinished in created:
                 unfinished.close(LOST, perf_counter())
             raise
         return connection

@@ -1,7 +1,8 @@
 """A histogram of durations with buckets that grow with the value: percentiles are exact to 1 %, with little memory.
 
-A bucket contains the values with the same first eight binary digits: up to 255 µs each value has its own, above that a
-bucket is at most 1/128 of its values wide. A day takes 3,700 buckets, of which only those in use exist.
+A bucket contains the values with the same first eight binary digits. Up to 255 µs, each value has its own bucket. Above
+that, a bucket is at most 1/128 as wide as its lowest value. Durations up to a day need 3,700 buckets, and only those in
+use are stored.
 """
 
 from collections import defaultdict
@@ -9,6 +10,7 @@ from typing import Final
 
 _DIGITS: Final = 8
 _HALF: Final = 1 << (_DIGITS - 1)
+"""The number of buckets from one power of two to the next."""
 
 
 def bucket_of(us: int) -> int:
@@ -58,25 +60,27 @@ class LatencyHistogram:
         return self.total_us / self.count if self._counts else None
 
     def percentile(self, thousandths: int) -> int | None:
-        """A value that this many thousandths of all do not exceed, at most 1/128 too high; None without values."""
+        """The value that `thousandths` / 1000 of all values do not exceed; None without values.
+
+        The result is at most 1/128 too high."""
         rank = max(1, (self.count * thousandths + 999) // 1000)  # Rounded up.
-        passed = 0
+        counted = 0
         for bucket in sorted(self._counts):
-            passed += self._counts[bucket]
-            if passed >= rank:
+            counted += self._counts[bucket]
+            if counted >= rank:
                 return min(lowest_of(bucket + 1) - 1, self.longest_us)
         return None
 
     def counts_between(self, bounds: list[int]) -> list[int]:
-        """The number of values from each bound to the next: one number fewer than there are bounds.
+        """The number of values between each two neighbouring bounds.
 
-        All values of a bucket count as its smallest one."""
+        All values in a bucket count as the lowest value of that bucket."""
         counts = [0] * (len(bounds) - 1)
         for bucket, count in self._counts.items():
-            least = lowest_of(bucket)
-            for place in range(len(counts)):
-                if bounds[place] <= least < bounds[place + 1]:
-                    counts[place] += count
+            lowest_us = lowest_of(bucket)
+            for position in range(len(counts)):
+                if bounds[position] <= lowest_us < bounds[position + 1]:
+                    counts[position] += count
         return counts
 
     @property
@@ -92,6 +96,6 @@ def bounds_around(shortest_us: int, longest_us: int) -> list[int]:
     while steps[-1] <= longest_us:
         steps.extend((power, 2 * power, 5 * power))
         power *= 10
-    first = max(place for place, bound in enumerate(steps) if bound <= shortest_us)
-    last = min(place for place, bound in enumerate(steps) if bound > longest_us)
+    first = max(position for position, bound in enumerate(steps) if bound <= shortest_us)
+    last = min(position for position, bound in enumerate(steps) if bound > longest_us)
     return steps[first : last + 1]

@@ -1,4 +1,4 @@
-"""The results of a load as an HTML file."""
+"""Formats the results of `tf-raft bench` as an HTML page with charts."""
 
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -67,6 +67,7 @@ _COUNTS: Final[tuple[tuple[str, str, Callable[[Interval], int]], ...]] = (
     ("reads", "b", _reads),
     ("failed", "bad", _failed),
 )
+"""The lines of the chart of rates: name, CSS class, and the function that counts the requests."""
 
 
 def _times(result: LoadResult, intervals: list[Interval]) -> list[str]:

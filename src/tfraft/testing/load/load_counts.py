@@ -7,6 +7,7 @@ from typing import Final
 from tfraft.testing.load.histogram import LatencyHistogram
 
 _WIDTHS_S: Final = (0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0, 300.0, 900.0)
+"""The possible lengths of an interval."""
 _MAX_INTERVALS: Final = 120
 _MAX_ERROR_NAMES: Final = 50
 
@@ -29,7 +30,7 @@ class IntervalCounts:
 
 
 class LoadCounts:
-    """Counts results in intervals of `width_s`. The first one begins with `start`, and includes everything before."""
+    """Counts results in intervals of `width_s`. The first begins at `start`, and also gets any earlier results."""
 
     __slots__ = ("_answered", "_intervals", "began_s", "errors", "last_s", "lost_connections", "missing", "width_s")
 
@@ -51,22 +52,22 @@ class LoadCounts:
         self.began_s = now_s
 
     def at(self, now_s: float) -> IntervalCounts:
-        """The interval for a result at this time."""
+        """The interval for a result at this time. Also records the time in `last_s`."""
         self.last_s = now_s
-        place = self._place(now_s)
-        while len(self._intervals) <= place:
+        number = self._interval_number(now_s)
+        while len(self._intervals) <= number:
             self._intervals.append(IntervalCounts())
-        return self._intervals[place]
+        return self._intervals[number]
 
     def answered(self, count: int) -> None:
         """Count successful requests. Their response times are recorded separately, in the histograms of `at`."""
         self._answered += count
 
-    def fail(self, word: str, now_s: float, count: int = 1) -> None:
+    def fail(self, error: str, now_s: float, count: int = 1) -> None:
         """Count failed requests by error. After fifty different errors, new ones are counted together."""
         if count:
-            known = word in self.errors or len(self.errors) < _MAX_ERROR_NAMES
-            self.errors[word if known else "OTHER"] += count
+            known = error in self.errors or len(self.errors) < _MAX_ERROR_NAMES
+            self.errors[error if known else "OTHER"] += count
             self.at(now_s).errors += count
 
     @property
@@ -81,7 +82,7 @@ class LoadCounts:
 
     def until(self, end_s: float) -> list[IntervalCounts]:
         """The intervals up to this time, including empty ones."""
-        missing = self._place(end_s) + 1 - len(self._intervals)
+        missing = self._interval_number(end_s) + 1 - len(self._intervals)
         return self._intervals + [IntervalCounts() for _ in range(missing)]
 
     def reads(self) -> LatencyHistogram:
@@ -92,7 +93,7 @@ class LoadCounts:
         """The response times of all writes."""
         return _merged([counts.writes for counts in self._intervals])
 
-    def _place(self, now_s: float) -> int:
+    def _interval_number(self, now_s: float) -> int:
         return int((now_s - self.began_s) / self.width_s) if now_s > self.began_s else 0
 
 

@@ -1,4 +1,4 @@
-"""Checks the arguments of `bench`. Each error is one sentence that says what to type instead."""
+"""The settings of `tf-raft bench`, and their validation. Each error is one sentence that says what to type instead."""
 
 import math
 import re
@@ -21,9 +21,11 @@ _READ_MODES: Final = "linearizable, lease, follower or stale:SECONDS"
 
 @record
 class LoadPlan:
-    """One load. `key_size` is in bytes and includes the prefix; `reads` is the share of reads, from 0 to 1.
+    """The settings of one load. `key_size` is in bytes and includes the prefix; `reads` is the fraction of reads.
 
-    `rate` is the number of requests per second, whatever the answers; None: each client keeps `pipeline` pending."""
+    `rate` is the number of requests per second, however slow the answers are. If it is None, each client keeps
+    `pipeline` requests pending. `fill` writes every key before the load, and `keep` leaves the keys in the store
+    afterwards."""
 
     addresses: tuple[str, ...]
     clients: int = 50
@@ -64,9 +66,9 @@ def checked(plan: LoadPlan) -> LoadPlan:
     _check_range("--pipeline", plan.pipeline, 1, 100_000)
     _check_range("--keys", plan.keys, 1, MAX_KEYS)
     _check_range("--value-size", plan.value_size, 0, 512 * 2**20)
-    least_key = len(KEY_PREFIX) + len(str(plan.keys - 1))
+    min_key_bytes = len(KEY_PREFIX) + len(str(plan.keys - 1))
     if plan.key_size is not None:
-        _check_range("--key-size", plan.key_size, least_key, 65_536)
+        _check_range("--key-size", plan.key_size, min_key_bytes, 65_536)
     if plan.clients * plan.pipeline * plan.value_size > MAX_BYTES_IN_FLIGHT:
         raise SettingError(
             "these clients would have more than 1 GiB in flight: use fewer clients, or a smaller --pipeline or "

@@ -33,7 +33,7 @@ class NoProgress:
 
 
 class ProgressBar:
-    """A progress bar. It is redrawn only on updates: a thread would take time from the load."""
+    """A progress bar. It is redrawn only on updates, because a drawing thread would slow down the load."""
 
     def __init__(self, bars: "rich.progress.Progress") -> None:
         self._bars = bars

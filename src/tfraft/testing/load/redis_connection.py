@@ -18,6 +18,7 @@ from tfraft.testing.load.workload import packed
 
 _ANSWER_WAIT_S: Final = 10.0
 _NOTHING: Final = object()
+"""What the reader returns while a reply is incomplete. None would be a nil reply."""
 
 
 class RedisConnection:

@@ -32,15 +32,15 @@ class ClosedLoop:
     """A new request is due when a previous one is answered, so the load decreases when answers are slow."""
 
     def __init__(self) -> None:
-        self._runs = False
+        self._is_running = False
 
     def start(self, now_s: float) -> None:
         """See `RequestSchedule`."""
-        self._runs = True
+        self._is_running = True
 
     def take(self, capacity: int, now_s: float) -> list[float]:
         """See `RequestSchedule`."""
-        return [now_s] * capacity if self._runs else []
+        return [now_s] * capacity if self._is_running else []
 
     def wait(self, wake: Callable[[], None]) -> None:
         """See `RequestSchedule`. Not needed: new requests depend only on answers."""
@@ -50,7 +50,7 @@ class ClosedLoop:
 
     def stop(self, now_s: float) -> None:
         """See `RequestSchedule`."""
-        self._runs = False
+        self._is_running = False
 
     @property
     def left(self) -> int:
@@ -87,7 +87,7 @@ class OpenLoop:
         self._waiting[wake] = None
 
     def tick(self, now_s: float) -> None:
-        """See `RequestSchedule`. Wakes those first that have waited longest."""
+        """See `RequestSchedule`. The connection that has waited longest is woken first."""
         waiting = self._waiting
         while waiting and now_s < self._stopped_s and self._due(now_s) > self._taken:
             wake = next(iter(waiting))
@@ -104,4 +104,5 @@ class OpenLoop:
         return max(self._due(self._stopped_s) - self._taken, 0) if self._stopped_s < math.inf else 0
 
     def _due(self, now_s: float) -> int:
+        """The number of requests that have become due since the start."""
         return int((now_s - self._began_s) * self._rate) if now_s > self._began_s else 0

@@ -50,10 +50,11 @@ class LoadResult:
     not_sent: int
     """The number of requests that were due but could not be sent; only with a fixed rate."""
     keys_left: int = 0
+    """The number of keys that may still be in the store after the clean-up."""
 
 
 class StopRequests:
-    """The first interrupt ends the load, the second also ends the clean-up."""
+    """Counts interrupts (Ctrl-C): the first ends the load, and the second also ends the clean-up."""
 
     def __init__(self) -> None:
         self.first = asyncio.Event()
@@ -166,11 +167,11 @@ async def _tick(schedule: RequestSchedule) -> None:
 
 async def _show(progress: ProgressDisplay, plan: LoadPlan, counts: LoadCounts) -> None:
     progress.begin("loading", plan.duration_s)
-    before: deque[tuple[float, int]] = deque(maxlen=_UPDATES_PER_S + 1)  # The last second.
+    samples: deque[tuple[float, int]] = deque(maxlen=_UPDATES_PER_S + 1)  # The last second.
     while True:
         now_s = perf_counter()
-        before.append((now_s, counts.requests))
-        earlier_s, earlier_requests = before[0]
+        samples.append((now_s, counts.requests))
+        earlier_s, earlier_requests = samples[0]
         requests = counts.requests
         errors = f" · {counts.errors.total():,} errors" if counts.errors else ""
         rate = (requests - earlier_requests) / (now_s - earlier_s) if now_s > earlier_s else 0
@@ -228,11 +229,11 @@ def _progress_counter(progress: ProgressDisplay) -> Callable[[int], None]:
 async def _run_until(event: asyncio.Event, work: Coroutine[Any, Any, None]) -> None:
     """Run `work` until it ends, or cancel it when `event` is set. Raises its exceptions."""
     task = asyncio.create_task(work)
-    ending = asyncio.create_task(event.wait())
+    event_is_set = asyncio.create_task(event.wait())
     try:
-        await asyncio.wait([task, ending], return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait([task, event_is_set], return_when=asyncio.FIRST_COMPLETED)
     finally:
-        await _cancel([task, ending])
+        await _cancel([task, event_is_set])
     if not task.cancelled():
         task.result()
 
@@ -270,12 +271,12 @@ async def _execute(batches: Iterator[KeyBatch], plan: LoadPlan, on_progress: OnP
 
     Raises Unavailable after ten seconds without success."""
     loop = asyncio.get_running_loop()
-    turn = 0
+    failures = 0
     batch = next(batches, None)
     deadline_s = loop.time() + _TIMEOUT_S
     while batch is not None:
         try:
-            async with connect(plan.addresses[turn % len(plan.addresses)], plan.credentials) as connection:
+            async with connect(plan.addresses[failures % len(plan.addresses)], plan.credentials) as connection:
                 while batch is not None:
                     await _execute_batch(batch, connection)
                     on_progress(batch.keys)
@@ -284,7 +285,7 @@ async def _execute(batches: Iterator[KeyBatch], plan: LoadPlan, on_progress: OnP
         except Unavailable:
             if loop.time() >= deadline_s:
                 raise
-            turn += 1
+            failures += 1
             await asyncio.sleep(_RETRY_S)
 
 

@@ -37,6 +37,7 @@ def steps_of(reads: LatencyHistogram, writes: LatencyHistogram) -> list[Histogra
     if not used:
         return []
     shortest_us = min(histogram.shortest_us for histogram in used)
+    # `counts_between` counts each value as the lowest of its bucket, so the bounds must enclose that value.
     longest_us = max(lowest_of(bucket_of(histogram.longest_us)) for histogram in used)
     bounds = bounds_around(shortest_us, longest_us)
     read_counts = reads.counts_between(bounds)

@@ -12,6 +12,7 @@ from tfraft.testing.load.statistics import PERCENTILES, HistogramStep, steps_of
 
 _BAR_WIDTH: Final = 40
 _EIGHTHS: Final = " ▏▎▍▌▋▊▉"
+"""Characters that fill 0 to 7 eighths of their width."""
 HEADS: Final = ("", "requests", "per s", *PERCENTILES, "max")
 _UNITS: Final = ((1_000_000, "s"), (1000, "ms"), (1, "µs"))
 
@@ -64,7 +65,7 @@ def duration(us: float) -> str:
 
 
 def bound(us: float) -> str:
-    """A round time in a suitable unit."""
+    """A round time, such as a bound of a histogram step, as text in a suitable unit."""
     size, unit = _unit_of(us)
     return f"{us / size:g} {unit}"
 
@@ -78,9 +79,9 @@ def _table(result: LoadResult, reads: LatencyHistogram, writes: LatencyHistogram
     elapsed_s = result.elapsed_s
     lines = _aligned([HEADS, *rows_of(result, reads, writes)])
     errors = [style("red", f"  {safe(word)}  {count:,}") for word, count in counts.errors.most_common()]
-    whole = f"{counts.successes:,} answered in {elapsed_s:.2f} s: {counts.successes / elapsed_s:,.0f}/s"
+    summary = f"{counts.successes:,} answered in {elapsed_s:.2f} s: {counts.successes / elapsed_s:,.0f}/s"
     failed = style("red", f"{counts.errors.total():,} failed") if errors else style("green", "none failed")
-    return [style("dim", lines[0]), *lines[1:], "", f"{style('bold', whole)}, {failed}", *errors]
+    return [style("dim", lines[0]), *lines[1:], "", f"{style('bold', summary)}, {failed}", *errors]
 
 
 def rows_of(result: LoadResult, reads: LatencyHistogram, writes: LatencyHistogram) -> list[tuple[str, ...]]:
@@ -117,10 +118,10 @@ def _histogram(steps: Sequence[HistogramStep], style: Style) -> list[str]:
     return lines
 
 
-def bar(share: float) -> str:
-    """A bar for this share, exact to an eighth of a character; a share above 0 is always visible."""
-    eighths = round(share * _BAR_WIDTH * 8)
-    if share and eighths == 0:
+def bar(fraction: float) -> str:
+    """A bar of this fraction of the full width, exact to an eighth of a character. Above 0, it is always visible."""
+    eighths = round(fraction * _BAR_WIDTH * 8)
+    if fraction and eighths == 0:
         eighths = 1
     whole, rest = divmod(eighths, 8)
     text = "█" * whole

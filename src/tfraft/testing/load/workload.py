@@ -19,7 +19,8 @@ class LoadRequests:
         self._reads = plan.reads
         self._random = rng.random
         self._key = f"{KEY_PREFIX}%0{plan.width}d".encode()
-        # Values contain no percent sign. Filling a number into a template takes 0.5 µs, packing the command 0.8 µs.
+        # The requests are templates for `%`, which is safe because values contain no percent sign. Filling in the
+        # number of the key takes 0.5 µs; packing the whole command would take 0.8 µs.
         self._value = "".join(rng.choices(ascii_letters + digits, k=plan.value_size)).encode()
         key = b"$%d\r\n%b\r\n" % (len(KEY_PREFIX) + plan.width, self._key)
         self._get = b"*2\r\n$3\r\nGET\r\n" + key

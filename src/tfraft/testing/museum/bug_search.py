@@ -43,7 +43,7 @@ class SearchResult:
 def search_by_seeds(exhibit: Exhibit, seeds: Iterable[int]) -> SearchResult | None:
     """Search for the bug with random seeds. Returns None if none of them finds it."""
     events = 0
-    with exhibit.on_show():
+    with exhibit.activated():
         for runs, seed in enumerate(seeds, 1):
             plan = draw_plan(seed)
             report = run_plan(plan, Trace())
@@ -55,14 +55,17 @@ def search_by_seeds(exhibit: Exhibit, seeds: Iterable[int]) -> SearchResult | No
 
 def search_by_script(exhibit: Exhibit) -> Violation | None:
     """Run the script of the bug, and return the violation."""
-    with exhibit.on_show():
+    with exhibit.activated():
         return exhibit.script.play()
 
 
 @inspected
 @record
 class Known:
-    """The number of seeds, 0 if none has found the bug; the number of their events; and the broken rule."""
+    """The stored result of the search for a bug.
+
+    `seeds` is the number of seeds that were needed, or 0 if none found the bug. `events` is the total number of their
+    events, and `rule` the rule that the bug broke."""
 
     seeds: int
     events: int
@@ -94,10 +97,10 @@ def write(found: dict[str, Known]) -> None:
 
 @record
 class ExhibitResult:
-    """The effect of a bug. `runs` is the number of seeds, 0 for a script; `plan` is the reduced plan of the last one.
+    """A run that shows a bug. `runs` is the number of seeds tried, 0 for a script; `plan` is the reduced failing plan.
 
-    `truth` is the violation of the same run with the correct code. If there is one, the code or the checks are
-    wrong."""
+    `truth` is the violation of the same run without the bug. It should be None; otherwise, the real code or the checks
+    are wrong."""
 
     violation: Violation
     lines: list[StoryLine]
@@ -111,7 +114,7 @@ def story_by_seeds(exhibit: Exhibit, seeds: Iterable[int], shrink_runs: int, tra
     finding = search_by_seeds(exhibit, seeds)
     if finding is None:
         return None
-    with exhibit.on_show():
+    with exhibit.activated():
         shrunk = shrink(finding.plan, finding.report, shrink_runs)
         with recorded_events() as lines:
             violation = run_plan(shrunk.plan, trace).violation
@@ -125,7 +128,7 @@ def story_by_seeds(exhibit: Exhibit, seeds: Iterable[int], shrink_runs: int, tra
 
 def story_by_script(exhibit: Exhibit, trace: Trace) -> ExhibitResult | None:
     """Run the script of the bug. Returns None if there is no violation."""
-    with exhibit.on_show(), recorded_events() as lines:
+    with exhibit.activated(), recorded_events() as lines:
         violation = exhibit.script.play(lines, trace)
     if violation is None:
         return None

@@ -24,8 +24,8 @@ from tfraft.testing.simulator.violation import Violation
 
 FLIP_DISTANCE: Final = 31
 """Distance in bytes between the positions at which a bit is changed."""
-DONE: Final = 70
-"""Number of operations before a bit is changed or a sync fails."""
+COMPLETED_OPERATIONS: Final = 70
+"""Number of operations that are completed before a bit is changed or a sync fails."""
 
 
 @dataclass(slots=True)
@@ -50,14 +50,14 @@ class DiskScript:
         return None
 
 
-def crashes(mode: CrashMode, places: Iterable[int], luck: int = 0) -> None:
-    """Run the operations once for each position, and crash there."""
-    for steps in places:
+def crashes(mode: CrashMode, crash_points: Iterable[int], luck: int = 0) -> None:
+    """Run the operations once for each crash point: the number of the file operation during which to crash."""
+    for steps in crash_points:
         check_point(steps, mode, luck)
 
 
 def syncs() -> list[int]:
-    """The positions after which a save is written, but not synced yet."""
+    """The crash points at which a save is written, but not synced yet."""
     return [steps for steps, (_, change) in enumerate(changes_of_the_run(), 1) if change == "sync_data"]
 
 
@@ -82,8 +82,8 @@ def the_power_goes_and_some_sectors_are_there() -> None:
 @DiskScript
 def the_power_goes_while_a_snapshot_is_taken() -> None:
     """The power goes while a snapshot is written and the log behind it trimmed; all is lost that was not synced."""
-    places = [steps for steps, (number, _) in enumerate(changes_of_the_run(), 1) if number in (0, *SNAPSHOTS)]
-    crashes(CrashMode.NOTHING, places)
+    crash_points = [steps for steps, (number, _) in enumerate(changes_of_the_run(), 1) if number in (0, *SNAPSHOTS)]
+    crashes(CrashMode.NOTHING, crash_points)
 
 
 @DiskScript
@@ -92,41 +92,41 @@ def a_sync_fails() -> None:
     files = VirtualFiles()
     server = CrashedServer(files)
     server.load()
-    for step in RUN[:DONE]:
+    for step in RUN[:COMPLETED_OPERATIONS]:
         server.take(step)
     files.failing = "sync_data"
     try:
-        server.take(RUN[DONE])
+        server.take(RUN[COMPLETED_OPERATIONS])
     except TfRaftError:
         return  # The server stops without confirming the operation, which is correct.
     files.crash(CrashMode.NOTHING, lambda: 0.0)
     saved, _ = CrashedServer(files).load()
-    if saved != STATES[DONE + 1]:
+    if saved != STATES[COMPLETED_OPERATIONS + 1]:
         raise Violation(
             "a log returns everything that it has stored",
-            f"after {DONE + 1} operations were acknowledged, it {ends_at(saved)}",
+            f"after {COMPLETED_OPERATIONS + 1} operations were acknowledged, it {ends_at(saved)}",
         )
 
 
 @DiskScript
 def a_bit_flips() -> None:
     """After all was synced a bit of the disk is another one; this is tried at many places."""
-    whole = VirtualFiles()
-    server = CrashedServer(whole)
+    intact = VirtualFiles()
+    server = CrashedServer(intact)
     server.load()
-    for step in RUN[:DONE]:
+    for step in RUN[:COMPLETED_OPERATIONS]:
         server.take(step)
-    whole.crash(CrashMode.NOTHING, lambda: 0.0)
-    contents = whole.contents()
-    places = [(path, offset) for path, data in contents.items() for offset in range(len(data))]
-    for path, offset in places[::FLIP_DISTANCE]:
+    intact.crash(CrashMode.NOTHING, lambda: 0.0)
+    contents = intact.contents()
+    positions = [(path, offset) for path, data in contents.items() for offset in range(len(data))]
+    for path, offset in positions[::FLIP_DISTANCE]:
         files = VirtualFiles(contents)
         files.flip(path, offset, offset % 8)
         try:
             saved, _ = CrashedServer(files).load()
         except TfRaftError:
             continue  # The damage was detected.
-        if saved != STATES[DONE]:
+        if saved != STATES[COMPLETED_OPERATIONS]:
             where = f"a bit flips at byte {offset} of {path.name}"
-            expected = ends_at(STATES[DONE])
+            expected = ends_at(STATES[COMPLETED_OPERATIONS])
             raise Violation("damage is detected", f"{where}, and the log {ends_at(saved)}, where it {expected}")

@@ -1,6 +1,6 @@
-"""An exhibit: a bug as a patch that replaces correct code, and its description.
+"""An exhibit of the museum: a bug as a patch that replaces correct code, with a description.
 
-Patches are only active within `patched`. The code that they replace has no switches for them.
+Patches are only active within `patched`. The real code has no switches for bugs.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -42,7 +42,7 @@ class Exhibit:
     script: BugScript | DiskScript
     patches: list[Patch]
 
-    def on_show(self) -> AbstractContextManager[None]:
+    def activated(self) -> AbstractContextManager[None]:
         """Activate the bug within a `with` block."""
         return patched(self.patches)
 

@@ -17,9 +17,9 @@ also = chapter.also
 Members = tuple[tuple[ServerId, str], ...]
 
 
-def agreed_among(voters: Members, reached: Mapping[ServerId, float]) -> float:
-    """The highest number that a majority of `voters` has reached; 0 where there are none."""
-    numbers = sorted((reached.get(voter, 0) for voter, _ in voters), reverse=True)
+def agreed_among(voters: Members, index_by_server: Mapping[ServerId, float]) -> float:
+    """The highest index that a majority of `voters` has reached; 0 if there are no voters."""
+    numbers = sorted((index_by_server.get(voter, 0) for voter, _ in voters), reverse=True)
     return numbers[len(voters) // 2] if voters else 0
 
 

@@ -80,7 +80,7 @@ def keep_reading(cluster: ScriptedCluster, server: ServerId) -> None:
         cluster.settle(0.01)
 
 
-def holds(raft: RaftState, timeouts: float) -> bool:
+def is_lease_valid_for(raft: RaftState, timeouts: float) -> bool:
     """Whether a lease with a length of `timeouts` election timeouts is valid."""
     answered = {server: progress.acked_sent_at for server, progress in raft.progress.items()}
     answered[raft.server_id] = raft.now
@@ -93,14 +93,14 @@ def holds(raft: RaftState, timeouts: float) -> bool:
 def a_lease_is_longer_than_the_election_timeout(raft: RaftState) -> bool:
     """Followers elect another leader after an election timeout. A leader that relies on its lease for longer returns
     old values while the next leader accepts writes."""
-    return holds(raft, 3.0)
+    return is_lease_valid_for(raft, 3.0)
 
 
 @exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_slow_leader_is_cut_off)
 def a_lease_counts_on_clocks_that_are_all_alike(raft: RaftState) -> bool:
     """The lease is as long as the election timeout. But the clocks of the followers may run faster than the leader's.
     The lease must be shorter by the maximum clock drift, which must be configured."""
-    return holds(raft, 1.0)
+    return is_lease_valid_for(raft, 1.0)
 
 
 @exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_leader_hands_over)
@@ -108,7 +108,7 @@ def a_lease_outlives_a_transfer(raft: RaftState) -> bool:
     """The leader has asked another server to start an election at once. That server does not wait for a timeout and may
     already be the leader, while the old one still relies on its lease."""
     raft.lease_broken = False
-    return holds(raft, 1 / raft.config.clock_drift_bound)
+    return is_lease_valid_for(raft, 1 / raft.config.clock_drift_bound)
 
 
 @exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, replies_to_a_leader_are_late)

@@ -14,7 +14,9 @@ from tfraft.testing.simulator.violation import Violation
 
 @dataclass(slots=True)
 class BugScript:
-    """The actions on a cluster, and the number of servers, the clock rates and the settings for it."""
+    """The actions of a script, and the cluster that they need.
+
+    `clocks` has the rates of the slowest and the fastest clock, and `config` has fields of `RaftConfig`."""
 
     actions: Callable[[ScriptedCluster], None]
     servers: int = 3

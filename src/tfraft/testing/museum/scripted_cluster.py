@@ -37,20 +37,21 @@ MOMENT_S: Final = 0.0002
 MAX_WAIT_S: Final = 10 * TIMEOUT_S
 """Timeout for everything that a script waits for."""
 MAX_SERVERS: Final = 9
-OTHERS_WAIT: Final = 4.0
-"""The additional election timeout of all servers except the next leader, which may need several elections."""
+EXTRA_TIMEOUTS_OF_OTHERS: Final = 4.0
+"""How many election timeouts the other servers wait longer than the next leader, which may need several elections."""
 KEY: Final = (b"a",)
 CLOCK_CHECK: Final = ClientQuery(b"", Consistency.STALE, max_staleness_s=1e-9)
+"""A query whose only purpose is to make a node read its clock."""
 
 
 class FixedRandom(Random):
-    """The random numbers of a server, which determine by how much its election timeouts exceed the minimum."""
+    """Replaces the random numbers of a server, which determine by how much its election timeouts exceed the minimum."""
 
-    share = 0.0
+    value = 0.0
 
     def random(self) -> float:
         """Always the same number, until the script changes it."""
-        return self.share
+        return self.value
 
 
 @record
@@ -86,7 +87,7 @@ class ScriptedCluster:
         self._senders = 0
         self._blocked_links: list[Link] = []
         for number in range(1, MAX_SERVERS + 1):
-            # Operations in progress are lost when a server crashes.
+            # 1.0 is above `KEPT_IN_A_CRASH`, so disk operations in progress are always lost in a crash.
             self.world.streams.fix("survives", f"s{number}", 1.0)
         self.world.begin()
         self._set_election_timeouts()
@@ -143,11 +144,11 @@ class ScriptedCluster:
         if not isinstance(raft.rng, FixedRandom):
             raft.rng = FixedRandom()
         if host.server_id == self._preferred:
-            raft.rng.share = 0.0
+            raft.rng.value = 0.0
         elif self._preferred:
-            raft.rng.share = OTHERS_WAIT + 0.1 * number
+            raft.rng.value = EXTRA_TIMEOUTS_OF_OTHERS + 0.1 * number
         else:
-            raft.rng.share = 0.1 * number
+            raft.rng.value = 0.1 * number
         # Any request makes the node read the clock, and then check its timers.
         host.call("question", host.node.request, CLOCK_CHECK, lambda answer: None)
         raft.reset_election_timer()
@@ -177,7 +178,7 @@ class ScriptedCluster:
         self.world.hosts[server].resume()
 
     def lose_disk(self, server: ServerId) -> None:
-        """Crash `server`, and start it with a disk that has lost its data and records this."""
+        """Crash `server`, and start it again. Its disk has lost all data, and has a record of that loss."""
         self._record(f"the disk of {server} has lost all data")
         self.world.hosts[server].lose_disk()
         self.start(server)

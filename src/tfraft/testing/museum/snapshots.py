@@ -31,14 +31,14 @@ correct_on_snapshot_received = core.on_snapshot_received
 correct_snapshot_taken = Raft.snapshot_taken
 correct_replace_log = RaftState.replace_log
 
-OFTEN: Final = NodeSettings(snapshot_log_entries=5)
+FREQUENT_SNAPSHOTS: Final = NodeSettings(snapshot_log_entries=5)
 """Takes a snapshot every few entries."""
 
 
 # --- Scenarios ---
 
 
-@script(settings=OFTEN, keep_entries=0, max_batch_entries=1, max_inflight=1)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0, max_batch_entries=1, max_inflight=1)
 def a_change_and_two_snapshots(cluster: ScriptedCluster) -> None:
     """The first snapshot is taken while a configuration change is not committed yet, the second one afterwards."""
     cluster.elect("s1")
@@ -52,7 +52,7 @@ def a_change_and_two_snapshots(cluster: ScriptedCluster) -> None:
     cluster.write_many("s1", 8)
 
 
-@script(settings=OFTEN, keep_entries=100)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=100)
 def a_new_server_gets_the_log(cluster: ScriptedCluster) -> None:
     """A new server takes a snapshot after a few entries, before it is a member."""
     cluster.elect("s1")
@@ -62,7 +62,7 @@ def a_new_server_gets_the_log(cluster: ScriptedCluster) -> None:
     cluster.settle()
 
 
-@script(settings=OFTEN, keep_entries=0, snapshot_piece_bytes=40)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0, snapshot_piece_bytes=40)
 def a_server_was_away(cluster: ScriptedCluster) -> None:
     """A server that was down needs a snapshot, and receives each piece twice."""
     cluster.elect("s1")
@@ -78,7 +78,7 @@ def a_server_was_away(cluster: ScriptedCluster) -> None:
     cluster.settle()
 
 
-@script(settings=OFTEN, keep_entries=0)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0)
 def a_write_follows_a_snapshot(cluster: ScriptedCluster) -> None:
     """s3 installs a snapshot, and then applies a command."""
     cluster.elect("s1")
@@ -91,7 +91,7 @@ def a_write_follows_a_snapshot(cluster: ScriptedCluster) -> None:
     cluster.settle(0.5)
 
 
-@script(settings=OFTEN, keep_entries=0)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0)
 def an_old_snapshot_arrives(cluster: ScriptedCluster) -> None:
     """A late copy arrives after the snapshot was installed, and followed by more entries."""
     cluster.elect("s1")
@@ -107,7 +107,7 @@ def an_old_snapshot_arrives(cluster: ScriptedCluster) -> None:
     cluster.settle(1.5)
 
 
-@script(servers=5, settings=OFTEN, keep_entries=0)
+@script(servers=5, settings=FREQUENT_SNAPSHOTS, keep_entries=0)
 def a_snapshot_meets_a_log_of_another_leader(cluster: ScriptedCluster) -> None:
     """s3 has more entries than the snapshot covers, but none of them was committed."""
     cluster.elect("s1")
@@ -121,7 +121,7 @@ def a_snapshot_meets_a_log_of_another_leader(cluster: ScriptedCluster) -> None:
     cluster.settle(0.5)
 
 
-@script(settings=OFTEN, keep_entries=0)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0)
 def a_crash_comes_between_snapshot_and_log(cluster: ScriptedCluster) -> None:
     """s3 has the leader's snapshot on disk, but its log still ends before it."""
     cluster.elect("s1")
@@ -136,7 +136,7 @@ def a_crash_comes_between_snapshot_and_log(cluster: ScriptedCluster) -> None:
     cluster.settle()
 
 
-@script(settings=OFTEN, keep_entries=0)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0)
 def a_snapshot_is_taken_while_clients_write(cluster: ScriptedCluster) -> None:
     """While the snapshot is written, more commands are applied."""
     cluster.elect("s1")
@@ -146,7 +146,7 @@ def a_snapshot_is_taken_while_clients_write(cluster: ScriptedCluster) -> None:
         cluster.write_many("s1", 5)
 
 
-@script(settings=OFTEN, keep_entries=0, snapshot_piece_bytes=8, snapshot_window=1)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0, snapshot_piece_bytes=8, snapshot_window=1)
 def a_snapshot_takes_longer_than_five_writes(cluster: ScriptedCluster) -> None:
     """s3 receives a snapshot in small pieces, while clients continue to write."""
     cluster.elect("s1")
@@ -159,7 +159,7 @@ def a_snapshot_takes_longer_than_five_writes(cluster: ScriptedCluster) -> None:
         raise Violation("a returning server catches up", "s3 received nothing during forty writes")
 
 
-@script(settings=OFTEN, keep_entries=0)
+@script(settings=FREQUENT_SNAPSHOTS, keep_entries=0)
 def a_change_is_replaced_by_a_snapshot(cluster: ScriptedCluster) -> None:
     """s1 has a configuration change that no other server has, and receives a snapshot."""
     cluster.elect("s1")

@@ -7,6 +7,7 @@ from typing import Final
 
 from tfraft.record import record
 
+# Sizes and positions in pixels. Left, right, top and bottom are the edges of the plot area.
 _WIDTH: Final = 800
 _HEIGHT: Final = 260
 _LEFT: Final = 70
@@ -46,13 +47,13 @@ class Axis:
     end: float
     is_log: bool = False
 
-    def place(self, value: float) -> float:
+    def position(self, value: float) -> float:
         """The position of a value."""
         if self.is_log:
-            share = math.log(value / self.lowest) / math.log(self.highest / self.lowest)
+            fraction = math.log(value / self.lowest) / math.log(self.highest / self.lowest)
         else:
-            share = (value - self.lowest) / (self.highest - self.lowest)
-        return round(self.start + share * (self.end - self.start), 1)
+            fraction = (value - self.lowest) / (self.highest - self.lowest)
+        return round(self.start + fraction * (self.end - self.start), 1)
 
     def ticks(self) -> list[float]:
         """About five round numbers within the range."""
@@ -71,7 +72,7 @@ def line_chart(title: str, lines: Sequence[ChartLine], duration_s: float, label:
     values = [value for line in lines for _, value in line.points if value is not None]
     x = Axis(0.0, max(duration_s, 1e-9), _LEFT, _RIGHT)
     y = _log_axis(values) if is_log else _linear_axis(values)
-    parts = [*_grid(y, label), *(_at_bottom(x.place(tick), f"{tick:g} s") for tick in x.ticks())]
+    parts = [*_grid(y, label), *(_at_bottom(x.position(tick), f"{tick:g} s") for tick in x.ticks())]
     parts += [piece for line in lines for piece in _line_shapes(line, x, y)]
     return _figure(title, parts, [(line.css_class, line.name) for line in lines])
 
@@ -86,12 +87,12 @@ def bar_chart(title: str, bars: Sequence[ChartBar], names: Sequence[tuple[str, s
         left = _LEFT + number * slot
         below = 0.0
         for css_class, size in bar.parts:
-            top = y.place(below + size)
-            bottom = y.place(below)
+            top = y.position(below + size)
+            bottom = y.position(below)
             below += size
             tip = f"<title>{escape(bar.label)}: {escape(label(size))}</title>"
-            place = f'x="{left + slot * 0.08:.1f}" y="{top}" width="{slot * 0.84:.1f}" height="{bottom - top:.1f}"'
-            parts.append(f'<rect class="{css_class}" {place}>{tip}</rect>')
+            position = f'x="{left + slot * 0.08:.1f}" y="{top}" width="{slot * 0.84:.1f}" height="{bottom - top:.1f}"'
+            parts.append(f'<rect class="{css_class}" {position}>{tip}</rect>')
         parts.append(_at_bottom(left + slot / 2, bar.label, is_small=len(bars) > 10))
     return _figure(title, parts, names)
 
@@ -104,13 +105,13 @@ def span_chart(title: str, rows: Mapping[str, Sequence[tuple[float, float]]], du
         top = _TOP + number * _ROW_HEIGHT
         parts.append(f'<text x="{x.start - 6}" y="{top + 11}" text-anchor="end">{escape(name)}</text>')
         for from_s, to_s in spans:
-            left = x.place(from_s)
-            width = max(round(x.place(to_s) - left, 1), 1)
+            left = x.position(from_s)
+            width = max(round(x.position(to_s) - left, 1), 1)
             tip = f"<title>{escape(name)}: {from_s:.2f} to {to_s:.2f} s</title>"
-            place = f'x="{left}" y="{top}" width="{width}" height="{_ROW_HEIGHT - 4}"'
-            parts.append(f'<rect class="bad" {place}>{tip}</rect>')
+            position = f'x="{left}" y="{top}" width="{width}" height="{_ROW_HEIGHT - 4}"'
+            parts.append(f'<rect class="bad" {position}>{tip}</rect>')
     bottom = _TOP + len(rows) * _ROW_HEIGHT
-    parts += [_at_bottom(x.place(tick), f"{tick:g} s", bottom - 4) for tick in x.ticks()]
+    parts += [_at_bottom(x.position(tick), f"{tick:g} s", bottom - 4) for tick in x.ticks()]
     return _figure(title, parts, (), bottom + 20)
 
 
@@ -134,31 +135,31 @@ def _log_axis(values: Sequence[float]) -> Axis:
 
 def _line_shapes(line: ChartLine, x: Axis, y: Axis) -> Iterable[str]:
     """A line, interrupted at gaps; a single point between two gaps becomes a dot."""
-    run: list[str] = []
-    for at, value in [*line.points, (0.0, None)]:  # The additional gap ends the last run.
+    segment: list[str] = []
+    for at, value in [*line.points, (0.0, None)]:  # The additional gap ends the last segment.
         if value is not None:
-            run.append(f"{x.place(at)},{y.place(max(value, y.lowest))}")
-        elif len(run) == 1:
-            left, top = run.pop().split(",")
+            segment.append(f"{x.position(at)},{y.position(max(value, y.lowest))}")
+        elif len(segment) == 1:
+            left, top = segment.pop().split(",")
             yield f'<circle class="{line.css_class}" cx="{left}" cy="{top}" r="2"/>'
-        elif run:
-            points = " ".join(run)
-            run = []
+        elif segment:
+            points = " ".join(segment)
+            segment = []
             yield f'<polyline class="{line.css_class}" points="{points}"><title>{escape(line.name)}</title></polyline>'
 
 
 def _grid(y: Axis, label: Label) -> list[str]:
     parts = []
     for tick in y.ticks():
-        place = y.place(tick)
-        parts.append(f'<line class="grid" x1="{_LEFT}" x2="{_RIGHT}" y1="{place}" y2="{place}"/>')
-        parts.append(f'<text x="{_LEFT - 6}" y="{place + 4:.1f}" text-anchor="end">{escape(label(tick))}</text>')
+        position = y.position(tick)
+        parts.append(f'<line class="grid" x1="{_LEFT}" x2="{_RIGHT}" y1="{position}" y2="{position}"/>')
+        parts.append(f'<text x="{_LEFT - 6}" y="{position + 4:.1f}" text-anchor="end">{escape(label(tick))}</text>')
     return parts
 
 
-def _at_bottom(place: float, text: str, bottom: int = _BOTTOM, *, is_small: bool = False) -> str:
+def _at_bottom(position: float, text: str, bottom: int = _BOTTOM, *, is_small: bool = False) -> str:
     small = ' class="small"' if is_small else ""
-    return f'<text{small} x="{place:.1f}" y="{bottom + 18}" text-anchor="middle">{escape(text)}</text>'
+    return f'<text{small} x="{position:.1f}" y="{bottom + 18}" text-anchor="middle">{escape(text)}</text>'
 
 
 def _figure(title: str, parts: Iterable[str], names: Sequence[tuple[str, str]], height: int = _HEIGHT) -> str:

@@ -1,4 +1,7 @@
-"""Runs many seeds, in one or several processes, and adds up the results."""
+"""A campaign: runs many seeds, in one or several processes, and adds up the results.
+
+A large campaign must also reach every *rare state* (see `coverage.py`).
+"""
 
 import gc
 from collections import deque
@@ -15,7 +18,7 @@ from tfraft.testing.simulator.seeds import SeedResult, run_seed
 FULL_COVERAGE_SEEDS: Final = 200
 """A campaign with at least this many seeds must reach every rare state."""
 FULL_COVERAGE_MIXED_SEEDS: Final = 1_000
-"""The same for mixed seeds, which are shorter. In the rarest state, a leader crashes during joint consensus."""
+"""The same for seeds with a mix, whose runs are shorter. The rarest state is a leader's crash in joint consensus."""
 SEEDS_AHEAD: Final = 2
 """Number of seeds per worker that are started before waiting for the oldest one."""
 
@@ -78,10 +81,10 @@ def run_seeds(
 
 @contextmanager
 def forked_workers(workers: int) -> Iterator[Executor]:
-    """Start `workers` processes, by forking this one if the system supports that.
+    """Start `workers` processes, by forking this process if the system supports that.
 
-    Disables the garbage collection of existing objects in the workers: gRPC would wait forever for threads that do not
-    exist there."""
+    The workers never collect the objects that they inherit. If they collected one of gRPC, it would wait forever for
+    threads that do not exist in a forked process."""
     executor = worker_pool(workers)
     gc.freeze()
     try:

@@ -30,7 +30,7 @@ AFTER: Final = Configuration.of({"n1": ":1", "n2": ":2"})
 CHANGED_AT: Final = 40
 """The index of the entry that changes the configuration from `BEFORE` to `AFTER`."""
 SNAPSHOTS: Final = {60: 30, 120: 96, 160: 119}
-"""The operations at which snapshots are taken, with their indexes. The last two occur during a save."""
+"""Maps the number of each operation that takes a snapshot to its index. The last two end in the middle of a save."""
 OPERATIONS: Final = 200
 
 
@@ -43,6 +43,7 @@ def operations() -> Iterator[Save | Base]:
     """The operations of the run. A base means: take a snapshot there, and trim the log to it."""
     terms: list[int] = []
     for number in range(OPERATIONS):
+        # Every 25th operation starts a new term, alternately with and without a vote.
         term = 1 + number // 25
         if number in SNAPSHOTS:
             index = SNAPSHOTS[number]
@@ -127,7 +128,7 @@ def raise_first_error(answers: list[Snapshot | TfRaftError | None]) -> None:
 
 
 def run_until_cut(files: VirtualFiles) -> int:
-    """Execute the run until the simulated power failure. Returns the number of confirmed operations."""
+    """Execute the run until the simulated power failure. Returns the number of operations that were acknowledged."""
     done = 0
     try:
         server = CrashedServer(files)
@@ -142,7 +143,7 @@ def run_until_cut(files: VirtualFiles) -> int:
 
 
 def changes_of_the_run() -> list[tuple[int, str]]:
-    """All file operations of the run, in order: the number of the step, and the name, such as `sync_data`."""
+    """All file operations of the run, in order: the index into `RUN`, and the name, such as `sync_data`."""
     files = VirtualFiles()
     changes = list[tuple[int, str]]()
     server = CrashedServer(files)
@@ -155,9 +156,9 @@ def changes_of_the_run() -> list[tuple[int, str]]:
 
 
 def check_point(steps: int, mode: CrashMode, luck: int = 0) -> None:
-    """Crash during this file operation, recover, continue, crash again, and recover once more.
+    """Crash during file operation number `steps`, recover, continue, crash again, and recover once more.
 
-    `luck` determines which part of a write remains. Raises Violation if anything confirmed is missing."""
+    `luck` seeds the choice of which part of a write remains. Raises Violation if anything acknowledged is missing."""
     files = VirtualFiles()
     rng = Random(f"{steps} {mode.name} {luck}")
     files.steps_left = steps
@@ -174,13 +175,13 @@ def check_point(steps: int, mode: CrashMode, luck: int = 0) -> None:
     if found_index not in (finished_index, interrupted_index):
         raise Violation("a finished snapshot is not lost", f"{where}: found is {latest}, finished was {finished_index}")
     # The server acts on the recovered state, so no later crash may revert it.
-    now = STATES.index(saved, done)
-    following = RUN[now : now + 2]
+    recovered_count = STATES.index(saved, done)
+    following = RUN[recovered_count : recovered_count + 2]
     for step in following:
         server.take(step)
     files.crash(CrashMode.NOTHING, rng.random)
     again, _ = load_after_crash(CrashedServer(files), f"{where}, and another power cut")
-    if again != STATES[now + len(following)]:
+    if again != STATES[recovered_count + len(following)]:
         raise Violation("data is durable once it was read", f"{where}, and another power cut: it {ends_at(again)}")
 
 

@@ -11,7 +11,7 @@ from tfraft.errors import SettingError, Unavailable
 from tfraft.testing.simulator.campaign import run_on
 from tfraft.testing.simulator.seeds import SeedResult
 
-PATIENCE_S: Final = 10
+CONNECT_TIMEOUT_S: Final = 10
 """Timeout for connecting to the scheduler, and for the first worker."""
 
 
@@ -26,7 +26,7 @@ def run_on_dask(scheduler: str, seeds: Iterable[int], run: Callable[[int], SeedR
             f"--dask needs packages that are not installed: pip install distributed   ({error})"
         ) from None
     try:
-        client = Client(scheduler, timeout=PATIENCE_S, set_as_default=False)
+        client = Client(scheduler, timeout=CONNECT_TIMEOUT_S, set_as_default=False)
     except ValueError as error:
         raise SettingError(
             f"--dask needs an address such as tcp://scheduler:8786, not {scheduler}   ({error})"
@@ -35,7 +35,7 @@ def run_on_dask(scheduler: str, seeds: Iterable[int], run: Callable[[int], SeedR
         raise Unavailable(f"no Dask scheduler answers at {scheduler}   (dask scheduler)") from None
     with client:
         try:
-            client.wait_for_workers(1, timeout=PATIENCE_S)
+            client.wait_for_workers(1, timeout=CONNECT_TIMEOUT_S)
         except TimeoutError:
             options = "--nworkers -1 --nthreads 1"
             raise Unavailable(f"{scheduler} has no workers   (dask worker {scheduler} {options})") from None

@@ -1,8 +1,8 @@
 """Drills: one fault at a time in a healthy cluster, each longer than any timeout, with bounds on time and work.
 
-Under random faults, nearly any delay or error has an excuse. In a drill, `checks/service_checker.py` accepts none.
-Before the fault, clients begin to wait for a job, a change and a lock. Each of them must get its answer as soon as
-there is a leader again.
+Under random faults, nearly any delay or error has an excuse. In a drill, `checks/service_checker.py` accepts no excuse.
+Before the fault, clients begin to wait for a job, for a change of a key, and for a lock. Each client must get its
+answer as soon as there is a leader again.
 """
 
 from collections.abc import Callable
@@ -20,7 +20,7 @@ from tfraft.store.commands.waiting import DELIVERED
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.store.transactions import transaction
 from tfraft.testing.judge.history import Words
-from tfraft.testing.simulator.checks.service_checker import LET_GO_S, Awaited
+from tfraft.testing.simulator.checks.service_checker import END_WAIT_WITHIN_S, Awaited
 from tfraft.testing.simulator.clients.redis_clients import SingleRequest
 from tfraft.testing.simulator.clients.workloads import READ_SCRIPT
 from tfraft.testing.simulator.plan import FaultKind, PlannedFault
@@ -50,13 +50,13 @@ FAULT_S: Final = 7.5
 REST_S: Final = 2.0
 """The time in which a server catches up after its fault."""
 SLOW_S: Final = 6.5
-"""The duration of a slow read, which exceeds the timeout of gateways, and half that of the Python client."""
+"""The duration of a slow read. It exceeds the timeout of a Redis server, and half the timeout of the Python client."""
 STALE_READ: Final = ClientQuery(codec.encode([b"GET", b"slow and stale"]), Consistency.STALE, 600.0)
 STALE_READ_S: Final = 0.7
 LAST_STALE_READS_S: Final = 3.0
-"""After the election, a server may finish one such read, rest, and execute another."""
+"""The time for slow stale reads after the election: a server may finish one, pause, and execute another."""
 FILLING_WRITES: Final = 14
-"""More than a leader sends to a follower without an acknowledgement (see `with_drills`)."""
+"""More writes than a leader sends to a follower without an acknowledgement (see `with_healthy_cluster` in mix.py)."""
 LOOK_AGAIN_S: Final = 0.05
 CONGESTION_STEPS: Final = 70
 """How often the delay of a link grows by `LOOK_AGAIN_S`."""
@@ -123,7 +123,7 @@ class Drills:
 
         def strike() -> None:
             if kind in CUT_OFF and victim is not self._world.leader():
-                self._loop.call_later(LET_GO_S, self._check_reports_not_ready, victim, LET_GO_S)
+                self._loop.call_later(END_WAIT_WITHIN_S, self._check_reports_not_ready, victim, END_WAIT_WITHIN_S)
             if kind is FaultKind.STALL_DISK and victim is self._world.leader():
                 self._loop.call_later(LOOK_AGAIN_S, self._check_stays_out_of_election, victim)
             self._inject(kind, victim)
@@ -163,7 +163,7 @@ class Drills:
         self._schedule(transfer, REST_S)
 
     def _depose(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
-        """Let the leader step down in its term, and then keep it busy, as slow stale reads do."""
+        """Make the leader step down without a new term, and then keep it busy, as slow stale reads would."""
 
         def strike() -> None:
             self._inject(pick(self._draw, (FaultKind.DEAF, FaultKind.STALL_DISK)), leader)
@@ -178,7 +178,7 @@ class Drills:
         self._schedule(strike)
 
     def _congest(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
-        """Delay the leader's messages to a follower more and more, as a link does that is slower than the writes."""
+        """Delay the leader's messages to a follower more and more, like a link that is too slow for the writes."""
         link = self._world.network.link(leader.server_id, follower.server_id)
         lasts_s = FAULT_S + CONGESTION_STEPS * LOOK_AGAIN_S + REST_S  # The last delayed messages must arrive first.
 
@@ -246,7 +246,7 @@ class Drills:
         return client
 
     def _delay_confirmation(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
-        """Let the confirmation of a delivered job wait, as it does behind slow writes. Its server may also crash."""
+        """Delay the confirmation of a delivered job, as slow writes would. The delivering server may also crash."""
         host, crashes = pick(self._draw, ((leader, False), (follower, False), (follower, True)))
         queue = b"confirmed late %d" % self._number
         gateway = host.redis_server.state.gateway
@@ -294,7 +294,7 @@ class Drills:
             self._schedule(partial(self._send_once, follower, words), SLOW_S + REST_S)
 
     def _read_and_leave(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
-        """Send such a read through a follower, close the connection, and then crash the leader."""
+        """Send a slow read through a follower, close the connection, and then crash the leader."""
         read, words = self._new_slow_read()
 
         def send() -> None:
@@ -310,7 +310,7 @@ class Drills:
         self._schedule(send, 3 * HEAD_START_S + FAULT_S + REST_S)
 
     def _crash_among_stale_reads(self, leader: SimulatedHost, follower: SimulatedHost) -> None:
-        """Crash the leader, and send each other server one slow stale read after another until there is a new one."""
+        """Crash the leader, and keep the other servers busy with slow stale reads until they have a new leader."""
 
         def strike() -> None:
             self._inject(FaultKind.CRASH, leader)
@@ -336,7 +336,7 @@ class Drills:
         self._schedule(strike)
 
     def _on_query(self, server: str, query: bytes) -> None:
-        """Keep a server busy that has executed a slow read. Raises Violation if that was needless work."""
+        """Keep a server busy if `query` is a slow read. Causes a Violation if the server need not have executed it."""
         if query == STALE_READ.query:
             self._world.long_commands.compute(self._world.hosts[server], STALE_READ_S)
         for read in self._slow_reads:
@@ -375,5 +375,5 @@ DRILLS: Final = (
 
 
 def _raise(violation: Violation) -> None:
-    """Raise in an event of its own. Within a query, the node would treat it as an error of its state machine."""
+    """Raise `violation` in an event of its own. Within a query, the node would take it for a state machine error."""
     raise violation

@@ -29,7 +29,7 @@ class SimulatedLedger(ReplicatedBase, schema=2):
     moved: int = 0
 
     def migrate(self, old: OldData) -> None:
-        """Stores everything again, so that a migration of outdated data would undo transfers."""
+        """Store everything again. If this ran on outdated data, it would undo transfers, which the checks notice."""
         self.accounts = old.take("accounts", dict[str, int])
         self.moved = old.take("moved", int, 0)
 
@@ -72,7 +72,9 @@ def transfer_of_old_class(amount: int) -> tuple[Words, ...]:
 
 
 def transfer_of_other_class(amount: int) -> tuple[Words, ...]:
-    """Commands with the effect of a transfer by a class with one field. The next call or tick stores its own shapes."""
+    """Commands with the effect of a transfer by another class, which has only one field.
+
+    The next call or tick then stores the shapes (field types) of the real class again."""
     key = PREFIX + b"SimulatedLedger"
     shapes = b'{"declared":{"moved":[]},"named_by_migrate":["accounts","moved"]}'
     return (b"HSET", key, SHAPES, shapes), (b"HINCRBY", key, b"moved", b"%d" % amount)

@@ -1,4 +1,4 @@
-"""Random membership changes, and whether they are complete (ch. 4)."""
+"""Generates random membership changes, and checks whether a configuration reflects a change (ch. 4)."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -36,7 +36,7 @@ class RandomChanges:
         self._newcomer = newcomer
 
     def next(self, configuration: Configuration, configuration_index: int, leader: ServerId) -> MembershipChange:
-        """A random change, sometimes on condition of the current configuration index, or of an outdated one."""
+        """A random change. Some are conditional on the current configuration index, and a few on an outdated one."""
         request = self._change(configuration, leader)
         chance = self._draw()
         if chance < 0.2:
@@ -73,11 +73,11 @@ class RandomChanges:
         voters = dict(configuration.voters)
         replaced = sample(self._draw, sorted(voters), 1 + int(self._draw() * 3))
         kept = {voter: address for voter, address in voters.items() if voter not in replaced}
-        most = min(len(replaced) + 1, self._most_voters - len(kept))
-        fewest = max(self._fewest_voters - len(kept), 1 if not kept else 0)
-        wanted = fewest + int(self._draw() * (most - fewest + 1))
+        max_newcomers = min(len(replaced) + 1, self._most_voters - len(kept))
+        min_newcomers = max(self._fewest_voters - len(kept), 1 if not kept else 0)
+        newcomer_count = min_newcomers + int(self._draw() * (max_newcomers - min_newcomers + 1))
         newcomers: set[ServerId] = set()
-        while len(newcomers) < wanted:
+        while len(newcomers) < newcomer_count:
             newcomers.add(self._newcomer())
         new_voters = kept | {server: server for server in newcomers}
         return ChangeServers(tuple(sorted(new_voters.items())))

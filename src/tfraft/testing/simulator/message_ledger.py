@@ -1,4 +1,4 @@
-"""Checks the messages of scripts: each is published at most once, and only if the effects of its script were executed.
+"""Checks the messages that scripts PUBLISH: each at most once, and only if the effects of its script were executed.
 
 A script that publishes also stores its message in a key, so that the message is in the log.
 """

@@ -1,6 +1,7 @@
-"""The mix of a seed: which of all features its run has, beyond those of its basic plan.
+"""The *mix* of a seed: the optional features that its run has, in addition to its basic plan (`plan.py`).
 
-As with faults, each seed has only some of them. They may hide each other's effects, and all at once would be slow.
+As with faults, each seed has only some of the features. One feature may hide the effects of another, and all at once
+would be slow.
 """
 
 from dataclasses import replace
@@ -48,7 +49,7 @@ SHARES: Final = {
     "disconnects": 0.15,
     "bursts": 0.7,
 }
-"""The share of the seeds that have each feature. Drills, an overload and calm exclude each other, in this order."""
+"""The probability that a seed has each feature. Of drills, overload and calm, only the first that is drawn applies."""
 DURATION_S: Final = 24.0
 """The default duration of a run. More seeds, each with another mix, find more than longer runs."""
 PACED_LOG_BYTES: Final = 2_000
@@ -57,13 +58,15 @@ SLOW_CALLS_S: Final = (0.12, 0.2, 0.3)
 FITTING_QUEUE_S: Final = (5.5, 8.0)
 LONG_QUEUE_S: Final = (12.0, 35.0)
 PIPELINE_S: Final = (6.0, 18.0)
-"""The ranges of the work in each kind of overload. Python clients have a timeout of 10 s."""
+"""The range of the total duration of the calls, for each kind of overload. Python clients time out after 10 s."""
 PIPELINE_PIECE_BYTES: Final = 64 * 1024
-"""A pipeline that is cut adds 1 MiB to the state. In pieces of 64 bytes, a lossy link would need hours for that."""
+"""The size of snapshot pieces in runs with a slow pipeline.
+
+A pipeline that is cut short adds 1 MiB to the state. In pieces of 64 bytes, a lossy link would need hours for that."""
 MIGRATED_BYTES: Final = 900
-"""With this limit for effects, a migration of the shop fits, and the scripts that are meant to exceed it still do."""
+"""A limit for the effects of a script. A migration of the shop fits; scripts that should exceed the limit still do."""
 SHORTEST_HEARTBEAT_S: Final = 0.125
-"""Heartbeats would otherwise take most of the time of a run."""
+"""The shortest heartbeat interval. With a shorter one, heartbeats would take most of the time of a run."""
 
 
 def has(plan: Plan, feature: str) -> bool:
@@ -152,7 +155,10 @@ def with_limits_only(plan: Plan) -> Plan:
 
 
 def with_overload(plan: Plan) -> Plan:
-    """`plan` with slow calls. They need the default time limit, which endless scripts would take too long to reach."""
+    """`plan` with slow calls.
+
+    These need the default time limit for scripts. Endless scripts would take too long to reach it, so the script
+    clients are removed."""
     settings = replace(plan.settings, script_time_limit_s=NodeSettings().script_time_limit_s)
     plan = replace(
         plan,
@@ -215,7 +221,9 @@ def with_healthy_cluster(plan: Plan) -> Plan:
 
 
 def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, may_drill: bool = True) -> Plan:
-    """`plan` with the mix of its seed. The arguments leave out parts of it."""
+    """`plan` with the mix of its seed.
+
+    The flags leave out the clients of the mix, its faults, or the three special modes: drills, overload and calm."""
     plan = with_whole_servers(plan)
     if draws_clients:
         plan = with_drawn_clients(plan)

@@ -1,6 +1,8 @@
 """The parameters of a run, all derived from the seed: the cluster, its settings, the network, and the kinds of faults.
 
 Swarm testing: each seed enables about half of the kinds of faults, because one kind may hide the effects of another.
+
+The fields of `Plan` are stored in replay files (see `replays.py`), so their names must not change.
 """
 
 from dataclasses import replace
@@ -71,12 +73,12 @@ WILD_CLOCKS: Final = (0.7, 1.4)
 """The range of clock rates if leases are disabled."""
 IN_BURSTS: Final = 0.6
 IN_BURST_S: Final = (-0.01, 0.03)
-"""The share of the events that are moved into a burst of requests, and the range of their times after its start."""
+"""The probability that an event is moved into a burst of requests, and the range of its time from the burst's start."""
 OVERLOAD_FROM_S: Final = 3.0
 OVERLOAD_UNTIL_S: Final = 13.0
 """Slow calls are made between these times."""
 OTHER_WORKLOAD: Final = 0.15
-"""The probability of each workload except REGISTER. Nearly half of the seeds have only that one."""
+"""The probability of each workload except REGISTER. Nearly half of the seeds have only REGISTER."""
 
 
 @record
@@ -138,10 +140,13 @@ class Plan:
     priorities: bool
     """Whether servers have different priorities for leadership."""
     fewest_voters: int
+    """Membership changes keep at least this many voters."""
     clock_rates: tuple[float, float]
     """The rates of the slowest and the fastest clock."""
     turn_delay_s: float
+    """The average delay before a node runs a callback."""
     save_time_s: float
+    """The average duration of a disk operation."""
     damaged_snapshots: float
     """The probability that a transferred snapshot is damaged."""
     clients: int
@@ -150,9 +155,11 @@ class Plan:
     readers: int
     """The number of clients that only read. They continue when writes are impossible."""
     think_time_s: float
+    """The average pause of a client between two requests."""
     patience_s: float
     """The timeout of a client's request."""
     encode_messages: bool
+    """Whether messages are encoded and decoded, as on a real network."""
     unary_calls: bool
     """Whether each message is a unary call, whose reply is returned by the call or lost."""
     allowed: frozenset[FaultKind] = frozenset(FaultKind)
@@ -180,7 +187,9 @@ class Plan:
     long_command_every_s: float | None = None
     """The average time between long commands; None if there are none (see `with_long_commands`)."""
     has_whole_servers: bool = False
-    """Whether Redis ports check their connections, combine reads, and use the links of their nodes."""
+    """Whether Redis ports check their connections, combine reads, and use the links of their nodes.
+
+    This is true for every run with a mix, and enables the further faults and checks of such runs."""
     answer_wait_s: float = 2.0
     """The timeout of Redis ports for a request that a leader has accepted."""
     disconnects_on_outage: bool = False
@@ -210,8 +219,10 @@ class Plan:
 
     @property
     def is_peaceful(self) -> bool:
-        """Whether there are no faults, and no operator or priority replaces the leader. With a shorter election
-        timeout than the default, the first notice of a busy server may be too late."""
+        """Whether nothing in the plan can cause an election: no fault, operator or priority.
+
+        The election timeout must also be at least the default. Otherwise, the first notice that a server is busy may
+        come too late."""
         if self.allowed or self.priorities:
             return False
         if self.change_every_s or self.transfer_every_s or self.upgrade_every_s:
@@ -301,14 +312,14 @@ def with_upgrades(plan: Plan) -> Plan:
 
 
 def with_long_commands(plan: Plan) -> Plan:
-    """`plan` with long commands. A third of the seeds become peaceful, with the default timeouts."""
+    """`plan` with long commands. A third of the seeds also lose their faults, so that `is_peaceful` holds."""
     draw = RandomStreams(plan.seed).stream("plan", "long commands")
     plan = replace(plan, long_command_every_s=between(draw, 3.0, 15.0))
     if draw() < 2 / 3:
         return plan
-    usual = RaftConfig()
+    defaults = RaftConfig()
     config = replace(
-        plan.config, election_timeout_s=usual.election_timeout_s, heartbeat_interval_s=usual.heartbeat_interval_s
+        plan.config, election_timeout_s=defaults.election_timeout_s, heartbeat_interval_s=defaults.heartbeat_interval_s
     )
     plan = replace(plan, config=config, change_every_s=None, transfer_every_s=None, priorities=False)
     return limited(plan, frozenset())
@@ -343,10 +354,10 @@ def calm(plan: Plan) -> Plan:
 
 
 def limited(plan: Plan, kinds: frozenset[FaultKind]) -> Plan:
-    """`plan` with only these kinds of faults, unchanged. Without any kind, the network is reliable as well."""
-    left = {kind: every_s for kind, every_s in plan.fault_every_s.items() if kind in kinds}
+    """`plan` with only these kinds of faults, at their planned rates. Without any kind, the network is reliable too."""
+    remaining = {kind: every_s for kind, every_s in plan.fault_every_s.items() if kind in kinds}
     limited_plan = replace(
-        plan, fault_every_s=left, allowed=kinds, outage=plan.outage if plan.outage in kinds else None
+        plan, fault_every_s=remaining, allowed=kinds, outage=plan.outage if plan.outage in kinds else None
     )
     return limited_plan if kinds else calm(limited_plan)
 

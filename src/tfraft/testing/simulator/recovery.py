@@ -12,7 +12,7 @@ from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.checks.request_checker import CheckedRequest
 from tfraft.testing.simulator.clients.operations import KEYS, ClientOperation, read_of, write_of
 from tfraft.testing.simulator.clients.python_clients import PythonClient
-from tfraft.testing.simulator.clients.redis_clients import FINAL_READS, PATIENCE_S, RedisClient
+from tfraft.testing.simulator.clients.redis_clients import FINAL_READS, REPLY_TIMEOUT_S, RedisClient
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome
 from tfraft.testing.simulator.clients.workloads import final_reads
 from tfraft.testing.simulator.plan import FaultKind, PlannedFault
@@ -23,20 +23,22 @@ from tfraft.testing.simulator.world import World
 
 STEP_S: Final = 0.25
 RETRY_S: Final = 0.02
-PATIENCE_TIMEOUTS: Final = 40.0
+NO_PROGRESS_TIMEOUTS: Final = 40.0
 """Maximum time without any progress, in election timeouts on the slowest clock."""
 WRITES_WITHIN_S: Final = 10.0
 """A write must succeed within this time after the repair."""
 WRITES_AFTER_SNAPSHOT_S: Final = 120.0
-"""The same, if a server needs a snapshot. Its tiny pieces are still reordered and damaged, and then sent again."""
+"""The same limit if a server needs a snapshot, whose tiny pieces may still be reordered, damaged and sent again."""
 OUTAGE_S: Final = 25.0
-"""Longer than the timeout of a call together with that of the write which cleans up after it."""
+"""The duration of an outage: longer than the timeouts of a call and of its clean-up write together."""
 AROUND_OUTAGE_S: Final = (1.0, 3.0)
 """The range of the time without faults before and after an outage."""
 
 
 class Prober:
-    """A client that never gives up. It reads and writes every key, and then reads the results of all other clients."""
+    """A client that tests the recovery. It reads and writes every key, then reads the keys of all other clients.
+
+    It retries each operation until it succeeds."""
 
     def __init__(self, world: World) -> None:
         self.done = 0
@@ -109,9 +111,9 @@ def recover(world: World) -> None:
     for client in world.clients:
         client.stop()
     prober = Prober(world)
-    patience_s = PATIENCE_TIMEOUTS * world.plan.config.election_timeout_s
+    no_progress_limit_s = NO_PROGRESS_TIMEOUTS * world.plan.config.election_timeout_s
     if world.plan.has_whole_servers:
-        patience_s = max(patience_s, PATIENCE_S)
+        no_progress_limit_s = max(no_progress_limit_s, REPLY_TIMEOUT_S)
     repaired_at = world.loop.now
     progressed_at = world.loop.now
     progress: RecoveryProgress | None = None
@@ -126,8 +128,8 @@ def recover(world: World) -> None:
         progress = progress_of(world, prober)
         if progress != before:
             progressed_at = world.loop.now
-        if world.loop.now - progressed_at > patience_s:
-            raise Violation("the cluster recovers", f"{missing}, {patience_s:g} s after the last progress")
+        if world.loop.now - progressed_at > no_progress_limit_s:
+            raise Violation("the cluster recovers", f"{missing}, {no_progress_limit_s:g} s after the last progress")
 
 
 def run_outage(world: World, kind: FaultKind) -> None:
@@ -151,14 +153,14 @@ def run_outage(world: World, kind: FaultKind) -> None:
 def quorum_is_lost(world: World) -> bool:
     """Whether an operator has removed the servers that still had their disks, by force or by bad luck.
 
-    In this case, the only server that could win an election needs the vote of one that has lost its vote. Only `tf-raft
-    recover` can help."""
+    Then the only server that could win an election needs the vote of a server that has lost its disk, and may not vote.
+    Only `tf-raft recover` can help."""
     running = [host.raft for host in world.hosts.values() if host.running]
     furthest = max(running, key=lambda raft: (raft.log.last_term, raft.log.last_index))
-    voters = furthest.configuration
+    configuration = furthest.configuration
     disks = world.disks
-    with_disk = [voter for voter in voters.ids if voters.is_voter(voter, disks[voter].incarnation)]
-    return not is_quorum(voters, with_disk)
+    with_disk = [voter for voter in configuration.ids if configuration.is_voter(voter, disks[voter].incarnation)]
+    return not is_quorum(configuration, with_disk)
 
 
 @record
@@ -229,9 +231,13 @@ def difference(leader: SimulatedHost, host: SimulatedHost) -> str:
         return f"{host.server_id} does not run"
     if host.disk.repairing:
         return f"{host.server_id} has lost its disk, and is not repaired"
-    ours = ends_of(host.raft)
-    theirs = ends_of(leader.raft)
-    return "" if ours == theirs else f"{host.server_id} stands at {ours}, its leader {leader.server_id} at {theirs}"
+    of_member = ends_of(host.raft)
+    of_leader = ends_of(leader.raft)
+    return (
+        ""
+        if of_member == of_leader
+        else f"{host.server_id} stands at {of_member}, its leader {leader.server_id} at {of_leader}"
+    )
 
 
 def difference_of_state(leader: SimulatedHost, host: SimulatedHost) -> str:

@@ -1,4 +1,7 @@
-"""A replicated object with an old and a new class, and the result of its migration in plain Python."""
+"""A replicated object with an old and a new class, for the migrations of `clients/migrating_client.py`.
+
+The expected result of a migration is computed in plain Python.
+"""
 
 from collections.abc import MutableMapping, MutableSequence, MutableSet
 from dataclasses import dataclass

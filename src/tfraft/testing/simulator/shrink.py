@@ -73,7 +73,7 @@ def shrink(plan: Plan, report: SeedResult, runs: int = RUNS) -> Shrunk:
     assert report.violation is not None, "only a run that fails is shrunk"
     search = _Search(plan, report, runs)
     search.cut()
-    if search.breaks(replace(search.plan, schedule=search.report.injected)):
+    if search.keep_if_failing(replace(search.plan, schedule=search.report.injected)):
         search.remove_faults()
     for simpler in SIMPLER:
         search.attempt(simpler(search.plan))
@@ -83,7 +83,7 @@ def shrink(plan: Plan, report: SeedResult, runs: int = RUNS) -> Shrunk:
 
 
 class _Search:
-    """The smallest plan so far that breaks the rule, and the report of its run."""
+    """The smallest plan so far that keep_if_failing the rule, and the report of its run."""
 
     def __init__(self, plan: Plan, report: SeedResult, runs: int) -> None:
         assert report.violation is not None
@@ -92,8 +92,10 @@ class _Search:
         self.runs_left = runs
         self._rule = report.violation.rule
 
-    def breaks(self, plan: Plan) -> bool:
-        """Run `plan`, and keep it if it breaks the same rule. Returns False if the limit on runs is reached."""
+    def keep_if_failing(self, plan: Plan) -> bool:
+        """Run `plan`, and keep it if it breaks the same rule. Returns whether it was kept.
+
+        After the limit on runs, returns False without a run."""
         if not self.runs_left:
             return False
         self.runs_left -= 1
@@ -107,19 +109,20 @@ class _Search:
     def attempt(self, plan: Plan) -> None:
         """Try `plan`, unless it is the current one."""
         if plan != self.plan:
-            self.breaks(plan)
+            self.keep_if_failing(plan)
 
     def cut(self) -> None:
-        """End the run just after the violation. If that occurs during the recovery, halve the duration instead."""
+        """End the run just after the violation. If the violation occurs during the recovery, halve the duration
+        instead."""
         self.attempt(replace(self.plan, duration_s=min(self.plan.duration_s, self.report.at_s + AFTERWARDS_S)))
         while self.report.at_s > self.plan.duration_s:
-            if not self.breaks(replace(self.plan, duration_s=self.plan.duration_s / 2)):
+            if not self.keep_if_failing(replace(self.plan, duration_s=self.plan.duration_s / 2)):
                 return
 
     def remove_faults(self) -> None:
         """Remove all faults that are not needed."""
         if self.plan.schedule:
-            minimize(self.plan.schedule, lambda faults: self.breaks(replace(self.plan, schedule=faults)))
+            minimize(self.plan.schedule, lambda faults: self.keep_if_failing(replace(self.plan, schedule=faults)))
 
 
 def among(plan: Plan, servers: int) -> tuple[tuple[float, PlannedFault], ...] | None:

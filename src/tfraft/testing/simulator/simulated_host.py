@@ -1,6 +1,6 @@
 """A server of the simulated cluster: its disk, its clock, and the real node that runs on them.
 
-Each start of the node begins a new life, with a new number. Everything scheduled for an earlier life is ignored.
+Each start of the node begins a new *life*, with a new number. Everything scheduled for an earlier life is ignored.
 """
 
 import asyncio
@@ -57,8 +57,8 @@ AfterEvent = Callable[["SimulatedHost", str, tuple[Any, ...]], None]
 """Called after every event of a node, with the host, the kind of event, and its arguments."""
 
 LOOK_AGAIN_S: Final = 0.1
-MOST_IDLE_S: Final = 0.1
-"""Maximum time between the last request and the end of the server."""
+MAX_IDLE_S: Final = 0.1
+"""Maximum time that a stopping server may keep running after its last request."""
 
 
 class SimulatedHost:
@@ -97,7 +97,7 @@ class SimulatedHost:
         self._after_event = after
         self._watch = watch
         self.is_upgraded = False
-        """Whether the next node runs the invented next release (see `upgrades`)."""
+        """Whether the next node runs the invented next release (see `faults/upgrades.py`)."""
         self.removed = False
         """Whether the node has stopped because it was removed from the cluster. It is not started again."""
         self._state: SimulatedState | RealState | None = None
@@ -143,8 +143,8 @@ class SimulatedHost:
         return self._loop.now * self._rate
 
     @property
-    def patience_s(self) -> float:
-        """How long a request of a Redis client waits at least, for a leader or its answer, in true time."""
+    def min_request_wait_s(self) -> float:
+        """The minimum time, in true seconds, that a request of a Redis client waits for a leader or for its answer."""
         return min(leader_wait_s(self._plan.config.election_timeout_s), self._plan.answer_wait_s) / self._rate
 
     @property
@@ -187,7 +187,7 @@ class SimulatedHost:
     # --- Start and stop ---
 
     def start(self) -> None:
-        """Start a new node from the disk, unless the server was removed. Waits for a node that is just stopping."""
+        """Start a new node from the disk, unless the server was removed. If a node is stopping, start after it."""
         self._restarts = self.shutdown.is_in_progress and self.node is not None
         if self.node is not None or self.removed:
             return
@@ -504,7 +504,7 @@ class SimulatedShutdown:
         """Since when there has been nothing to wait for, on the node's clock."""
         self.is_in_progress = False
         self.has_drained = False
-        """Whether the node has stopped before its timeout, and with another leader."""
+        """Whether the node has stopped before its shutdown timed out, and knew a leader at that time."""
         self.has_transferred_leadership = False
         """Whether the node was the leader, and has transferred its leadership."""
 
@@ -518,7 +518,7 @@ class SimulatedShutdown:
         host.begin("drain", partial(host.node.drain, hand_over=True), end)
 
     def observe(self) -> None:
-        """Record since when there is another leader and no open request. Must be called after each event."""
+        """Record since when the node has been free to stop. Must be called after each event."""
         host = self._host
         raft = self._host.raft
         has_other_leader = raft.role is not Role.LEADER and raft.leader_id is not None
@@ -541,7 +541,7 @@ class SimulatedShutdown:
         if host.paused:
             self._loop.call_later(LOOK_AGAIN_S, self._halt, life, began_at, was_leader)
             return
-        if self._idle_since is not None and min(host.clock - self._idle_since, host.awake_s) > MOST_IDLE_S:
+        if self._idle_since is not None and min(host.clock - self._idle_since, host.awake_s) > MAX_IDLE_S:
             raise Violation(
                 "a server does not delay its shutdown without a reason", f"{host.server_id} is still running"
             )

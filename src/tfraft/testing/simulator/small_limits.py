@@ -46,12 +46,13 @@ SMALL_LIMITS: Final[tuple[tuple[ModuleType, str, float], ...]] = (
     (reply_queue, "OPEN_BYTES", 300),
     (reply_queue, "FIRST_WRITE_WINDOW", 2),
 )
-_SHARES: Final = {session: 0.8, client_session: 0.25}
-"""The probability that a limit of these modules is shrunk, instead of 0.5.
+"""The limits, each as (module, name of the constant, small value)."""
+_PROBABILITIES: Final = {session: 0.8, client_session: 0.25}
+"""The probability that a limit of these modules is shrunk; for other modules, it is 0.5.
 
-Most bugs are found with full sessions, which a client never reaches if it changes its session often."""
-_ONE_RUN: Final = RLock()
-"""The limits are those of the whole process, and a worker of Dask may have several threads."""
+Most bugs are found with full sessions, and a client that changes its session often never fills one."""
+_RUN_LOCK: Final = RLock()
+"""Allows one run at a time: the limits apply to the whole process, and a Dask worker may have several threads."""
 
 
 @contextmanager
@@ -61,17 +62,17 @@ def limits_of(plan: Plan) -> Iterator[None]:
     chosen = []
     if plan.has_small_limits:
         for module, name, value in SMALL_LIMITS:
-            if draw() < _SHARES.get(module, 0.5):
+            if draw() < _PROBABILITIES.get(module, 0.5):
                 chosen.append((module, name, value))
         chosen.append((snapshots, "MIN_ROOM_BYTES", 1))  # The setting snapshot_log_bytes then decides about pacing.
     if any(module is session for module, _, _ in chosen):  # A batch that is cut short is padded to that limit.
         chosen.append((scripts, "SHARED_BYTES", 200))
-    with _ONE_RUN:
-        usual = [(module, name, getattr(module, name)) for module, name, _ in chosen]
+    with _RUN_LOCK:
+        originals = [(module, name, getattr(module, name)) for module, name, _ in chosen]
         try:
             for module, name, value in chosen:
                 setattr(module, name, value)
             yield
         finally:
-            for module, name, value in usual:
+            for module, name, value in originals:
                 setattr(module, name, value)

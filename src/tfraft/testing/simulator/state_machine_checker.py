@@ -26,7 +26,7 @@ from tfraft.testing.simulator.write_ledger import WriteLedger
 from tfraft.version import CLUSTER_VERSION
 
 COMPARE_STATE_EVERY: Final = 64
-"""Commands and outcomes are always compared; states, which is slower, after this many commands and at snapshots."""
+"""States are compared after this many commands, and at snapshots. Outcomes, which is cheaper, are always compared."""
 
 _ROW_BYTES: Final = 32
 """What a session counts for each response, in addition to its length."""
@@ -40,18 +40,18 @@ NEXT_COUNTER: Final = b"next commands"
 ALL_COMMANDS: Final = b"all commands"
 """The key in which the next release counts all other commands."""
 STOPPED_KEY: Final = b"stopped"
-"""A key that only scripts write, before they exceed a limit."""
+"""A key that is written only by scripts that then exceed a limit. It must never exist."""
 
 
 class SessionExpiryModel:
-    """The sessions that should exist after all commands so far (§6.3), based only on log time.
+    """A model of the sessions that should exist after all commands so far (§6.3).
 
-    A session expires when it has not been used for its timeout. If there are too many, the least recently used ones are
-    closed."""
+    A session expires when it has not been used for its timeout, measured in log time: the leader's clock, as recorded
+    in entries. If there are too many sessions, the least recently used ones are closed."""
 
     def __init__(self) -> None:
         self._used_at_ms: dict[int, int] = {}
-        """By client id, starting with the least recently used one."""
+        """When each session was last used, by client id. The least recently used session comes first."""
         self._timeout_ms = 0
 
     def opened(self, data: bytes, outcome: Outcome, time_ms: int) -> str:
@@ -66,7 +66,8 @@ class SessionExpiryModel:
         return ""
 
     def used(self, data: bytes, outcome: Outcome, time_ms: int) -> str:
-        """Record that a command had this outcome at this log time. Returns the error in the outcome, if any."""
+        """Record that a command had this outcome at this log time. Returns what is wrong with it; empty if nothing
+        is."""
         client_id = CommandEnvelope.decode(data).client_id
         if not client_id:
             return ""
@@ -101,13 +102,17 @@ class StateMachineChecker:
         self._committed = committed
         self._commands = [0]
         """For each index, the number of commands among the entries up to it."""
+        # These three have one item per command: the checksum of all outcomes so far, whether the command was executed,
+        # and the size of its response.
         self._outcomes: list[int] = []
         self._executed: list[bool] = []
         self._response_sizes: list[int] = []
         self._executions: dict[tuple[int, int], int] = {}
         """The number of the command that executed each request, by client id and sequence number."""
         self._states: dict[tuple[int, bool], tuple[str, str]] = {}
+        """The first server to report a state, and its digest, by (number of commands, `by_node`)."""
         self._difference: tuple[str, str] | None = None
+        """The rule and the facts of the first violation, which `check` raises."""
 
     def commands_through(self, index: int) -> int:
         """The number of commands for the state machine among the entries up to `index`, which must be committed."""
@@ -136,7 +141,7 @@ class StateMachineChecker:
         return max((number for session, number in self._executions if session == client_id), default=0)
 
     def response_bytes(self, client_id: int, lowest: int) -> int:
-        """What a session needs to store the responses to its executed requests from the number `lowest` on."""
+        """The bytes that a session needs for the responses to its executed requests, from the number `lowest` on."""
         total_bytes = 0
         for (session, sequence_num), command_number in self._executions.items():
             if session == client_id and sequence_num >= lowest:
@@ -186,7 +191,7 @@ class StateMachineChecker:
             self._record_difference("log time never goes back", f"{server} goes from {before} to {after} (§6.3)")
 
     def record_session(self, applied: int, check_session: Callable[[], str]) -> None:
-        """Call `check_session` once per command to check its session. The other servers must have the same outcome."""
+        """Call `check_session` for the first server that applies a command. The others must have the same outcome."""
         if applied == len(self._outcomes) and (facts := check_session()):
             self._record_difference("a session ends when it was not used for its timeout", facts)
 
@@ -226,14 +231,17 @@ def holds(kind: EntryKind, data: bytes, request: NodeRequest) -> bool:
     sent = apart(request.command)
     if len(logged) == 1 and calls_in(request.command):
         return b"TF.E" in command.command
-    if len(logged) > len(sent) and contains_script(request.command):  # It was cut short.
+    if len(logged) > len(sent) and contains_script(request.command):  # The leader has cut the batch short.
         logged = logged[: count_before_cut(logged, len(sent))]
         sent = sent[: len(logged)]
     return len(logged) == len(sent) and all(map(_is_same_or_refused, logged, sent))
 
 
 def _is_same_or_refused(logged: bytes, sent: bytes) -> bool:
-    """A full leader replaces the parts of a batch that add data, and every leader replaces scripts."""
+    """Whether the command `logged` stands for `sent`.
+
+    A leader replaces scripts with their effects. If it lacks memory or disk space, it also replaces commands that add
+    data with TF.REFUSE."""
     if contains_script(sent) and b"TF.E" in logged:
         return True
     return logged == sent or (b"TF.REFUSE" in logged and adds_data(sent, CLUSTER_VERSION))
@@ -369,7 +377,7 @@ class CheckedSessions(Sessions):
         return fingerprint
 
     def restoring(self, pieces: Iterable[bytes]) -> Iterator[None]:
-        """Replace the state, which another server must have had."""
+        """Replace the state with a snapshot. Another server must have had the same state."""
         index = self._restored_index()  # There may be a later snapshot on disk when the restore ends.
         yield from super().restoring(pieces)
         self._applied = self._state_machine_checker.commands_through(index)

@@ -22,6 +22,7 @@ from tfraft.trace.step import DOWN, Header, Step, line_of
 from tfraft.trace.traced_raft import TracedRaft
 
 _ENDS: Final = {"crash": "Crash", "stop": "Stop", EventKind.STORAGE_FAILED: "Crash", EventKind.REMOVED: "Stop"}
+"""The action in the trace for each kind of event that ends a node."""
 
 
 class Trace:
@@ -72,10 +73,10 @@ class Trace:
             self._step(Step(self._now(), action, text=sentence or text))
 
     def broken(self, time: float, violation: Violation) -> None:
-        """Add a violation, on the server that its facts mention first."""
+        """Add a violation. The trace attributes it to the first server that its facts mention."""
         self._add_to_checksum(f"{time:.6f} - VIOLATION {violation}\n")
         if self._file is not None:
-            # Names in quotes are part of a request or a list: "s1 answers TransferLeadership(target='s2')".
+            # Skip names in quotes, which are part of a request or a list: "s1 answers TransferLeadership(target='s2')".
             named = (name for name in re.findall(r"(?<!')\b\w+", violation.facts) if name in self._servers)
             text = f"What happened: {violation.facts.removesuffix('.')}. {violation.verdict}"
             self._step(Step(self._now(), "Violation", next(named, None), text=text))
@@ -99,11 +100,11 @@ class Trace:
         self.checksum = crc32(line.encode(), self.checksum)
 
     def _step(self, step: Step) -> None:
-        now = self._active_faults()
-        if now != self._last_faults:
-            for change in changes_between(self._last_faults, now, step.t):
+        faults = self._active_faults()
+        if faults != self._last_faults:
+            for change in changes_between(self._last_faults, faults, step.t):
                 self._write(change)
-            self._last_faults = now
+            self._last_faults = faults
         self._write(step)
 
     def _write(self, value: Header | Step) -> None:

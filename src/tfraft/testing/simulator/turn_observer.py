@@ -1,4 +1,7 @@
-"""Detects what has changed during a turn: rare states to count, and moments at which a fault does the most harm."""
+"""Detects what has changed during a turn of a node.
+
+It counts rare states (see `coverage.py`), and reports *triggers*: the moments at which a fault does the most harm.
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -57,13 +60,13 @@ class TurnObserver:
         self._hosts = hosts
         self._coverage = coverage
         self._on_trigger = on_trigger
-        self._seen: dict[ServerId, ObservedState] = {}
+        self._previous_states: dict[ServerId, ObservedState] = {}
 
     def started(self, host: SimulatedHost) -> None:
         """Record the start of a node."""
         if host.disk.voted_for is not None:
             self._coverage[RareState.RESTART_WITH_VOTE] += 1
-        self._seen[host.server_id] = ObservedState.of(host.raft)
+        self._previous_states[host.server_id] = ObservedState.of(host.raft)
 
     def crashes(self, host: SimulatedHost) -> None:
         """Record that the node is about to crash."""
@@ -99,7 +102,7 @@ class TurnObserver:
 
     def storage_failed(self, host: SimulatedHost) -> None:
         """Record that the node has stopped because of a disk error."""
-        if self._seen[host.server_id].role is Role.LEADER:
+        if self._previous_states[host.server_id].role is Role.LEADER:
             self._coverage[RareState.DISK_FAILS_LEADER] += 1
 
     def snapshot_received(self, host: SimulatedHost) -> None:
@@ -113,7 +116,7 @@ class TurnObserver:
     def observe(self, host: SimulatedHost) -> None:
         """Record what has changed in the last turn of the node."""
         raft = host.raft
-        before = self._seen[host.server_id]
+        before = self._previous_states[host.server_id]
         if (raft.role, raft.current_term) != (before.role, before.term):
             self._role_changed(host, raft, before)
         is_shorter = raft.log.last_index < before.last_index
@@ -136,7 +139,7 @@ class TurnObserver:
             self._coverage[RareState.SNAPSHOT_BEGUN_ANEW] += 1
         if before.transfers and raft.transfer is None and raft.role is Role.LEADER:
             self._coverage[RareState.TRANSFER_GIVEN_UP] += 1
-        self._seen[host.server_id] = ObservedState.of(raft)
+        self._previous_states[host.server_id] = ObservedState.of(raft)
 
     def _leaders(self) -> list[SimulatedHost]:
         return [host for host in self._hosts.values() if host.running and host.raft.role is Role.LEADER]

@@ -13,7 +13,7 @@ class Violation(AssertionError):
 
     @property
     def verdict(self) -> str:
-        """The sentence that follows the facts. Without it, the name of a rule reads as if the rule had held."""
+        """The sentence that follows the facts in reports. A rule's name alone would read as if the rule had held."""
         return f'This breaks the rule "{self.rule}".'
 
     def __reduce__(self) -> tuple[type["Violation"], tuple[str, str]]:

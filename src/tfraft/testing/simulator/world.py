@@ -42,7 +42,7 @@ from tfraft.testing.simulator.clients.python_clients import PythonClient, Surrou
 from tfraft.testing.simulator.clients.python_programs import NAME, PythonPrograms
 from tfraft.testing.simulator.clients.python_workers import PythonWorkers
 from tfraft.testing.simulator.clients.queue_clients import Jobs, QueueClient
-from tfraft.testing.simulator.clients.redis_clients import PATIENCE_S, RedisClient
+from tfraft.testing.simulator.clients.redis_clients import REPLY_TIMEOUT_S, RedisClient
 from tfraft.testing.simulator.clients.redis_programs import RedisProgram
 from tfraft.testing.simulator.clients.redis_server import ClientPeer, SimulatedRedisServer
 from tfraft.testing.simulator.clients.request_sender import RequestSender
@@ -138,7 +138,8 @@ class World:
             on_event=self.trace.of_message if self.trace.is_wanted else None,
         )
         if plan.upgrade_every_s is not None:
-            # Without handshakes, as on a network of a user's own, an old server must stop when it gets the entry.
+            # Some runs have no handshakes, like a network adapter that a user has written. Then an old server receives
+            # the entry that raises the cluster version, and must stop.
             draw = self.streams.stream("handshakes?")
             probability = 0.5 if plan.has_whole_servers else 0.7
             network.has_handshakes = draw() < probability
@@ -200,7 +201,7 @@ class World:
             self._start_overload(self.plan.overload)
         if self.plan.has_races:
             self.clients.append(
-                DeadlineRaces(partial(self.sender, patience_s=1.0), self.loop, self.streams, self.leader)
+                DeadlineRaces(partial(self.sender, timeout_s=1.0), self.loop, self.streams, self.leader)
             )
 
     def _start_overload(self, load: Overload) -> None:
@@ -270,7 +271,7 @@ class World:
         )
         client.gap_s = self.plan.latency_s if self.plan.overlaps else 0.0
         client.burst_every_s = self.plan.burst_every_s
-        client.is_patient = self.plan.has_whole_servers
+        client.has_no_timeout = self.plan.has_whole_servers
         client.writes = self.state_machine_checker.writes
         client.excuses = self.excuses
         client.plan = self.plan
@@ -279,7 +280,7 @@ class World:
     def _redis_server_of(self, host: SimulatedHost) -> SimulatedRedisServer | None:
         """The Redis server of the node on `host`; None if it accepts no clients."""
         if host.redis_server is None and host.node is not None:
-            sender = self.sender(f"{host.server_id} for its clients", PATIENCE_S)
+            sender = self.sender(f"{host.server_id} for its clients", REPLY_TIMEOUT_S)
 
             def connect(server: ServerId, address: str) -> ClientPeer:
                 connection = self.connection(host.server_id, host_at(address))
@@ -304,11 +305,9 @@ class World:
     def _known_hosts(self) -> list[SimulatedHost]:
         return [self.hosts[server] for server in self.known_servers()]
 
-    def sender(self, name: str, patience_s: float) -> RequestSender:
+    def sender(self, name: str, timeout_s: float) -> RequestSender:
         """A sender whose requests are recorded in the history."""
-        sender = RequestSender(
-            name, self.loop, self.streams, self.hosts, self.request_checker, self.history, patience_s
-        )
+        sender = RequestSender(name, self.loop, self.streams, self.hosts, self.request_checker, self.history, timeout_s)
         sender.expects_shortages = self.plan.shortage_every_s is not None
         return sender
 
@@ -356,7 +355,9 @@ class World:
             self.transfer_operator.leader_elected()
 
     def _write_at_once(self, leader: SimulatedHost) -> None:
-        """In half of the elections, send the leader a command of a recent cluster version before its first turn."""
+        """After half of the elections, send the new leader a command before its first turn.
+
+        The command needs a recent cluster version (see `faults/upgrades.py`)."""
         if self.plan.has_whole_servers and self.streams.stream("first write?")() < 0.5:
             request = ClientRequest(codec.encode([b"TF.RENEW", b"lock", b"nobody", b"800"]))
             self.loop.call_soon(self.request_checker.send, leader, request, lambda answer: None)
@@ -391,7 +392,8 @@ class World:
                 self.oracle.started(raft)
                 self.turn_observer.started(host)
                 if self.plan.queue_clients or self.plan.has_drills:
-                    # Open the Redis port now: it gives up the unconfirmed deliveries of the server's earlier lives.
+                    # Open the Redis port now, since that puts back the jobs that earlier lives delivered but did not
+                    # confirm.
                     self.loop.call_soon(host.call, "Redis port", self._redis_server_of, host)
             case "crash":
                 self.turn_observer.crashes(host)

@@ -1,8 +1,8 @@
 """Compares the replies to the writes of clients with the applied log.
 
 Each write has a *token*: an argument that no other write has, such as the value of a SET. Calls with the same `once`
-key have the same token. The history shows a wrong reply only if a read happens to come at the right moment. This check
-needs no read.
+key have the same token. The linearizability check finds a wrong reply only if a read happens to come at the right
+moment. This check needs no read.
 """
 
 from collections.abc import Iterator, Sequence
@@ -27,12 +27,13 @@ class WriteLedger:
         self._pipelines: list[Sequence[bytes]] = []
 
     def record_sent(self, tokens: Sequence[bytes]) -> None:
-        """Record the writes of one pipeline, or a lone write. Those that are executed must have this order."""
+        """Record the writes of one pipeline, or a single write. As far as they are executed, it must be in this
+        order."""
         self._tokens.update(tokens)
         self._pipelines.append(tokens)
 
     def record_executed(self, command: bytes, response: bytes) -> None:
-        """Record that the command of an entry was executed. Call this once, for the first server."""
+        """Record that the command of an entry was executed. Call this only for the first server that executes it."""
         if not self._tokens:
             return
         # The writes of several methods are merged, so slow calls are found by their replies.
@@ -77,6 +78,7 @@ def _written_by(command: bytes, reply: bytes = b"") -> Iterator[bytes]:
         words = codec.decode(command)
     except CommandError:
         return
+    # Skip the prefixes that wrap a command. IN has one argument.
     while words[0] in (IN, AS_NULL_ARRAY):
         prefix_length = 2 if words[0] == IN else 1
         words = words[prefix_length:]

@@ -39,5 +39,5 @@ def test_campaign_of_locks(first):
 
 @pytest.mark.slow
 def test_random_seeds_find_the_bug_of_the_museum():
-    with EXHIBITS["only-the-holder-checks-its-lease"].on_show():
+    with EXHIBITS["only-the-holder-checks-its-lease"].activated():
         assert next(filter(None, map(broken_rule, range(1, 10))), None) == FENCING

@@ -66,9 +66,9 @@ def different_random_numbers_on_each_server() -> AbstractContextManager[None]:
 
 BUGS = {
     Workload.COLLECTIONS: stale_reads,
-    Workload.COUNTERS: EXHIBITS["a-response-is-not-stored"].on_show,
+    Workload.COUNTERS: EXHIBITS["a-response-is-not-stored"].activated,
     Workload.TRANSACTIONS: transactions_that_read_an_old_state,
-    Workload.DEADLINES: EXHIBITS["log-time-goes-back"].on_show,
+    Workload.DEADLINES: EXHIBITS["log-time-goes-back"].activated,
     Workload.CHANCE: different_random_numbers_on_each_server,
 }
 

@@ -1,6 +1,8 @@
 """Checks what a server assumes about other servers and its own disk: votes, acknowledgements and confirmations.
 
 A wrong assumption leads to a visible error only by chance, often hundreds of seeds later. This check finds it at once.
+
+The *incarnation* of a server counts how often it has lost its disk.
 """
 
 from collections.abc import Mapping
@@ -15,7 +17,7 @@ from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.machine.disk import VirtualDisk
 from tfraft.testing.simulator.violation import Violation, listed
 
-PATIENCE_TIMEOUTS: Final = 2.5
+STEP_DOWN_TIMEOUTS: Final = 2.5
 """A leader that can no longer lead must notice within this many election timeouts on its own clock (§6.2)."""
 
 
@@ -27,7 +29,7 @@ class AssumptionChecker:
         self._oracle = oracle
         self._message_checker = message_checker
         self._counted_since: dict[ServerId, tuple[tuple[int | ServerId, ...], float]] = {}
-        """For each leader: its configuration index, the servers that it counts, and since when, on its own clock."""
+        """For each leader: (its configuration index, *the servers that it counts), and since when that is unchanged."""
 
     def observe(self, raft: RaftState, awake_s: float) -> None:
         """Raise Violation if an assumption of `raft` is wrong. `awake_s` is the time since its last pause or start."""
@@ -36,7 +38,7 @@ class AssumptionChecker:
             case Role.LEADER:
                 self._check_match_indexes(raft)
                 self._check_votes(raft)
-                if awake_s > PATIENCE_TIMEOUTS * raft.config.election_timeout_s:
+                if awake_s > STEP_DOWN_TIMEOUTS * raft.config.election_timeout_s:
                     self._check_leader_has_quorum(raft)
             case Role.CANDIDATE:
                 self._check_votes(raft)
@@ -58,6 +60,7 @@ class AssumptionChecker:
         saved = (raft.saved_term, raft.saved_vote)
         on_disk = (disk.current_term, disk.voted_for)
         is_ahead = raft.saved_term > disk.current_term
+        # The disk may be ahead of the server, which learns of a finished save only later.
         may_be_behind = raft.saved_term < disk.current_term or raft.saved_vote is None
         if is_ahead or (saved != on_disk and not may_be_behind):
             raise Violation(
@@ -90,11 +93,11 @@ class AssumptionChecker:
             )
 
     def _check_election_is_allowed(self, raft: RaftState) -> None:
-        """A candidate has a quorum that would vote for it, or the leader has sent it TimeoutNow.
+        """A candidate has a quorum that would vote for it, or the leader has sent it TimeoutNow (§9.6, §3.10).
 
-        In the second case it may start elections even after it has lost its vote, as its removal may not be committed
-        (§9.6, §3.10)."""
-        got_timeout_now = (raft.server_id, raft.current_term - 1) in self._message_checker.told_to_start_election
+        After TimeoutNow, the candidate must be a voter. With a quorum of pre-votes, it need not be: its removal may not
+        be committed."""
+        got_timeout_now = (raft.server_id, raft.current_term - 1) in self._message_checker.timeout_now_targets
         if not raft.config.pre_vote or (got_timeout_now and raft.server_id in raft.configuration):
             return
         voters = self._supporters(raft, raft.current_term)
@@ -134,7 +137,7 @@ class AssumptionChecker:
 
     def _check_leader_has_quorum(self, raft: RaftState) -> None:
         """A leader without contact to a quorum, or with a blocked disk, steps down (§6.2)."""
-        limit = raft.now - PATIENCE_TIMEOUTS * raft.config.election_timeout_s
+        oldest_allowed_at = raft.now - STEP_DOWN_TIMEOUTS * raft.config.election_timeout_s
         if raft.server_id not in raft.configuration and raft.configuration_index <= raft.commit_index:
             raise Violation("a removed leader steps down", f"{raft.server_id} (§4.2.2)")
         counted = [
@@ -148,14 +151,14 @@ class AssumptionChecker:
         if known != voting_servers or since > raft.now:
             since = raft.now
             self._counted_since[raft.server_id] = (voting_servers, since)
-        if since > limit:
+        if since > oldest_allowed_at:
             return
-        in_contact = [server for server in counted if alive_until(raft.progress[server]) >= limit]
+        in_contact = [server for server in counted if alive_until(raft.progress[server]) >= oldest_allowed_at]
         if not is_quorum(raft.configuration, [*in_contact, raft.server_id]):
             raise Violation(
                 "a leader without a quorum steps down", f"{raft.server_id} leads at {raft.now}: {in_contact}"
             )
-        if raft.save_in_progress is not None and raft.save_started_at < limit:
+        if raft.save_in_progress is not None and raft.save_started_at < oldest_allowed_at:
             raise Violation(
                 "a leader whose disk hangs steps down",
                 f"{raft.server_id} leads at {raft.now}, its save began at {raft.save_started_at}",

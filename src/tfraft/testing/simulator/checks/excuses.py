@@ -1,6 +1,6 @@
-"""Checks that each refusal, unknown outcome or stall of a client has a cause: a fault at that time, or a limit.
+"""Checks that each refusal, unknown outcome or stall of a client has an *excuse*: a fault at that time, or a limit.
 
-This applies to all runs with a mix. The stricter `service_checker.py` only works in drills.
+This applies to all runs with a mix (see `mix.py`). The stricter `service_checker.py` only works in drills.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -25,14 +25,14 @@ STALL_S: Final = 4.0
 
 
 class Setback(Enum):
-    """What has happened to a request."""
+    """The ways in which a request can fail."""
 
     NO_ANSWER = auto()
-    """It has found no leader, has an unknown outcome, or has stalled."""
-    NO_ROOM = auto()
-    """It was refused for lack of memory or disk space, or because too many others wait."""
+    """The request has found no leader, has an unknown outcome, or has stalled."""
+    NO_CAPACITY = auto()
+    """The request was refused for lack of memory or disk space, or because too many other requests wait."""
     NO_SESSION = auto()
-    """Its session has ended."""
+    """The session of the request has ended."""
 
 
 class Excuses:
@@ -52,7 +52,7 @@ class Excuses:
         self._network = network
         self._leader = leader
         self._is_on = False
-        self._troubled_at = 0.0
+        self._last_unhealthy_at = 0.0
         self._committed = 0
         """The commit index at the previous check."""
 
@@ -63,17 +63,17 @@ class Excuses:
 
     @property
     def evicts_sessions(self) -> bool:
-        """Whether there are more clients than sessions, so that each may wait for any time."""
+        """Whether the limit on sessions is so low that clients evict each other's, and may be delayed for any time."""
         return self._plan.settings.max_sessions < NodeSettings().max_sessions
 
     @property
     def _has_only_overload(self) -> bool:
-        """Whether a server pauses only for slow calls. They excuse nothing that happens to other clients."""
+        """Whether servers pause only to run slow calls. Such a pause is no excuse for failures of other clients."""
         return self._plan.overload is not None and self._plan.is_peaceful
 
     def record_trouble(self) -> None:
         """Record a fault or an election, which may be over by the next check."""
-        self._troubled_at = self._loop.now
+        self._last_unhealthy_at = self._loop.now
 
     def check(self, setback: Setback, sent_at: float, facts: str) -> None:
         """Raise Violation with these `facts`, unless something explains the setback of a request that ends now."""
@@ -85,7 +85,7 @@ class Excuses:
             raise Violation(RULE, f"{facts}; it was sent at {sent_at:.3f} s")
 
     def check_duration(self, sent_at: float, what: object, wait_s: float = 0.0) -> None:
-        """Raise Violation if a request that ends now has stalled for no reason. It is meant to wait for `wait_s`."""
+        """Raise Violation if a request that ends now has stalled for no reason. It may block for `wait_s` by design."""
         took_s = self._loop.now - sent_at
         slowest_rate = self._plan.clock_rates[0]
         if took_s > STALL_S + wait_s / slowest_rate:
@@ -93,15 +93,15 @@ class Excuses:
 
     def _explains(self, setback: Setback, sent_at: float) -> bool:
         plan = self._plan
-        usual = RaftConfig()
+        defaults = RaftConfig()
         match setback:
             case Setback.NO_ANSWER:
-                return self._troubled_at > sent_at - AFTERMATH_S or not self._is_healthy()
-            case Setback.NO_ROOM:
+                return self._last_unhealthy_at > sent_at - AFTERMATH_S or not self._is_healthy()
+            case Setback.NO_CAPACITY:
                 return (
                     plan.shortage_every_s is not None
-                    or plan.config.max_waiting < usual.max_waiting
-                    or plan.config.max_uncommitted_bytes < usual.max_uncommitted_bytes
+                    or plan.config.max_waiting < defaults.max_waiting
+                    or plan.config.max_uncommitted_bytes < defaults.max_uncommitted_bytes
                 )
             case Setback.NO_SESSION:
                 return (

@@ -14,9 +14,9 @@ RANDOM_KEYS = (b"urn", b"wheel")
 def for_linearizability_check(operations: Iterable[Operation]) -> Iterator[Operation]:
     """The operations, converted to commands that the checker supports, without those that have random results.
 
-    Expiry is modelled as an additional client that may delete the key at any time after its deadline was set. Keys that
-    expire too early are therefore not detected; the clocks of the servers differ by more than the lifetime of most
-    keys."""
+    Expiry is modelled as an additional client that may delete the key at any time after its deadline was set. A key
+    that expires too early is therefore not detected. It could not be, as the clocks of the servers differ by more than
+    the lifetime of most keys."""
     for operation in operations:
         name, key, *others = operation.commands[0]
         if key in RANDOM_KEYS:

@@ -15,7 +15,8 @@ ONE_HOLDER: Final = "a lock has one holder at a time"
 
 
 class LeaseChecker:
-    """Records the latest lease of each lock. A lease that has ended stays ended, so only new ones are checked."""
+    """Records the latest lease of each lock. An ended lease never becomes valid again, so only new leases are
+    checked."""
 
     def __init__(self, plan: Plan, hosts: Mapping[ServerId, SimulatedHost], time: Callable[[], float]) -> None:
         self._plan = plan
@@ -41,7 +42,7 @@ class LeaseChecker:
         self._latest[lease.contender.key] = holder, lease
 
     def has_clock_gained_since(self, since: float) -> bool:
-        """Whether log time may have advanced faster than a holder allows for."""
+        """Whether log time (the leader's clock, as recorded in entries) may have run faster than a holder assumes."""
         is_fast = self._plan.clock_rates[1] * TRUSTED_FOR > 1
         was_set = any(host.has_stepped_clock for host in self._hosts.values())
         return is_fast or was_set or self._jumped_at > since

@@ -2,6 +2,9 @@
 
 AppendEntries messages promise nothing about a disk. They are recorded to determine what a successful reply means: that
 the log of its sender matches the leader's up to the last entry of the request.
+
+The *incarnation* of a server counts how often it has lost its disk. A *heartbeat round* is the number with which a
+leader confirms reads (`read_round`, §6.4).
 """
 
 from collections.abc import Callable, Mapping
@@ -56,11 +59,12 @@ class MessageChecker:
         self.acknowledged: dict[tuple[ServerId, int, int], int] = {}
         """The highest index acknowledged by each incarnation of a server in each term."""
         self.followed_at: dict[tuple[ServerId, int, int], float] = {}
-        """For each incarnation of a server and term: a time since which the server has certainly answered the leader.
-        This is when the leader first sent the heartbeat round of the answer (§6.4)."""
+        """By server, incarnation and term: the server has certainly answered the leader at or after this time.
+
+        It is the time when the leader first sent the heartbeat round that the server has answered (§6.4)."""
         self.pre_votes: dict[tuple[ServerId, int], set[tuple[ServerId, int]]] = {}
         """The servers, with their incarnation, that would vote for a candidate in a term (§9.6)."""
-        self.told_to_start_election: set[tuple[ServerId, int]] = set()
+        self.timeout_now_targets: set[tuple[ServerId, int]] = set()
         """The servers to which the leader of a term has sent TimeoutNow (§3.10)."""
         self.leaders: dict[int, ServerId] = {}
         """The server that has sent messages as the leader of each term."""
@@ -71,7 +75,7 @@ class MessageChecker:
         self._heard_at: dict[ServerId, float] = {}
         """Each server's last contact with a leader, on its own clock. Kept here, as a faulty server might reset it."""
         self._reported_at: dict[ServerId, float] = {}
-        """When each server got the first report since then that its leader is gone; infinity if it got none."""
+        """When each server was first notified, after that contact, that its leader is gone; infinity if it was not."""
         self._rounds: dict[tuple[int, int], float] = {}
         """When each heartbeat round was first sent, by term and round."""
         self._requests: dict[tuple[int, int], int] = {}
@@ -104,7 +108,7 @@ class MessageChecker:
             case PreVoteReply() if message.vote_granted:
                 self.pre_votes.setdefault((target, message.pre_vote_term), set()).add((source, disk.incarnation))
             case TimeoutNow():
-                self.told_to_start_election.add((target, message.term))
+                self.timeout_now_targets.add((target, message.term))
             case ReadIndex():
                 self._check_read_index(source, message)
             case ReadIndexReply() if target:
@@ -142,7 +146,9 @@ class MessageChecker:
             self._check_leader_is_lost(raft, "requests pre-votes")
 
     def _check_leader_is_lost(self, raft: RaftState, action: str) -> None:
-        """An election timeout has passed since the last contact. Only without leases, a report can end that sooner."""
+        """Check that an election timeout has passed since the last contact with a leader.
+
+        A report that the leader is gone may shorten the wait, but only if leases are disabled."""
         since_contact_s = raft.now - self._heard_at[raft.server_id]
         if since_contact_s + ROUNDING_S >= raft.config.election_timeout_s:
             return
@@ -256,7 +262,7 @@ class MessageChecker:
 
     def _check_leadership_transfer(self, source: ServerId, request: RequestVote) -> None:
         """A candidate may only claim a leadership transfer after TimeoutNow from the previous term's leader (§3.10)."""
-        if request.leadership_transfer and (source, request.term - 1) not in self.told_to_start_election:
+        if request.leadership_transfer and (source, request.term - 1) not in self.timeout_now_targets:
             raise Violation(
                 "only the leader of the term requests a takeover",
                 f"{source} starts an election in term {request.term} without a request from the leader of term "

@@ -1,7 +1,10 @@
-"""Checks after every turn of a node what must be true of the cluster, based on logs, messages and disks.
+"""The oracle: checks Raft's safety rules after every turn of a node, based on logs, messages and disks.
 
-`core.invariants` checks what servers report about themselves. This module compares that with the virtual disks. Most
-bugs that lose data are found here, long before a client could notice.
+`core/invariants.py` checks what servers report about themselves. This module compares those reports with the virtual
+disks. Most bugs that lose data are found here, long before a client could notice.
+
+The *base* of a log is the index and term before its first entry. The *incarnation* of a server counts how often it has
+lost its disk.
 """
 
 from bisect import bisect_right
@@ -43,7 +46,7 @@ class Oracle:
     counted: int = 0
     """The highest index that a leader has committed by counting replicas, and that was found on a quorum of disks."""
     quorums: list[IndexedConfiguration] = field(default_factory=list)
-    """The configuration with which each of these indexes was committed."""
+    """Each value that `counted` has had, with the configuration whose quorum committed that index."""
     configured: list[IndexedConfiguration] = field(default_factory=lambda: [(0, EMPTY)])
     """All committed configurations, starting with the initial one."""
     views: dict[ServerId, ServerView] = field(default_factory=dict)
@@ -87,8 +90,8 @@ class Oracle:
     def stores(self, disk: VirtualDisk, index: int, term: int) -> bool:
         """Whether the disk has the entry with this index and term, in its log or in a snapshot.
 
-        Until a snapshot from the leader is applied, the log next to it may still contain entries that were never
-        committed."""
+        Both are checked: until a snapshot from the leader is installed, the log on the same disk may still contain
+        entries that were never committed."""
         if index > disk.base.index and disk.term_at(index) == term:
             return True
         committed = self.invariants.committed
@@ -150,10 +153,11 @@ class Oracle:
         self._check_committed(disk, base)
 
     def _check_committed(self, disk: VirtualDisk, base: Base) -> None:
-        """The base has the term of a committed entry, and the committed configuration at that point.
+        """The base has the term of a committed entry, and the committed configuration at that index.
 
-        The initial configuration is not in the log. Servers that were added later do not have it, and their log may
-        start after an entry from that time. A snapshot must contain it, because it may be sent to others."""
+        There is one exception. The initial configuration is not in the log, so a server that was added later lacks it,
+        and the base of its log may lack it too. The base of a snapshot may not, because a snapshot can be sent to other
+        servers."""
         committed = self.invariants.committed
         if base.index > len(committed) or committed[base.index - 1].term != base.term:
             raise Violation(
@@ -185,7 +189,7 @@ class Oracle:
             )
 
     def _stored_by(self, configuration: Configuration, index: int, term: int) -> list[ServerId]:
-        """The voters that store an entry, or did so when they lost their disk and thereby their vote."""
+        """The voters that store an entry. A voter that has lost its disk counts if the lost disk had the entry."""
         return [voter for voter, disk in self._voting(configuration) if self.stores(disk, index, term)]
 
     def _voting(self, configuration: Configuration) -> list[tuple[ServerId, VirtualDisk]]:
@@ -197,8 +201,8 @@ class Oracle:
         """A leader commits entries of its own term that are on a quorum of disks; others follow a leader (§3.6.2)."""
         commit = raft.commit_index
         # A leader that steps down in the turn in which it commits its own removal has counted replicas as well.
-        counts = raft.role is Role.LEADER or (view.leads and raft.current_term == view.term)
-        if not counts:
+        has_counted_replicas = raft.role is Role.LEADER or (view.leads and raft.current_term == view.term)
+        if not has_counted_replicas:
             if commit > self.counted:
                 raise Violation(
                     "a follower only commits what a leader has committed",
@@ -211,7 +215,7 @@ class Oracle:
                 "a leader only counts copies of entries of its own term",
                 f"{raft.server_id}, leader of term {raft.current_term}, commits {commit} of term {term}",
             )
-        # Entries added since the last turn were appended after the commit.
+        # Use the configuration of the previous turn: entries added since then were appended after the commit.
         configuration = view.configurations[-1][1]
         stored = self._stored_by(configuration, commit, term)
         if not is_quorum(configuration, stored):
@@ -279,7 +283,9 @@ class Oracle:
             )
 
     def _check_change(self, raft: RaftState, last: IndexedConfiguration, new: Configuration, index: int) -> None:
-        """A leader appends a valid next configuration, once the last one and an own entry are committed."""
+        """A leader appends only a valid next configuration.
+
+        The previous configuration and an entry of the leader's term must be committed first."""
         last_index, last_configuration = last
         if last_index > raft.commit_index or raft.log.term_at(raft.commit_index) != raft.current_term:
             raise Violation(
@@ -287,11 +293,14 @@ class Oracle:
                 f"{raft.server_id} appends {new} at {index} after the one at {last_index}, with entries committed "
                 f"up to {raft.commit_index}, of term {raft.log.term_at(raft.commit_index)} (§4.1)",
             )
-        if wrong := wrong_step(last_configuration, new):
-            raise Violation(wrong, f"{raft.server_id} goes from {last_configuration} to {new} at {index} (ch. 4)")
-        known = {voter for voter, _ in last_configuration.voters + last_configuration.old_voters}
+        if broken_rule := wrong_step(last_configuration, new):
+            raise Violation(broken_rule, f"{raft.server_id} goes from {last_configuration} to {new} at {index} (ch. 4)")
+        previous_voters = {voter for voter, _ in last_configuration.voters + last_configuration.old_voters}
         for server, _ in new.voters:
-            if server not in known and max(self.disks[server].last_index, self.disks[server].covered) < last_index:
+            if (
+                server not in previous_voters
+                and max(self.disks[server].last_index, self.disks[server].covered) < last_index
+            ):
                 raise Violation(
                     "a new server catches up before it votes",
                     f"{raft.server_id} adds {server}, whose log ends at {self.disks[server].last_index}, before the "
@@ -309,8 +318,8 @@ def wrong_step(last: Configuration, new: Configuration) -> str:
     if any(last.incarnation_of(voter) != new.incarnation_of(voter) for voter in stayed):
         return "a server that has lost its disk loses its vote"
     if last.is_joint:
-        ends = not new.is_joint and new.voters == last.voters
-        return "" if ends else "a joint configuration leads to its new voters"
+        ends_joint_consensus = not new.is_joint and new.voters == last.voters
+        return "" if ends_joint_consensus else "a joint configuration leads to its new voters"
     if new.is_joint:
         return "" if new.old_voters == last.voters else "a joint configuration begins with the old voters"
     changed = {voter for voter, _ in last.voters} ^ {voter for voter, _ in new.voters}

@@ -1,10 +1,11 @@
 """Checks that a cluster without faults serves as many slow calls as it can, and spends no time on the others.
 
 * If all callers together have less work than their timeout, every call is answered.
-* Otherwise, the answered calls take at least `USEFUL_SHARE` of the time, and nearly all others are refused.
+* Otherwise, the answered calls take at least `MIN_USEFUL_FRACTION` of the time, and nearly all others are refused.
 * No call runs long after its caller has given up.
 
-`excuses.py` checks what the other clients get meanwhile, and the `WriteLedger` that a refused call is never executed.
+A *slow call* is a method or script that takes virtual time (see `loops/processor.py`). `excuses.py` checks the
+answers to the other clients, and `write_ledger.py` checks that a refused call is never executed.
 """
 
 from collections.abc import Callable
@@ -18,15 +19,17 @@ from tfraft.testing.simulator.violation import Violation
 IN_TIME: Final = "work that fits into its timeout is answered"
 SERVES: Final = "an overloaded leader serves what it can"
 FREE: Final = "no call runs after its caller has given up"
-FITTING_SHARE: Final = 0.8
-"""The share of a timeout that the work of all callers may take. The rest is for commits, and for other clients."""
-USEFUL_SHARE: Final = 0.8
-UNKNOWN_SHARE: Final = 0.1
+FITTING_FRACTION: Final = 0.8
+"""The fraction of a timeout that the work of all callers may take. The rest is for commits and for other clients."""
+MIN_USEFUL_FRACTION: Final = 0.8
+MAX_UNKNOWN_FRACTION: Final = 0.1
+"""The fraction of the calls that may end with an unknown outcome."""
 GRACE_S: Final = 1.0
+"""How long after its caller has given up a call may still begin."""
 
 
 class OverloadChecker:
-    """Records how the slow calls of Python clients have ended. Checks nothing unless the plan is peaceful."""
+    """Records how the slow calls of Python clients have ended. Checks nothing unless `Plan.is_peaceful`."""
 
     def __init__(self, plan: Plan, time: Callable[[], float]) -> None:
         self._load = plan.overload if plan.is_peaceful else None
@@ -44,7 +47,7 @@ class OverloadChecker:
         if not isinstance(result, TfRaftError):
             self._answered += 1
             return
-        if self._load.queue_s <= FITTING_SHARE * CallSettings().timeout_s:
+        if self._load.queue_s <= FITTING_FRACTION * CallSettings().timeout_s:
             raise Violation(IN_TIME, f"{token!r} ends with {result!r}, in a queue of {self._load.queue_s:.1f} s")
         if isinstance(result, OutcomeUnknown):
             self._unknown += 1
@@ -60,9 +63,9 @@ class OverloadChecker:
         if self._load is None or not self._given_up_at:
             return
         count = self._answered + len(self._given_up_at)
-        if self._unknown > UNKNOWN_SHARE * count:
+        if self._unknown > MAX_UNKNOWN_FRACTION * count:
             raise Violation(SERVES, f"{self._unknown} of {count} outcomes are unknown")
         useful_s = self._answered * self._load.call_s
         available_s = max(self._last_ended_at - OVERLOAD_FROM_S, CallSettings().timeout_s)
-        if useful_s < USEFUL_SHARE * available_s:
+        if useful_s < MIN_USEFUL_FRACTION * available_s:
             raise Violation(SERVES, f"the answered calls take only {useful_s:.1f} s of {available_s:.1f} s")

@@ -1,4 +1,8 @@
-"""Checks that reads return sufficiently recent data (§6.4), both when a node accepts them and when it answers."""
+"""Checks that reads return sufficiently recent data (§6.4), both when a node accepts them and when it answers.
+
+A *witness* is the follower that has forwarded a read. If it and the leader are a quorum, the leader needs no further
+confirmation. A *stale read* accepts old data, up to a maximum age.
+"""
 
 from bisect import bisect_right
 from collections.abc import Callable, Mapping
@@ -42,7 +46,7 @@ class ReadChecker:
         self._coverage = coverage
         self._time = time
         self._committed_at: list[tuple[float, int]] = [(0.0, 0)]
-        """The number of committed entries, with the time since when it is valid."""
+        """Pairs of a time and the number of entries that were committed from that time on."""
 
     def record_committed(self, count: int) -> None:
         """Record the current number of committed entries."""
@@ -76,13 +80,13 @@ class ReadChecker:
 
     def _check_lease(self, raft: RaftState) -> None:
         """A quorum has promised not to elect another leader yet, and was not released from its promise (§6.4.1)."""
-        bound = [server for server in raft.configuration.ids if self._refuses_other_candidates(server, raft)]
-        released = any(term == raft.current_term for _, term in self._message_checker.told_to_start_election)
-        if released or not is_quorum(raft.configuration, bound):
+        promising_voters = [server for server in raft.configuration.ids if self._refuses_other_candidates(server, raft)]
+        released = any(term == raft.current_term for _, term in self._message_checker.timeout_now_targets)
+        if released or not is_quorum(raft.configuration, promising_voters):
             if released:
                 reason = "it has asked another server to take over"
             else:
-                reason = f"only {listed(bound)} will not elect another leader"
+                reason = f"only {listed(promising_voters)} will not elect another leader"
             raise Violation(
                 "a lease is guaranteed by a quorum",
                 f"{raft.server_id} reads by its lease in term {raft.current_term}; {reason}, of {raft.configuration}",
@@ -105,18 +109,20 @@ class ReadChecker:
     def check_answer(self, host: SimulatedHost, query: ClientQuery, asked_at: float, committed_before: int) -> None:
         """Raise Violation if the answer lacks entries that were committed when the read was sent.
 
-        Unless the read went through the log, a quorum must have confirmed the leader since. This is not checked here
-        for reads with a lease or a witness, which are checked when they are accepted, and for followers, whose read
-        index is checked when it is sent. Stale reads may be as old as they allow."""
+        Also checks that a quorum has confirmed the leader since then, unless the read went through the log. Other
+        checks do that for reads with a lease or a witness (`check_accepted`), and for reads at followers
+        (`message_checker.py`). Stale reads may be as old as they allow."""
         raft = host.raft
         self._count(query.consistency, raft.role)
         by_lease = query.consistency is Consistency.LEASE and self._plan.config.lease_reads
         required_index = committed_before
         if query.consistency is Consistency.STALE:
-            required_index = self._committed_by(asked_at - self._oldest_s(query.max_staleness_s))
+            required_index = self._committed_by(asked_at - self._max_true_age_s(query.max_staleness_s))
         elif query.witness is not None:
             if max(self._message_checker.leaders) > query.witness.term:
-                return  # It may lack what a later leader has committed since it was forwarded. The history shows that.
+                # The answer may lack what a later leader has committed since the read was forwarded. The
+                # linearizability check covers this case.
+                return
         elif query.consistency is not Consistency.FOLLOWER and not by_lease:
             self._check_leader_was_confirmed(raft, asked_at, query, committed_before)
         if raft.last_applied < required_index:
@@ -152,8 +158,9 @@ class ReadChecker:
             )
 
     def _has_empty_entry(self, after: int, last: int) -> bool:
-        """Whether there is an empty entry after the index `after`. Reads that would see expired keys wait for one, and
-        need no other confirmation."""
+        """Whether an empty command was committed after the index `after`, up to `last`.
+
+        A read that would see expired keys waits for such an entry, and then needs no other confirmation."""
         logged = self._oracle.invariants.committed[after:last]
         return any(holds(entry.kind, entry.data, ClientRequest(b"")) for entry in logged)
 
@@ -163,7 +170,7 @@ class ReadChecker:
         _, count = self._committed_at[max(position, 0)]
         return count
 
-    def _oldest_s(self, max_staleness_s: float) -> float:
+    def _max_true_age_s(self, max_staleness_s: float) -> float:
         """The maximum real age of a read with this limit, on the slowest clock.
 
         An isolated leader does not notice its isolation immediately, and the network delay is unknown: one or two
@@ -171,12 +178,13 @@ class ReadChecker:
         plan = self._plan
         slowest = self._plan.clock_rates[0]
         timeout_s = plan.config.election_timeout_s
+        # `about` returns at most seven times the mean jitter.
         delay_s = plan.latency_s + 7 * plan.jitter_s + 2 * timeout_s + (LATE_COPY_S[1] if plan.zombies else 0.0)
         return (max_staleness_s + ISOLATION_TIMEOUTS * timeout_s) / slowest + delay_s
 
 
 def is_confirmed_by(raft: RaftState, witness: Witness) -> bool:
-    """Whether `raft` leads in the term of `witness`, and the two are a quorum. Independent of the core's rule."""
+    """Whether `raft` leads in the term of `witness`, and the two are a quorum. Does not use the code of the core."""
     configuration = raft.configuration
     expected = Witness(witness.server_id, raft.current_term, configuration.incarnation_of(witness.server_id))
     are_a_quorum = is_quorum(configuration, (raft.server_id, witness.server_id))

@@ -1,6 +1,8 @@
-"""Passes the requests of clients and operators to nodes, and checks that each gets at most one, correct answer.
+"""Passes the requests of clients and operators to nodes, and checks that each gets at most one answer, a correct one.
 
-Answers are collected during a turn, and checked after it, when all entries that the turn committed are known.
+Answers are collected during a turn, and checked after it, when all entries that the turn committed are known. A
+*gateway* is the part of a Redis server that sends requests to the leader. It may send several batches as a *chain*,
+which the leader must accept in order.
 """
 
 from collections.abc import Callable
@@ -37,7 +39,10 @@ EntryId = tuple[int, int]
 
 @dataclass(slots=True)
 class CheckedRequest:
-    """A request that has reached a node. `place` is the index and term of its log entry; None if there is none yet."""
+    """A request that has reached a node. `entry_id` identifies its log entry; None if there is none yet.
+
+    `committed_before` and `term_before` are the number of committed entries and the node's term when the request
+    arrived."""
 
     number: int
     request: NodeRequest
@@ -47,7 +52,7 @@ class CheckedRequest:
     committed_before: int
     term_before: int
     on_answer: OnAnswer
-    place: EntryId | None = None
+    entry_id: EntryId | None = None
     answers: int = 0
 
     @property
@@ -81,7 +86,7 @@ class RequestChecker:
         """Entries that were reported to a client as never executed, with the server that reported it."""
         self._confirmed_below: dict[int, int] = {}
         """For each session, the lowest sequence number that the client has not confirmed."""
-        self._without_room: set[tuple[int, int]] = set()
+        self._overloaded_writes: set[tuple[int, int]] = set()
         """The sessions and sequence numbers of the writes that were refused as OVERLOADED."""
         self._chains: dict[tuple[str, str], tuple[int, int]] = {}
         """By server and chain: the term and position of the last accepted batch, unless a request was refused since."""
@@ -98,7 +103,7 @@ class RequestChecker:
         assert host.node is not None, "events happen only while the node runs"
         chain = (host.server_id, batch.chain)
         term = host.raft.current_term
-        follows = not batch.position or self._chains.get(chain) == (term, batch.position - 1)
+        continues_chain = not batch.position or self._chains.get(chain) == (term, batch.position - 1)
 
         def on_request_answered(on_answer: OnAnswer, answer: Answer) -> None:
             if answer.status is not AnswerStatus.OK:
@@ -106,7 +111,7 @@ class RequestChecker:
             on_answer(answer)
 
         def send_request(request: NodeRequest, on_answer: OnAnswer) -> None:
-            if not follows:
+            if not continues_chain:
                 facts = f"{host.server_id} accepts batch {batch.position} of the chain {batch.chain}"
                 raise Violation("a batch is accepted only after all earlier ones of its chain", facts)
             self._chains[chain] = term, batch.position
@@ -115,7 +120,7 @@ class RequestChecker:
         host.node.batches.request_all(batch, send_request, on_answer)
 
     def watch_read(self, host: SimulatedHost, query: bytes, on_answer: OnAnswer) -> OnAnswer:
-        """Like `on_answer`, for a read that arrives now in a batch. Checks the answer if it comes from this leader."""
+        """Wrap the callback of a read that arrives now in a batch, so that an answer from this leader is checked."""
         term = host.raft.current_term
         pending = self._new_request(0, ClientQuery(query), host, lambda _: None)
 
@@ -157,11 +162,12 @@ class RequestChecker:
             self._answered.append((pending, answer))
 
         assert host.node is not None
-        is_first = not host.node._pace._held  # Otherwise, the log may grow by input that has waited for a snapshot.
+        # If the node holds back input while it takes a snapshot, the log may grow by that input instead of ours.
+        is_first = not host.node._pace._held
         host.node.request(request, record_answer)
         if isinstance(request, ClientRequest | RegisterClient):
             if is_first and log.last_index > last_index:
-                pending.place = (log.last_index, log.last_term)
+                pending.entry_id = (log.last_index, log.last_term)
             elif not pending.answers:
                 self._delayed.append((pending, record_answer))
         if isinstance(request, ClientQuery):
@@ -184,30 +190,30 @@ class RequestChecker:
             self._answered = []
             for pending, answer in answered:
                 self._check_answer(pending, answer)
-                if pending.host.paused:  # By a slow read.
+                if pending.host.paused:  # A slow read has paused the node.
                     pending.host.call("answer", pending.on_answer, answer)
                 else:
                     pending.on_answer(answer)
 
     def _still_delayed(self, pending: CheckedRequest, token: OnAnswer) -> bool:
-        """Find the log entry of a command that waits for a transfer, a script or the cluster version.
+        """Look for the log entry of a command that has waited for a transfer, a script or the cluster version.
 
-        Returns whether it is still delayed."""
+        Sets `pending.entry_id` if the entry exists now. Returns whether the command is still delayed."""
         if pending.answers or pending.has_lost_its_node:
             return False
         raft = pending.host.raft
         for index, other in raft.proposals.items():
             if other is token or (isinstance(other, partial) and token in other.args):
-                pending.place = (index, raft.log.term_at(index))
+                pending.entry_id = (index, raft.log.term_at(index))
                 self._coverage[RareState.WRITE_AFTER_TRANSFER] += 1
-        return pending.place is None
+        return pending.entry_id is None
 
     def _check_answer(self, pending: CheckedRequest, answer: Answer) -> None:
         if pending.answers > 1:
             raise Violation("each request gets one reply", f"{pending.request} got {pending.answers} answers")
         self._open.pop(pending.number, None)
         if answer.status is AnswerStatus.OVERLOADED and isinstance(pending.request, ClientRequest):
-            self._without_room.add((pending.request.client_id, pending.request.sequence_num))
+            self._overloaded_writes.add((pending.request.client_id, pending.request.sequence_num))
         match pending.request, answer.status:
             case ((ClientRequest() | RegisterClient()), AnswerStatus.OK):
                 if pending.host.raft.role is not Role.LEADER:
@@ -215,10 +221,10 @@ class RequestChecker:
                 self._check_write(pending, answer)
             case ClientRequest(), AnswerStatus.SESSION_EXPIRED:
                 self._check_not_executed(pending)
-            case ((ClientRequest() | RegisterClient()), AnswerStatus.NOT_LEADER) if pending.place:
+            case ((ClientRequest() | RegisterClient()), AnswerStatus.NOT_LEADER) if pending.entry_id:
                 self._coverage[RareState.ORPHAN_REFUSED] += 1
-                self._refused[pending.place] = pending.host.server_id
-                self._check_never_committed(pending.place)
+                self._refused[pending.entry_id] = pending.host.server_id
+                self._check_never_committed(pending.entry_id)
             case ClientRequest() as request, AnswerStatus.REFUSED:
                 is_confirmed = request.sequence_num < self._confirmed_below.get(request.client_id, 0)
                 if not (is_confirmed or self._is_overtaken(request) or self._has_full_session(request)):
@@ -244,28 +250,30 @@ class RequestChecker:
     # --- Writes ---
 
     def check_awaited(self, request: NodeRequest, answer: Answer) -> None:
-        """Raise Violation if a gateway that still waits for a write learns that a later one has overtaken it.
+        """Raise Violation if a write that a gateway still waits for is refused because a later write has overtaken it.
 
-        That may only happen to a copy that it has given up, or after a leader had no room for the write."""
+        That may only happen to a copy that the gateway has given up, or after a leader has refused the write as
+        OVERLOADED."""
         if isinstance(request, ClientBatch):
             for part, answer_to_part in zip(request.requests, answer.answers, strict=False):
                 self.check_awaited(part, answer_to_part)
         elif isinstance(request, ClientRequest) and answer.status is AnswerStatus.REFUSED:
-            had_room = (request.client_id, request.sequence_num) not in self._without_room
-            if had_room and self._is_overtaken(request) and not self._has_full_session(request):
+            had_capacity = (request.client_id, request.sequence_num) not in self._overloaded_writes
+            if had_capacity and self._is_overtaken(request) and not self._has_full_session(request):
                 raise Violation("a command is answered", f"{request} was refused: {answer.reason}")
 
     def _has_full_session(self, request: ClientRequest) -> bool:
-        """Whether the responses to the other requests that its client has not confirmed exceed their limit."""
+        """Whether the session stores too many bytes of responses that its client has not confirmed yet."""
         stored_bytes = self._state_machine_checker.response_bytes(request.client_id, request.lowest_unanswered)
         return stored_bytes >= session.MAX_STORED_BYTES
 
     def _is_overtaken(self, request: ClientRequest) -> bool:
+        """Whether `request` must be executed in order, but a later request of its session was executed already."""
         return request.in_order and self._state_machine_checker.last_executed(request.client_id) > request.sequence_num
 
     def _check_write(self, pending: CheckedRequest, answer: Answer) -> None:
         """A write is confirmed only after its entry is committed, and the entry contains this command."""
-        index, term = pending.place or (0, 0)
+        index, term = pending.entry_id or (0, 0)
         committed = self._oracle.invariants.committed
         if not 0 < index <= min(len(committed), self._oracle.counted):
             raise Violation(
@@ -299,7 +307,7 @@ class RequestChecker:
     def _check_not_executed(self, pending: CheckedRequest) -> None:
         """A command that the sessions have refused is in the log, but was not executed (§6.3)."""
         self._coverage[RareState.SESSION_EXPIRED] += 1
-        index, _ = pending.place or (0, 0)
+        index, _ = pending.entry_id or (0, 0)
         if not index or self._state_machine_checker.was_executed_at(index):
             raise Violation("refused requests are never executed", f"{pending.request} was executed at {index}")
 
@@ -312,14 +320,14 @@ class RequestChecker:
             self._committed_checked = len(committed)
             self._read_checker.record_committed(len(committed))
 
-    def _check_never_committed(self, place: EntryId) -> None:
+    def _check_never_committed(self, entry_id: EntryId) -> None:
         """A refused entry is never committed."""
-        index, term = place
+        index, term = entry_id
         committed = self._oracle.invariants.committed
-        if place in self._refused and index <= len(committed) and committed[index - 1].term == term:
+        if entry_id in self._refused and index <= len(committed) and committed[index - 1].term == term:
             raise Violation(
                 "refused requests are never executed",
-                f"{self._refused[place]} refused the entry {index} of term {term}, which is committed",
+                f"{self._refused[entry_id]} refused the entry {index} of term {term}, which is committed",
             )
 
     # --- Operators ---

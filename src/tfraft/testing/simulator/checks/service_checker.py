@@ -1,9 +1,9 @@
-"""Checks how long clients wait during drills, when it is known which servers are healthy.
+"""Checks how long clients wait during drills (see `drills.py`), when it is known which servers are healthy.
 
 * A healthy majority elects a leader within `ELECTION_TIMEOUTS`.
 * While there is one, every request at a healthy server gets its real answer within `PROMPT_S`. That includes requests
   from before the election, and clients that wait for something that has happened.
-* An unhealthy server ends such a wait within `LET_GO_S`, with or without an error, unless it is paused.
+* An unhealthy server ends such a wait within `END_WAIT_WITHIN_S`, with or without an error, unless it is paused.
 """
 
 from dataclasses import dataclass
@@ -16,18 +16,20 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 
 PROMPT_S: Final = 0.5
-LET_GO_S: Final = 5.0
+END_WAIT_WITHIN_S: Final = 5.0
 ELECTION_TIMEOUTS: Final = 12
-PATIENT_TIMEOUTS: Final = 3.2
+SLOW_ELECTION_TIMEOUTS: Final = 3.2
 """Requests wait for a leader for four election timeouts. If an election takes nearly as long, they may fail."""
-SENT_AWAY_S: Final = 1.1
-"""After such an election, servers may send clients away until the next check of their connections."""
+DISCONNECTS_FOR_S: Final = 1.1
+"""After such a slow election, servers may disconnect clients until the next check of their connections."""
 CHECK_EVERY_S: Final = 0.1
 
 
 @dataclass(slots=True, eq=False)
 class Awaited:
-    """A request at `host`, or at any server if that is None. It may wait for `wait_s` from `begins_at` on."""
+    """An open request at `host`, or at any server if `host` is None.
+
+    From `begins_at` on, it may block for `wait_s` by design. `what` describes it in messages."""
 
     what: object
     host: SimulatedHost | None
@@ -38,7 +40,7 @@ class Awaited:
     is_released: bool = False
 
     def release(self, now: float) -> None:
-        """Record that what it waits for has happened."""
+        """Record that the event for which the request blocks has happened."""
         self.begins_at = now
         self.wait_s = 0.0
         self.is_released = True
@@ -53,8 +55,9 @@ class ServiceChecker:
         self.is_on = False
         self._open: dict[Awaited, None] = {}
         """The open requests. Unlike a set, a dict has the same order in every run."""
-        self._troubled_until: dict[ServerId, float] = {}
+        self._unhealthy_until: dict[ServerId, float] = {}
         self._serves_from = inf
+        """The time from which there is a healthy leader that is not busy; infinity while there is no leader."""
         self._lost_leader_at = 0.0
         self._excused_until = -inf
 
@@ -76,7 +79,7 @@ class ServiceChecker:
 
     def trouble(self, host: SimulatedHost, until: float, *, leads: bool) -> None:
         """Record that a server need not answer for now. If it `leads`, the others must elect another leader."""
-        self._troubled_until[host.server_id] = until
+        self._unhealthy_until[host.server_id] = until
         if leads:
             self._serves_from = inf
             self._lost_leader_at = self._loop.now
@@ -88,16 +91,19 @@ class ServiceChecker:
     def elected(self) -> None:
         """Record an election."""
         if self._is_election_slow():
-            self._excused_until = self._loop.now + SENT_AWAY_S
+            self._excused_until = self._loop.now + DISCONNECTS_FOR_S
         self._serves_from = self._loop.now
 
     def _is_election_slow(self) -> bool:
-        return self._serves_from == inf and self._loop.now > self._lost_leader_at + PATIENT_TIMEOUTS * self._timeout_s
+        return (
+            self._serves_from == inf
+            and self._loop.now > self._lost_leader_at + SLOW_ELECTION_TIMEOUTS * self._timeout_s
+        )
 
     # --- Requests ---
 
     def sent(self, what: object, host: SimulatedHost | None, wait_s: float = 0.0) -> Awaited:
-        """Record a request, which may wait for `wait_s` by its nature."""
+        """Record a request that may block for `wait_s` by design, such as BLPOP."""
         now = self._loop.now
         awaited = Awaited(what, host, life=host.life if host else 0, sent_at=now, begins_at=now, wait_s=wait_s)
         if self.is_on:
@@ -115,7 +121,7 @@ class ServiceChecker:
             raise Violation("a healthy server gives no error", f"{self._describe(awaited)} ends with {error!r}")
 
     def _is_healthy(self, awaited: Awaited) -> bool:
-        return awaited.host is None or self._troubled_until.get(awaited.host.server_id, -inf) < awaited.sent_at
+        return awaited.host is None or self._unhealthy_until.get(awaited.host.server_id, -inf) < awaited.sent_at
 
     def _describe(self, awaited: Awaited) -> str:
         server = "" if awaited.host is None else f" to {awaited.host.server_id}"
@@ -137,7 +143,7 @@ class ServiceChecker:
                 facts = f"{self._describe(awaited)} could have had its answer since {since:.3f} s"
                 raise Violation("a healthy server answers promptly", facts)
             elif awaited.is_released and host is not None and not host.paused:
-                deadline = max(since, host.awake_since) + LET_GO_S
+                deadline = max(since, host.awake_since) + END_WAIT_WITHIN_S
                 if now > deadline:
                     facts = f"{self._describe(awaited)} waits for what has happened at {awaited.begins_at:.3f} s"
                     raise Violation("a server that does not keep up lets go", facts)

@@ -1,6 +1,7 @@
 """Clients that race at the deadline of a key: one extends it at the last moment, while others read it with scripts.
 
-A read that finds the key expired contradicts all later ones if the extension has succeeded. The history shows that.
+If the extension has succeeded, a read that found the key expired contradicts all later reads. The linearizability check
+finds that contradiction.
 """
 
 from collections.abc import Callable
@@ -20,16 +21,16 @@ from tfraft.testing.simulator.violation import Violation
 
 RACE_KEYS: Final = tuple(b"race %d" % number for number in range(4))
 EVERY_S: Final = 2.0
-LIFE_S: Final = 0.06
+KEY_LIFETIME_S: Final = 0.06
 EXTENDED_MS: Final = b"500"
 READS: Final = 3
-AUDITS: Final = 0.4
-"""The share of the races in which scripts that write look at the key, instead of an extension."""
-LATE_READS: Final = 0.25
-"""The share of the races that only check that a key is gone after its deadline."""
+AUDIT_PROBABILITY: Final = 0.4
+"""The probability that a race has no extension, and that scripts that write look at the key instead."""
+LATE_READ_PROBABILITY: Final = 0.25
+"""The probability that a race only checks that a key is gone after its deadline."""
 _EXTEND: Final = b"return redis.call('PEXPIRE', KEYS[1], ARGV[1])"
 _EARLY: Final = ClientOperation(((b"SET", b"early", b"1", b"PX", b"1"),))
-"""When this key has expired, the leader pauses before it adds another entry just for the time."""
+"""Sets a key that expires at once. After adding an entry for that expiry, the leader waits before it adds another."""
 _CONSISTENCIES: Final = (Consistency.LINEARIZABLE, Consistency.LINEARIZABLE, Consistency.LEASE)
 
 
@@ -63,36 +64,41 @@ class DeadlineRaces:
         self._loop.call_later(about(self._draw, EVERY_S), self._race)
         if (leader := self._leader()) is None:
             return
-        if self._draw() < LATE_READS:
+        if self._draw() < LATE_READ_PROBABILITY:
             self._read_late(leader)
             return
         draw = self._draw
         key = pick(self._draw, RACE_KEYS)
         send_later = partial(self._send_later, leader.server_id)
         value = b"race:%d" % self._operations
-        life_ms = b"%d" % (1000 * LIFE_S * leader.clock / self._loop.now)
+        # The lifetime is converted to the leader's clock.
+        life_ms = b"%d" % (1000 * KEY_LIFETIME_S * leader.clock / self._loop.now)
         send_later(0.0, ClientOperation(((b"SET", key, value, b"PX", life_ms),)))
         if draw() < 0.7:
             self._new_sender("early").send(leader.server_id, _EARLY.request(), lambda answer: None)
         extend_script = (b"EVAL", _EXTEND, b"1", key, EXTENDED_MS)
         extension = pick(draw, ((), (extend_script,)))  # Without a script, the plain command is sent.
-        if draw() < AUDITS:
+        if draw() < AUDIT_PROBABILITY:
             self._audit(leader.server_id, key)
         else:
             send_later(
-                LIFE_S - about(draw, 0.002), ClientOperation(((b"PEXPIRE", key, EXTENDED_MS),), scripts=extension)
+                KEY_LIFETIME_S - about(draw, 0.002),
+                ClientOperation(((b"PEXPIRE", key, EXTENDED_MS),), scripts=extension),
             )
         for _ in range(READS):
             scripts = ((b"EVAL_RO", READ_SCRIPT, b"1", key),) if draw() < 0.75 else ()
             read = ClientOperation(((b"GET", key),), pick(draw, _CONSISTENCIES), scripts=scripts)
-            send_later(LIFE_S + between(draw, -0.004, 0.004), read)
-        send_later(3 * LIFE_S, ClientOperation(((b"GET", key),)))
+            send_later(KEY_LIFETIME_S + between(draw, -0.004, 0.004), read)
+        send_later(3 * KEY_LIFETIME_S, ClientOperation(((b"GET", key),)))
 
     def _audit(self, server: ServerId, key: bytes) -> None:
-        """Send scripts that write, so that rounds on one draft run on both sides of the deadline."""
+        """Send scripts that write, shortly before and after the deadline.
+
+        They may share one draft, the copy of the state on which a leader runs scripts (see
+        `node/service/drafts.py`)."""
         request = ClientOperation(((b"EVAL", AUDIT_SCRIPT, b"1", key),)).request()
         for _ in range(2 * READS):
-            delay_s = LIFE_S + between(self._draw, -0.006, 0.004)
+            delay_s = KEY_LIFETIME_S + between(self._draw, -0.006, 0.004)
             self._loop.call_later(delay_s, self._new_sender("audit").send, server, request, lambda answer: None)
 
     def _read_late(self, leader: SimulatedHost) -> None:
@@ -101,13 +107,14 @@ class DeadlineRaces:
         sender = self._new_sender(f"d{self._operations}")
         key = b"late %d" % self._operations
         term = leader.raft.current_term
-        sets = (*_EARLY.commands, (b"SET", key, b"1", b"PX", b"%d" % (500 * LIFE_S)))
+        # The key lives for half of `KEY_LIFETIME_S`.
+        sets = (*_EARLY.commands, (b"SET", key, b"1", b"PX", b"%d" % (500 * KEY_LIFETIME_S)))
         read_script = (b"EVAL_RO", READ_SCRIPT, b"1", key)
         read = ClientOperation(((b"GET", key),), scripts=pick(self._draw, ((), (read_script,))))
 
         def on_written(answer: Answer) -> None:
             if answer.status is AnswerStatus.OK:  # Even on the slowest clock, the key has expired by then.
-                self._loop.call_later(LIFE_S, sender.send, leader.server_id, read.request(), on_read)
+                self._loop.call_later(KEY_LIFETIME_S, sender.send, leader.server_id, read.request(), on_read)
 
         def on_read(answer: Answer) -> None:
             if answer.response == replies.bulk(b"1") and leader.running and leader.raft.current_term == term:

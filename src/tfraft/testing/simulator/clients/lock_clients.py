@@ -1,8 +1,10 @@
-"""Python clients that compete for a lock. It has one holder at a time, no lease is lost without a cause, and the fenced
-writes of two holders never interleave.
+"""Python clients that compete for a lock.
+
+They check that the lock has one holder at a time, that no lease is lost without a cause, and that the fenced writes of
+two holders never interleave.
 
 A holder may be cut off for longer than its lease lasts, so that its write arrives when another client has the lock.
-Each write stores its fencing token, and returns the one before, which must not be higher.
+Each write stores its fencing token and returns the previously stored token, which must not be higher.
 """
 
 import asyncio
@@ -19,13 +21,13 @@ from tfraft.testing.simulator.violation import Violation
 FENCING: Final = "fenced writes of two holders never interleave"
 TTL_S: Final = 0.8
 THINK_TIME_S: Final = 0.3
-CUT_OFF_SHARE: Final = 0.15
-LONG_SHARE: Final = 0.25
-"""The share of the leases that are kept for so long that they need renewals."""
+CUT_OFF_PROBABILITY: Final = 0.15
+LONG_LEASE_PROBABILITY: Final = 0.25
+"""The probability that a lease is kept for so long that it needs renewals."""
 
 
 class LeaseHolder(PythonClient):
-    """A client that loses no lease without a cause."""
+    """A client that checks that it loses no lease without a cause."""
 
     async def _keep(self, lease: AsyncLease, ttl_s: float, duration_s: float) -> None:
         """Wait for this time, or until the lease is lost. Raises Violation if that has no cause."""
@@ -51,13 +53,13 @@ class LockClient(LeaseHolder):
             with suppress(Refused, Unavailable):
                 async with self._client.lock("lock", TTL_S, wait_s=pick(self._draw, (0.0, 1.0, 3.0))) as lease:
                     self._world.leases.check_acquired(self._name, lease, TTL_S)
-                    if self._draw() < LONG_SHARE:
+                    if self._draw() < LONG_LEASE_PROBABILITY:
                         await self._keep(lease, TTL_S, between(self._draw, 0.0, 2 * TTL_S))
                     for _ in range(pick(self._draw, (1, 2, 3))):
                         await self._write(lease)
 
     async def _write(self, lease: AsyncLease) -> None:
-        cut_off_s = between(self._draw, 0.0, 3 * TTL_S) if self._draw() < CUT_OFF_SHARE else 0.0
+        cut_off_s = between(self._draw, 0.0, 3 * TTL_S) if self._draw() < CUT_OFF_PROBABILITY else 0.0
         if cut_off_s:
             self._cut_off(cut_off_s)
         token = b"%d %b" % (lease.token, self._new_token())

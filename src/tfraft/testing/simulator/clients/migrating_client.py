@@ -1,7 +1,8 @@
 """A Python client that has an object migrated again and again, and compares the result with that of plain Python.
 
-In each round, it replaces the data of the shop with what the old class stores for random contents. The next call makes
-the leader migrate them. The same `migrate` also runs on dicts, sets and lists, without any code of tf-raft.
+The object is the shop of `shop.py`. In each round, the client replaces its data with random contents in the format of
+the old class. The next call makes the leader migrate the data. The same `migrate` also runs on dicts, sets and lists,
+without any code of tf-raft.
 """
 
 from typing import Any, Final
@@ -16,8 +17,8 @@ from tfraft.testing.simulator.violation import Violation
 
 SAME_AS_PYTHON: Final = "migrated data equal those of plain Python"
 THINK_TIME_S: Final = 1.0
-ASKED_EVERY_S: Final = 0.03
-ASKED_PER_ROUND: Final = 4
+CALL_EVERY_S: Final = 0.03
+CALLS_PER_ROUND: Final = 4
 """The first calls may find the migration running, and the last ones show whether it is applied again."""
 GOODS: Final = ("tea", "jam", "oil", "fig")
 
@@ -37,8 +38,8 @@ class MigratingClient(PythonClient):
                 late.append(expected)
             if isinstance(result, TfRaftError):
                 continue
-            for _ in range(ASKED_PER_ROUND):
-                if await self._continues_after(ASKED_EVERY_S):
+            for _ in range(CALLS_PER_ROUND):
+                if await self._continues_after(CALL_EVERY_S):
                     await self._compare([expected, *late])
 
     def _random_fields(self, edition: int) -> dict[str, Any]:

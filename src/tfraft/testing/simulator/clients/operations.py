@@ -1,6 +1,6 @@
 """The operations of clients. By default, all clients access the same few keys, and never use a value twice.
 
-Other workloads are defined in `workloads`.
+Other workloads are defined in `workloads.py`.
 """
 
 from typing import Final
@@ -47,9 +47,9 @@ class ClientOperation:
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0
     scripts: tuple[Words, ...] = ()
-    """The commands that are sent in place of a single command, if any. The last has the same effect and reply."""
+    """The commands that are sent instead of the single command, if any. The last one has its effect and its reply."""
     is_batch: bool = False
-    """Whether the `scripts` are sent in a TF.EACH instead of a transaction."""
+    """Whether the `scripts` are sent in a TF.EACH, a batch of independent commands, instead of a transaction."""
 
     @property
     def name(self) -> str:
@@ -79,7 +79,7 @@ class ClientOperation:
             return together(encoded)
         return encoded[0] if len(encoded) == 1 else codec.encode(transaction([], encoded))
 
-    def lacks_room(self, response: bytes) -> bool:
+    def is_refused_for_shortage(self, response: bytes) -> bool:
         """Whether the response says that its script was refused for lack of memory or disk space."""
         reply = self._parsed(response)
         last = reply[-1] if isinstance(reply, list) and len(self.scripts) > 1 else reply
@@ -149,7 +149,7 @@ def read_with(draw: Draw, *commands: Words) -> ClientOperation:
 
 
 def as_recorded(reply: replies.Reply) -> Reply:
-    """Convert a reply to the format of the history. Others, which are unexpected, become text that matches nothing."""
+    """Convert a reply to the format of the history. An unexpected type becomes text that matches no possible reply."""
     match reply:
         case replies.Simple(text):
             return text.encode()

@@ -9,10 +9,10 @@ from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, Requ
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
 
-STICKY_SHARE: Final = 0.4
-"""The fraction of clients that stay with their node. They reach deposed leaders that have not stepped down yet."""
+STICKY_PROBABILITY: Final = 0.4
+"""The probability that a client stays with its node. Such clients reach deposed leaders that have not stepped down."""
 MAX_FAILURES: Final = 12
-"""Number of consecutive failures after which such a client tries another node."""
+"""Number of consecutive failures after which a sticky client tries another node."""
 RETRY_PAUSE_S: Final = 0.08
 """Average delay before the next request after a failure."""
 
@@ -41,7 +41,7 @@ class SimulatedClient:
         self._think_time = streams.stream("think", sender.name)
         self._operation_stream = streams.stream("wish", sender.name)
         self._target_stream = streams.stream("client's target", sender.name)
-        self._is_sticky = streams.stream("sticky", sender.name)() < STICKY_SHARE
+        self._is_sticky = streams.stream("sticky", sender.name)() < STICKY_PROBABILITY
         self._target = pick(self._target_stream, servers())
         self._operations = 0
         self._failures = 0
@@ -79,8 +79,9 @@ class SimulatedClient:
         self._pause(self._think_time_s, self._next)
 
     def _failed(self, hint: ServerId, then: Callable[[], None]) -> None:
-        """Continue with another server. Refused values are not reused, so that the checks notice any that were
-        written."""
+        """Choose the next server, and call `then` after a pause.
+
+        Refused values are not reused, so that the checks notice if one was written after all."""
         self._failures += 1
         if not self._is_sticky or self._failures % MAX_FAILURES == 0:
             servers = self._servers()

@@ -1,7 +1,8 @@
 """The real `AsyncClient` on simulated connections, and the checks that apply to each of its calls.
 
-As from a real cluster, it gets announcements of new leaders. Subclasses decide what it calls, and use only its public
-methods: see `python_programs.py`, `python_workers.py` and `lock_clients.py`.
+The client gets announcements of new leaders, as it would from a real cluster. Subclasses decide which calls to make,
+and use only public methods: see `python_programs.py`, `python_workers.py` and `lock_clients.py`. A *token* is a value
+that identifies one write (see `write_ledger.py`).
 """
 
 import asyncio
@@ -73,8 +74,9 @@ class Surroundings:
 
 @record
 class _Peer:
-    """A connection of the client. It has opened the sessions `own` in this cluster, and `foreign` in a former one.
+    """A connection of the client.
 
+    `own` has the sessions that the client has opened in this cluster, and `foreign` those of a former cluster.
     `transmit` calls a function as soon as the client is not cut off."""
 
     connection: StreamConnection
@@ -83,7 +85,7 @@ class _Peer:
     transmit: Callable[..., None]
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
-        # Without `lowest_unanswered`, it asks for the response to which the marker of a `once` key refers.
+        # A request without `lowest_unanswered` is no write: it asks for the stored response of a `once` key.
         if isinstance(request, ClientRequest) and request.client_id in self.foreign and request.lowest_unanswered:
             raise Violation(OWN_SESSIONS, f"the Python client sends a write of session {request.client_id} to another")
 
@@ -97,7 +99,7 @@ class _Peer:
 
 
 class PythonClient(ABC):
-    """Runs `main` with a client of its own."""
+    """A simulated program that uses an `AsyncClient` of its own. Subclasses define `main`."""
 
     def __init__(self, name: str, world: Surroundings) -> None:
         self.done: Counter[str] = Counter()
@@ -183,9 +185,9 @@ class PythonClient(ABC):
         self._cut_off_until = max(self._cut_off_until, self._world.loop.now + seconds)
 
     def _replace_cluster(self) -> None:
-        """Follow the same cluster under a new id, as after a `recover` that loses nothing.
+        """Switch to the same cluster under a new id, as after a `tf-raft recover` that loses nothing.
 
-        A write that the client then repeats in a new session is executed twice."""
+        If the client then repeated a write in a new session, the write would be executed twice."""
         self._former_sessions = frozenset(self._sessions)
         self._replaced_at = self._world.loop.now
         self._cluster.follow(f"cluster {len(self._cluster.former_ids) + 1}")
@@ -197,7 +199,9 @@ class PythonClient(ABC):
         return f"{self._name}:{self._tokens}".encode().ljust(size_bytes, b".")
 
     async def _attempt(self, what: object, call: Awaitable[T], wait_s: float = 0.0) -> T | TfRaftError:
-        """The result or the error of a call that is meant to wait for `wait_s`. Raises Violation if it stalls."""
+        """Await a call, and return its result or its error.
+
+        Raises Violation if the call stalls. It may block for `wait_s` by design."""
         what = f"{what} of {self._name}"
         awaited = self._world.service.sent(what, None, wait_s)
         result: T | TfRaftError | None = None
@@ -228,7 +232,7 @@ class PythonClient(ABC):
         return result
 
     async def _retry(self, what: object, error: TfRaftError, first_sent_at: float) -> Any:
-        """The result of one retry. It has the usual timeout, so that of the first attempt excuses nothing."""
+        """Retry once. A retry has the default timeout, so a short timeout of the first attempt is no excuse for it."""
         what = f"the retry of {what}"
         sent_at = self._world.loop.now
         result = await self._attempt(what, error.retry(TIMEOUT_S))
@@ -237,19 +241,22 @@ class PythonClient(ABC):
         return result
 
     def _check_cause(self, what: object, result: object, sent_at: float, timeout_s: float) -> None:
-        """Raise Violation if `result` is an error that no fault or limit explains, nor the timeout of its attempt."""
-        has_timed_out = self._has_used_its_time(result, sent_at, timeout_s)
+        """Raise Violation if `result` is an error that is not explained by a fault, a limit or a short timeout."""
+        has_timed_out = self._has_timed_out(result, sent_at, timeout_s)
         causes = _causes_of(result, has_timed_out=has_timed_out)
-        is_impatient = has_timed_out and timeout_s < TIMEOUT_S
-        if causes and not is_impatient and sent_at > max(self._cut_off_until, self._replaced_at):
+        had_short_timeout = has_timed_out and timeout_s < TIMEOUT_S
+        if causes and not had_short_timeout and sent_at > max(self._cut_off_until, self._replaced_at):
             self._world.excuses.check_any(causes, sent_at, f"{what} of {self._name} ends with {result!r}")
 
-    def _has_used_its_time(self, result: object, sent_at: float, timeout_s: float) -> bool:
-        """A server refuses a request a little before its timeout, and much earlier if that is short."""
+    def _has_timed_out(self, result: object, sent_at: float, timeout_s: float) -> bool:
+        """Whether the call has failed because its time was up.
+
+        A server refuses a request a little before its timeout, and much earlier if the timeout is short."""
         took_s = self._world.loop.now - sent_at
         if _is_late(result):
             return timeout_s < TIMEOUT_S or took_s >= timeout_s / 2
-        # The same refusal after a fault has left an earlier attempt unanswered, and the commands behind it.
+        # The client gives the same refusal if a fault has left an earlier attempt unanswered. It then also refuses the
+        # commands that were queued behind that attempt.
         if TOO_LATE_TO_BEGIN in str(result) or str(result).startswith("it was not sent: an earlier"):
             return timeout_s < TIMEOUT_S or took_s >= 0.9 * timeout_s
         return took_s >= 0.99 * timeout_s
@@ -267,15 +274,17 @@ def _is_late(result: object) -> bool:
 
 
 def _causes_of(result: object, *, has_timed_out: bool) -> tuple[Setback, ...]:
-    """What could explain this result; nothing if it needs no excuse. A fault is no reason to give up early."""
+    """The setbacks that could explain this result; empty if it needs no excuse.
+
+    A fault explains an error only if the call has timed out."""
     if _is_late(result):
         return (Setback.NO_ANSWER, Setback.NO_SESSION) if has_timed_out else (Setback.NO_SESSION,)
     if isinstance(result, Overloaded):
-        return (Setback.NO_ROOM,)
+        return (Setback.NO_CAPACITY,)
     if isinstance(result, ResultUnknown):
         return (Setback.NO_SESSION,)
     if isinstance(result, Unavailable | OutcomeUnknown) and has_timed_out:
         return Setback.NO_ANSWER, Setback.NO_SESSION
     if isinstance(result, Unavailable | OutcomeUnknown) or type(result) in (Refused, SessionExpired):
-        return Setback.NO_ROOM, Setback.NO_SESSION
+        return Setback.NO_CAPACITY, Setback.NO_SESSION
     return ()

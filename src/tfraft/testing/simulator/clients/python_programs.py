@@ -1,7 +1,7 @@
 """Random programs for the Python client: concurrent calls, pipelines, transactions, scripts and `once` keys.
 
-Any number of them share one client. Some are cancelled, and some have a short timeout and are retried. Now and then,
-the client switches to a recovered cluster.
+Any number of programs share one client. Some are cancelled, and some have a short timeout and are retried. Now and
+then, the client switches to a recovered cluster.
 
 Commands on the keys of the Redis clients are in the history. All other writes have a token (see `write_ledger.py`).
 """
@@ -28,15 +28,15 @@ from tfraft.testing.simulator.violation import Violation
 NAME: Final = "python"
 THINK_TIME_S: Final = 0.9
 CALL_COUNTS: Final = (1, 1, 3, 4, 6)
-"""The first of several concurrent calls is sent alone."""
+"""Possible numbers of concurrent calls. The client sends the first call alone, and may combine the others."""
 PIPELINE_LENGTHS: Final = (2, 4, 10)
 LONG_BYTES: Final = 110
 """With small limits, two replies of this size fill a session."""
 SHORT_TIMEOUTS_S: Final = (0.002, 0.01, 0.03, 0.2)
-IMPATIENT_SHARE: Final = 0.4
-CANCELLED_SHARE: Final = 0.1
-REPLACED_SHARE: Final = 0.2
-"""The shares of the programs that have a short timeout, are cancelled, or during which the cluster is replaced."""
+SHORT_TIMEOUT_PROBABILITY: Final = 0.4
+CANCEL_PROBABILITY: Final = 0.1
+REPLACE_CLUSTER_PROBABILITY: Final = 0.2
+"""The probabilities that a program has a short timeout, that it is cancelled, and that the cluster is replaced."""
 INTERRUPTED_AFTER_S: Final = 0.01
 ROUND_TRIP_S: Final = 0.1
 """In drills, a call may take this much longer for each further request that it needs."""
@@ -45,7 +45,7 @@ _LONG_KEY = b"long value"
 _WATCHED_KEY = b"incremented"
 _SWAP: Final = b"return redis.call('SET', KEYS[1], ARGV[1], 'GET')"
 _WRITE_AND_FAIL: Final = b"redis.call('SET', KEYS[1], ARGV[1]) return redis.error_reply(ARGV[2])"
-_OWN: Final = "(own)"
+_SCRIPT_ERROR_MARK: Final = "(own)"
 _ERRORS: Final = ("BUSY x", "OOM x", "ERR x", "NOSCRIPT No matching script.", "BUSY the script was not executed")
 """Errors of scripts that have written, which look like refusals."""
 
@@ -66,18 +66,19 @@ class PythonPrograms(PythonClient):
 
     async def main(self) -> None:
         draw = self._draw
-        # An interrupted call makes the client change its session, which would end a stall. Drills allow no errors.
+        # An interrupted call makes the client change its session, which would hide a stall, so only half of the runs
+        # interrupt calls. Drills allow no errors.
         self._cancels = draw() < 0.5
         may_fail = self._cancels and not self._world.plan.has_drills
         # Repeated programs are more likely.
         programs = (self._calls, self._pipelines, self._calls, self._pipelines, self._transactions, self._once)
         while await self._continues_after(THINK_TIME_S):
             for _ in range(pick(draw, (1, 1, 2))):
-                is_impatient = may_fail and draw() < IMPATIENT_SHARE
-                client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if is_impatient else TIMEOUT_S)
+                has_short_timeout = may_fail and draw() < SHORT_TIMEOUT_PROBABILITY
+                client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if has_short_timeout else TIMEOUT_S)
                 program = pick(draw, programs)
                 self._maybe_cancel(self._start(program(client)))
-            if may_fail and draw() < REPLACED_SHARE:
+            if may_fail and draw() < REPLACE_CLUSTER_PROBABILITY:
                 self._later(INTERRUPTED_AFTER_S, self._replace_cluster)
 
     def call(self, words: Words, timeout_s: float = TIMEOUT_S) -> None:
@@ -85,11 +86,11 @@ class PythonPrograms(PythonClient):
         self._start(self._call(self._client.with_timeout(timeout_s), self._in_history(words)))
 
     def read_slowly(self, words: Words) -> None:
-        """Make a call that takes long. It is not in the history, and must not fail."""
+        """Make a call that takes long. The call is not in the history, and must not fail."""
         self._start(self._call(self._client, _Step(words)))
 
     def _maybe_cancel(self, task: "asyncio.Task[Any]") -> None:
-        if self._cancels and self._draw() < CANCELLED_SHARE:
+        if self._cancels and self._draw() < CANCEL_PROBABILITY:
             self._later(INTERRUPTED_AFTER_S, task.cancel)
 
     # --- Commands ---
@@ -115,7 +116,7 @@ class PythonPrograms(PythonClient):
             return _Step((b"GETSET", _LONG_KEY, token), token)
         if kind < 0.75:
             return _Step((b"EVAL", _SWAP, b"1", _LONG_KEY, token), token)
-        error = f"{pick(self._draw, _ERRORS)} {_OWN}".encode()
+        error = f"{pick(self._draw, _ERRORS)} {_SCRIPT_ERROR_MARK}".encode()
         return _Step((b"EVAL", _WRITE_AND_FAIL, b"1", _LONG_KEY, token, error), token)
 
     def _any_step(self) -> _Step:
@@ -209,7 +210,7 @@ class PythonPrograms(PythonClient):
             self._maybe_cancel(self._start(self._increment(client)))
 
     async def _increment(self, client: AsyncClient) -> None:
-        """Read a number, and write the next one. That is a token, too, so a lost update is a repeated write."""
+        """Read a number, and write the next one. Each number is a token, so a lost update shows as a repeated write."""
         token = self._new_token()
 
         async def change(transaction: AsyncTransaction) -> None:
@@ -241,7 +242,8 @@ class PythonPrograms(PythonClient):
             self._start(self._repeat_with_key(client, self._long_step()))
 
     async def _repeat_with_key(self, client: AsyncClient, step: _Step) -> None:
-        """Send a write with the same key once or twice at a time, and then again. All replies must be the same."""
+        """Send a write with a `once` key, alone or twice concurrently, and then once more. All replies must be
+        equal."""
         key = self._new_token()
         in_transaction = self._draw() < 0.3
 
@@ -272,5 +274,5 @@ class PythonPrograms(PythonClient):
 
 
 def _as_reply(result: Any) -> Any:
-    """`result`, with text in place of an error that a script has returned after its write."""
-    return str(result) if isinstance(result, CommandError) and _OWN in str(result) else result
+    """`result`, but as text if it is an error that a script has returned after its write."""
+    return str(result) if isinstance(result, CommandError) and _SCRIPT_ERROR_MARK in str(result) else result

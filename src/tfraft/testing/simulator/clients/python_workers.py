@@ -1,7 +1,7 @@
-"""A Python client that adds jobs, and takes them with blocking pops.
+"""A Python client that adds jobs to a queue, and takes them with blocking pops.
 
-Its calls are cancelled, time out and meet outages, and it is sometimes cut off for longer than its timeout. But it
-stays alive, so each job that was added must be returned by exactly one call, or be in the queue at the end.
+Its calls are cancelled, time out and meet outages, and the client is sometimes cut off for longer than its timeout. But
+the client stays alive, so each job that was added must be returned by exactly one call, or be in the queue at the end.
 """
 
 import asyncio
@@ -53,6 +53,7 @@ class PythonWorkers(PythonClient):
             after_s = pick(self._draw, INTERRUPTED_AFTER_S)
             kind = self._draw()
             may_fail = not self._world.service.is_on  # Drills allow no errors.
+            # 15 % of the calls have a short timeout, 15 % are cancelled, and during 3 % the client is cut off.
             task = self._start(self._take(after_s if may_fail and kind < 0.15 else TIMEOUT_S))
             if kind > 0.85:
                 self._later(after_s, task.cancel)

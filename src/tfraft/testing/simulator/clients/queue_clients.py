@@ -1,8 +1,8 @@
 """Redis clients that put jobs into queues, and take them with blocking commands.
 
-No job may be lost, except one whose client has disconnected at the wrong moment. A job may be taken twice only if the
-server of one client could not confirm the delivery in time (see `store/commands/serving.py`), and never from a queue that
-is delivered at most once. What was deleted stays deleted. A client that waits must not time out while there is a job.
+No job may be lost, unless its client has disconnected at the wrong moment. A job may be taken twice only if a server
+could not confirm its delivery in time (see `store/commands/serving.py`), and never from a queue with at-most-once
+delivery. A deleted job must not return. A client that waits must not time out while there is a job.
 """
 
 from collections.abc import Callable, Sequence
@@ -28,13 +28,13 @@ DELETED: Final = b"deleted"
 ALL_QUEUES: Final = (*QUEUES, AT_MOST_ONCE, DELETED)
 DELETE_PROBABILITY: Final = 0.05
 GIVEN_UP_S: Final = 1.0
-"""A timeout that is this late comes from a server that has not reached the leader."""
+"""If the nil reply comes this long after the timeout, the server has given up without reaching the leader."""
 TIMEOUTS: Final = (b"0.2", b"1", b"3")
 MAX_PUSH: Final = 2
 PUSH_PROBABILITY: Final = 0.3
 """The probability that a client adds jobs instead of taking one. It is low, so that clients often have to wait."""
 DISCONNECT_PROBABILITY: Final = 0.1
-"""The probability that a client disconnects while it waits, and also that it then changes to another server."""
+"""The probability that a client disconnects while it waits; also that it reconnects instead of sending a request."""
 
 
 def _never() -> bool:
@@ -43,10 +43,10 @@ def _never() -> bool:
 
 @dataclass(slots=True)
 class Job:
-    """A job: when its client got the reply that it was added, and when the first command that took it was sent.
+    """A job in `queue`, and the times of what happened to it. A time is infinite if there was no such event.
 
-    `added_at` is infinite if there was no reply, and `taken_at` if it was not taken. `deleted_at` is when a client got
-    the reply to a DEL that it had sent after `added_at`."""
+    `added_at` is when a client got the reply that the job was added. `taken_at` is when the first command that took the
+    job was sent. `deleted_at` is when a client got the reply to a DEL that it had sent after `added_at`."""
 
     queue: bytes
     added_at: float = inf
@@ -67,11 +67,11 @@ class Jobs:
 
     by_name: dict[bytes, Job] = field(default_factory=dict)
     unanswered: list[float] = field(default_factory=list)
-    """When commands were sent that may have taken a job, and whose outcome is unknown."""
+    """The send times of the commands that may have taken a job, and whose outcome is unknown."""
     given_up: list[float] = field(default_factory=list)
-    """When commands were sent that their server ended without the leader. A job may have been taken for them, too."""
+    """The send times of the commands that their server gave up without the leader. They may have taken a job, too."""
     timeouts: list[tuple[float, float]] = field(default_factory=list)
-    """When commands were sent and their timeouts received, for commands that wait for all queues."""
+    """The send time and the reply time of each command that waited for all of `QUEUES` and timed out."""
 
     def take(self, name: bytes, sent_at: float, is_unconfirmed: Callable[[], bool] = _never) -> None:
         """Record that a client got this job."""
@@ -120,9 +120,9 @@ class Jobs:
 
 
 class Confirmation:
-    """Follows the server on `host` until it has confirmed the deliveries to its clients so far.
+    """Polls the server on `host` until it has confirmed all jobs that it has delivered so far.
 
-    `log_time_ms` returns the latest log time of any server. It was `sent_ms` when the command was sent."""
+    `log_time_ms` returns the latest log time of any server. `sent_ms` is its value when the command was sent."""
 
     def __init__(
         self, host: SimulatedHost, life: int, loop: VirtualLoop, log_time_ms: Callable[[], int], sent_ms: int
@@ -178,7 +178,7 @@ class QueueClient(RedisClient):
             self._wait()
 
     def _add(self) -> None:
-        names = [self._value(place) for place in range(1 + int(self._draw() * MAX_PUSH))]
+        names = [self._value(position) for position in range(1 + int(self._draw() * MAX_PUSH))]
         queue = pick(self._draw, ALL_QUEUES)
         self.jobs.by_name.update((name, Job(queue)) for name in names)
 

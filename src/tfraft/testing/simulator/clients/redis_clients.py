@@ -41,16 +41,17 @@ DISCONNECT_PROBABILITY: Final = 0.05
 BURST_CONTINUES: Final = 0.4
 IN_BURST_S: Final = 0.003
 """The probability that another operation follows in the same burst, and the average pause before it."""
-PATIENCE_S: Final = 15.0
+REPLY_TIMEOUT_S: Final = 15.0
 """Each request must be answered within this time if its server is running, even if the leader changes."""
 NOTICE_S: Final = 0.3
+"""How often a client without a timeout checks whether its server has ended."""
 EXPECTED_ERRORS: Final = ("UNKNOWN", "CLUSTERDOWN", "BUSY", "OOM", "SESSIONEXPIRED", "EXECABORT")
 SETBACKS: Final = {
     b"-UNKNOWN ": Setback.NO_ANSWER,
     b"-CLUSTERDOWN ": Setback.NO_ANSWER,
-    b"-BUSY ": Setback.NO_ROOM,
-    b"-OOM ": Setback.NO_ROOM,
-    b"-EXECABORT Transaction discarded because of: OOM ": Setback.NO_ROOM,
+    b"-BUSY ": Setback.NO_CAPACITY,
+    b"-OOM ": Setback.NO_CAPACITY,
+    b"-EXECABORT Transaction discarded because of: OOM ": Setback.NO_CAPACITY,
     b"-SESSIONEXPIRED ": Setback.NO_SESSION,
 }
 """The errors that need an excuse, by their start."""
@@ -66,7 +67,9 @@ def request_of(*words: bytes) -> bytes:
 
 @dataclass(slots=True)
 class SentRequests:
-    """Requests that were sent together, with the callback for the replies. `operations` are open in the history."""
+    """Requests that were sent together, with the callback for their replies.
+
+    `operations` has their numbers in the history."""
 
     count: int
     on_replies: Callable[[list[bytes]], None]
@@ -78,14 +81,14 @@ class SentRequests:
 class RedisClient:
     """A client with one connection, which sends one pipeline or transaction at a time.
 
-    `redis_server_of` returns the Redis server of a host's node. Must be called within an event of that node."""
+    `redis_server_of` returns the Redis server of a host's node, and must be called within an event of that node."""
 
     writes: WriteLedger
     excuses: Excuses
     plan: Plan
     """These three must be set before the first request."""
-    is_patient = False
-    """Whether it waits for a reply as long as its server runs, and notices soon when that has ended."""
+    has_no_timeout = False
+    """Whether the client has no timeout: it waits for a reply until it notices that its server has ended."""
 
     def __init__(
         self,
@@ -104,7 +107,7 @@ class RedisClient:
         self.gap_s = 0.0
         """The average time between the requests of a pipeline; with 0, they arrive together."""
         self.burst_every_s: float | None = None
-        """The interval at which it sends several pipelines in a row, at the same time as the other clients."""
+        """If set, the client sends its pipelines in bursts at this interval, at the same time as the other clients."""
         self._name = name
         self._loop = loop
         self._hosts = hosts
@@ -125,7 +128,7 @@ class RedisClient:
         self._step: SentRequests | None = None
         self._last_sent_at = 0.0
         self._last_received_at = 0.0
-        """Data on a connection never overtake earlier data."""
+        """When the latest data arrive in each direction. Data on a connection never overtake earlier data."""
         self._stopped = False
         self._pause(think_time_s)
 
@@ -190,19 +193,19 @@ class RedisClient:
     def _send(
         self, requests: list[Words], on_replies: Callable[[list[bytes]], None], *operations: int, wait_s: float = 0.0
     ) -> None:
-        """Send requests together, which may block for `wait_s`. Without all replies in time, close the connection."""
+        """Send requests together, which may block for `wait_s`. Close the connection if the replies are late."""
         awaited = self._service.sent(requests, self._host, wait_s)
         step = SentRequests(len(requests), on_replies, set(operations), awaited)
         self._step = step
         self._last_sent_at = max(self._last_sent_at, self._loop.now + between(self._delay, *NETWORK_DELAY_S))
-        for place, data in enumerate(self._packets([request_of(*words) for words in requests])):
-            if place > 0:
+        for position, data in enumerate(self._packets([request_of(*words) for words in requests])):
+            if position > 0:
                 self._last_sent_at += about(self._delay, self.gap_s or IN_BURST_S)
             self._loop.call_at(self._last_sent_at, self._deliver_requests, self._connection, data)
-        if self.is_patient:
+        if self.has_no_timeout:
             self._loop.call_later(NOTICE_S, self._give_up_if_ended, step)
         else:
-            self._loop.call_later(PATIENCE_S, self._give_up, step)
+            self._loop.call_later(REPLY_TIMEOUT_S, self._give_up, step)
 
     def _packets(self, requests: list[bytes]) -> list[bytes]:
         """The pieces in which these requests arrive."""
@@ -215,8 +218,8 @@ class RedisClient:
             self._loop.call_later(NOTICE_S, self._give_up_if_ended, step)
 
     def what_is_missing(self) -> str:
-        """The requests that a patient client still waits for; an empty string if there are none."""
-        if not self.is_patient or self._step is None:
+        """The requests that a client without a timeout still waits for; an empty string if there are none."""
+        if not self.has_no_timeout or self._step is None:
             return ""
         awaited = self._step.awaited
         return f"{self._name} has no reply to {awaited.what}, sent at {awaited.sent_at:.3f} s"
@@ -241,26 +244,26 @@ class RedisClient:
         if connection != self._connection or self._protocol is None:
             return
         step = self._step
-        at = 0
+        offset = 0
         if not data:
             self._protocol = None
             if step is not None:
                 self._service.ended(step.awaited, "a closed connection")
                 self._check_closing(step.awaited)
                 self._give_up(step)
-        while at < len(data):
+        while offset < len(data):
             if step is None or len(step.replies) == step.count:
-                raise Violation("one reply to each request", f"{self._name} is told {data[at:]!r}")
-            end = end_of_reply(data, at)
-            step.replies.append(data[at:end])
-            at = end
+                raise Violation("one reply to each request", f"{self._name} is told {data[offset:]!r}")
+            end = end_of_reply(data, offset)
+            step.replies.append(data[offset:end])
+            offset = end
         if step is not None and len(step.replies) == step.count:
             self._step = None
             self._check_service(step.awaited, [reply for reply in step.replies if self._is_failure(reply)])
             step.on_replies(step.replies)
 
     def _is_failure(self, reply: bytes) -> bool:
-        """Whether this is an error, other than that of a script that a client lets exceed a limit."""
+        """Whether this reply is an error. Scripts that exceed a limit on purpose do not count."""
         return reply.startswith(b"-") and not reply.startswith(
             (b"-ERR the script was stopped", b"-BUSY the script was not")
         )
@@ -276,18 +279,19 @@ class RedisClient:
 
     def _check_closing(self, awaited: Awaited) -> None:
         """Raise Violation if the server had no reason to close the connection."""
-        may_lack_room = self.plan.disconnects_on_outage and self.plan.shortage_every_s is not None
-        setback = Setback.NO_ROOM if may_lack_room else Setback.NO_ANSWER
+        may_have_shortage = self.plan.disconnects_on_outage and self.plan.shortage_every_s is not None
+        setback = Setback.NO_CAPACITY if may_have_shortage else Setback.NO_ANSWER
         self._check_excuse(setback, awaited, f"{self._name} is disconnected during {awaited.what}")
 
     def _check_excuse(self, setback: Setback, awaited: Awaited, facts: str) -> None:
-        """A reset of the server's connection to the leader is a fault, too: the session may end before the repeat.
+        """Raise Violation unless the setback has an excuse. NO_ANSWER has two further excuses here.
 
-        A shortened `answer_wait_s` is a limit, which a burst can reach in a healthy but slow cluster."""
+        One is a reset of the server's connection to the leader, as the session may end before the request is repeated.
+        The other is a shortened `answer_wait_s`, which a burst can exceed in a healthy but slow cluster."""
         took_s = (self._loop.now - awaited.sent_at) * self.plan.clock_rates[1]
-        is_impatient = self.plan.answer_wait_s < min(took_s, ANSWER_WAIT_S)
+        hit_short_timeout = self.plan.answer_wait_s < min(took_s, ANSWER_WAIT_S)
         was_reset = awaited.host is not None and any(at >= awaited.sent_at for at in awaited.host.resets_at)
-        if setback is Setback.NO_ANSWER and (was_reset or is_impatient):
+        if setback is Setback.NO_ANSWER and (was_reset or hit_short_timeout):
             return
         self.excuses.check(setback, awaited.sent_at, facts)
 
@@ -303,24 +307,27 @@ class RedisClient:
 
     def _pipeline(self, length: int) -> None:
         """Send several commands at once. Each is an operation in the history, and they must be executed in order."""
-        requests = [self._command(place) for place in range(length)]
+        requests = [self._command(position) for position in range(length)]
         if self.gap_s and self._draw() < 0.5:  # With only INCR, the replies reveal any change of order.
             requests = [(b"INCR", COUNTER)] * length
-        operations = [self._record_invocation(place, words) for place, words in enumerate(requests)]
+        operations = [self._record_invocation(position, words) for position, words in enumerate(requests)]
         groups = [self._as_sent(words) for words in requests]
         sent_at = self._loop.now
         self.writes.record_sent([words[2] for words in requests if words[0] == b"SET"])
 
         def on_replies(received: list[bytes]) -> None:
-            # The reply to each command is that to the last request of its group.
-            own = [received[end - 1] for end in accumulate(len(group) for group in groups)]
+            # A command is sent as a group of requests. Its reply is the reply to the last request of the group.
+            command_replies = [received[end - 1] for end in accumulate(len(group) for group in groups)]
             parsed = [
                 self._record_reply(operation, words, reply)
-                for operation, words, reply in zip(operations, requests, own, strict=True)
+                for operation, words, reply in zip(operations, requests, command_replies, strict=True)
             ]
             check_order(requests, parsed)
-            sets = [(words, reply) for words, reply in zip(requests, own, strict=True) if words[0] == b"SET"]
-            # A read after a write may go through the log, and then also gets this error for an unknown outcome.
+            sets = [
+                (words, reply) for words, reply in zip(requests, command_replies, strict=True) if words[0] == b"SET"
+            ]
+            # Only the first request and SETs are checked: a read after a write may go through the log, and then also
+            # gets CLUSTERDOWN if its outcome is unknown.
             first_and_sets = [received[0]] + [reply for _, reply in sets]
             if any(reply.startswith(b"-CLUSTERDOWN ") for reply in first_and_sets):
                 self._check_has_waited(sent_at)
@@ -337,25 +344,25 @@ class RedisClient:
         resets = [at for at in host.resets_at if at >= sent_at]
         if len(resets) >= MAX_REPEATS:  # The request may have had all its attempts.
             return
-        if (waited_s := self._loop.now - sent_at) < host.patience_s:
+        if (waited_s := self._loop.now - sent_at) < host.min_request_wait_s:
             raise Violation("a request waits for a leader", f"{host.server_id} gives up after {waited_s:.3f} s")
 
     def _as_sent(self, words: Words) -> list[Words]:
         """The requests to send for a command. The last of them has the command's effect and reply."""
         return [words]
 
-    def _command(self, place: int) -> Words:
+    def _command(self, position: int) -> Words:
         key = pick(self._draw, KEYS)
         kind = self._draw()
         if kind < 0.2:
             return b"INCR", COUNTER
-        return (b"GET", key) if kind < 0.5 else (b"SET", key, self._value(place))
+        return (b"GET", key) if kind < 0.5 else (b"SET", key, self._value(position))
 
-    def _value(self, place: int = 0) -> bytes:
-        return f"{self._name}:{self._requests}.{place}".encode()
+    def _value(self, position: int = 0) -> bytes:
+        return f"{self._name}:{self._requests}.{position}".encode()
 
-    def _record_invocation(self, place: int, words: Words) -> int:
-        return self._history.invoke(f"{self._name}.{self._requests}.{place}", words)
+    def _record_invocation(self, position: int, words: Words) -> int:
+        return self._history.invoke(f"{self._name}.{self._requests}.{position}", words)
 
     def _record_reply(self, operation: int, words: Words, received: bytes) -> replies.Reply:
         """Record the end of an operation in the history, and return its reply."""
@@ -426,19 +433,19 @@ def check_order(requests: list[Words], received: list[replies.Reply]) -> None:
     """Raise Violation if a command in a pipeline missed the effect of an earlier one, or saw that of a later one."""
     written: dict[bytes, list[bytes]] = {}
     count = 0
-    for place, (words, reply) in enumerate(zip(requests, received, strict=True)):
+    for position, (words, reply) in enumerate(zip(requests, received, strict=True)):
         if isinstance(reply, replies.ErrorReply):
             continue
         is_wrong = False
         if words[1] == COUNTER and isinstance(reply, bytes | int | None):
-            least = count + 1 if words[0] == b"INCR" else count
+            min_count = count + 1 if words[0] == b"INCR" else count
             count = int(reply or 0)
-            is_wrong = count < least
+            is_wrong = count < min_count
         elif words[0] == b"SET":
             written.setdefault(words[1], []).append(words[2])
         else:
             is_overwritten = reply in written.get(words[1], [])[:-1]
-            is_written_later = (b"SET", words[1], reply) in requests[place:]
+            is_written_later = (b"SET", words[1], reply) in requests[position:]
             is_wrong = is_overwritten or is_written_later
         if is_wrong:
             raise Violation("a pipeline is executed in order", f"{requests} were told {received}")

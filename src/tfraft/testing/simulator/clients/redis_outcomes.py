@@ -1,7 +1,8 @@
 """Checks the replies to a `RedisProgram` against the writes that were executed.
 
-A program has one key in each database, which no other client uses. Each write sets it to a new token, and returns the
-previous one. So the replies show the order and the database of the writes, and the `WriteLedger` shows the rest.
+A program has one key in each database, which no other client uses. Each write sets that key to a new token (a unique
+value), and may return the previous token. So the replies show the order and the database of the writes.
+`write_ledger.py` checks that each was executed at most once.
 """
 
 from collections import defaultdict
@@ -17,7 +18,7 @@ from tfraft.testing.simulator.write_ledger import WriteLedger
 
 OWN_TEXT: Final = b"BUSY the disk of this script"
 OWN_ERROR: Final = b"-" + OWN_TEXT + AFTER_WRITES
-"""Some scripts return this after their write. It only looks like a refusal."""
+"""Some scripts return this error after their write. It looks like a refusal, but the write has taken effect."""
 MAX_ATTEMPTS: Final = 3
 _REFUSALS: Final = (*SETBACKS, b"-EXECABORT ", b"-ERR the script was stopped")
 
@@ -31,7 +32,7 @@ class RedisAction:
     token: bytes = b""
     """The value that it writes, if any."""
     number: int = 0
-    """Its sequence number, if it is a SESSION RUN."""
+    """The sequence number of the action, if it is a SESSION RUN."""
     session: int = 0
     """The session of its first attempt, once that is known."""
     attempts: int = 0
@@ -46,8 +47,8 @@ class Outcomes:
         self._has_small_sessions = has_small_sessions
         self._latest: dict[int, bytes] = {}
         """The last token in each database that was acknowledged at its first attempt."""
-        self._doubtful: defaultdict[int, set[bytes]] = defaultdict(set)
-        """The tokens in each database that may be written at any time."""
+        self._uncertain: defaultdict[int, set[bytes]] = defaultdict(set)
+        """For each database, the tokens of writes with unknown outcomes. These may be executed at any time."""
         self._closed: set[int] = set()
         self.sessions: list[int] = []
         """The sessions that are believed to be open."""
@@ -63,7 +64,7 @@ class Outcomes:
         self._must_abort = False
 
     def check(self, actions: list[RedisAction], received: list[bytes]) -> int:
-        """Check the replies to a pipeline, of which the last may be missing. Returns how many writes succeeded."""
+        """Check the replies to a pipeline; those at its end may be missing. Returns how many writes succeeded."""
         acknowledged = []
         end = 0
         for action in actions:
@@ -105,13 +106,13 @@ class Outcomes:
             self.sessions.remove(self.session)
 
     def _check_write(self, action: RedisAction, reply: bytes | None) -> bool:
-        """Returns whether the write was acknowledged at its first attempt."""
+        """Check the reply to a write, and record its outcome. Returns whether it succeeded at its first attempt."""
         action.attempts += 1
         action.session = action.session or self.session
         if action.requests[0] == (b"MULTI",):
             reply = self._reply_within_transaction(action, reply)
         if reply is None or reply.startswith(b"-UNKNOWN "):
-            self._doubtful[action.database].add(action.token)
+            self._uncertain[action.database].add(action.token)
             self._repeat_later(action)
         elif self._is_refusal(action, reply):
             if reply.startswith(b"-SESSIONEXPIRED "):
@@ -150,7 +151,7 @@ class Outcomes:
         return reply.removeprefix(b"*1\r\n")
 
     def _is_refusal(self, action: RedisAction, reply: bytes) -> bool:
-        """Whether this is an error of the server. Raises Violation for one that the program has not caused."""
+        """Whether this reply is an error of the server. Raises Violation if nothing explains that error."""
         if not reply.startswith(b"-") or reply == OWN_ERROR:
             return False
         is_in_session = action.requests[-1][0] == b"SESSION"
@@ -170,7 +171,7 @@ class Outcomes:
         latest = self._latest.get(action.database)
         nil = b"$-1\r\n" if self._in_resp2 else replies.NIL
         expected = nil if latest is None else replies.bulk(latest)
-        if reply != expected and reply not in map(replies.bulk, self._doubtful[action.database]):
+        if reply != expected and reply not in map(replies.bulk, self._uncertain[action.database]):
             facts = f"{action.requests} in database {action.database} was told {reply!r} instead of {expected!r}"
             raise Violation("a pipeline is executed in order", facts)
 

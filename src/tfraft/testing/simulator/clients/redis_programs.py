@@ -18,17 +18,17 @@ from tfraft.testing.simulator.random_streams import about, pick
 MAX_PARTS: Final = 6
 WEIGHTS: Final = {"write": 9, "mix": 2, "read": 3, "transaction": 2, "watch": 1, "session": 2, "select": 2, "hello": 1}
 """How often each kind of part occurs in a pipeline."""
-SHARES: Final = {"script": 0.15, "quit": 0.06, "split": 0.3, "slow": 0.15, "impatient": 0.06}
-"""The share of the writes, or of the pipelines, that have each feature."""
-SESSION_SHARES: Final = (0.0, 0.3, 0.5, 0.9)
-"""Each pipeline sends one of these shares of its writes with SESSION RUN."""
+FEATURE_PROBABILITIES: Final = {"script": 0.15, "quit": 0.06, "split": 0.3, "slow": 0.15, "impatient": 0.06}
+"""The probability that a write ("script") or a pipeline (all others) has each feature."""
+SESSION_PROBABILITIES: Final = (0.0, 0.3, 0.5, 0.9)
+"""For each pipeline, one of these is the probability that a write is sent with SESSION RUN."""
 DATABASES: Final = (0, 0, 1, 9)
 TOKEN_BYTES: Final = (0, 0, 100, 260)
-"""With small limits, a reply of the last size fills a session."""
+"""Possible minimum lengths of a token. With small limits, a reply with the longest token fills a session."""
 READ_PAUSES_S: Final = (0.02, 0.2, 2.5)
-"""After the longest, the server continues with the requests of a client that does not read."""
-IMPATIENT_S: Final = 0.01
-"""The average time after which an impatient client closes its connection."""
+"""How long a slow client stops reading. The longest pause makes the server continue with its requests anyway."""
+EARLY_CLOSE_S: Final = 0.01
+"""The average time after which a client with the feature "impatient" closes its connection."""
 
 _KINDS: Final = tuple(kind for kind, weight in WEIGHTS.items() for _ in range(weight))
 _SCRIPTS: Final = (
@@ -38,9 +38,9 @@ _SCRIPTS: Final = (
 
 
 class RedisProgram(RedisClient):
-    """A Redis client of a run with a mix."""
+    """A Redis client that sends random pipelines. Only runs with a mix have it (see `mix.py`)."""
 
-    _session_share = 0.0
+    _session_probability = 0.0
     _database = 0
     _has_session = False
     """The state of the connection after the actions so far, if they succeed."""
@@ -59,8 +59,8 @@ class RedisProgram(RedisClient):
     def _key(self) -> bytes:
         return f"key of {self._name}".encode()
 
-    def _has(self, feature: str) -> bool:
-        return self._draw() < SHARES[feature]
+    def _draw_feature(self, feature: str) -> bool:
+        return self._draw() < FEATURE_PROBABILITIES[feature]
 
     def _next(self) -> None:
         if self._stopped:
@@ -73,7 +73,7 @@ class RedisProgram(RedisClient):
             return
         self._has_session = outcomes.session in outcomes.sessions
         self._lowest = min((action.number for action in outcomes.to_repeat), default=self._last_number + 1)
-        self._session_share = pick(self._draw, SESSION_SHARES)
+        self._session_probability = pick(self._draw, SESSION_PROBABILITIES)
         actions = self._repetitions()
         for _ in range(1 + int(self._draw() * MAX_PARTS)):
             actions += self._part()
@@ -94,7 +94,7 @@ class RedisProgram(RedisClient):
                 return self._write()
             case "mix":  # If the cluster keeps only two sessions, these displace that of the node.
                 opened = [self._open_session(), self._open_session()]
-                return [*opened, *self._write(session_share=0.0), *self._write(session_share=1.0)]
+                return [*opened, *self._write(session_probability=0.0), *self._write(session_probability=1.0)]
             case "read":
                 return [RedisAction([(b"GET", self._key)], self._database)]
             case "transaction":
@@ -129,18 +129,18 @@ class RedisProgram(RedisClient):
         self._has_session = True
         return RedisAction([(b"SESSION", b"OPEN")])
 
-    def _write(self, *, in_transaction: bool = False, session_share: float | None = None) -> list[RedisAction]:
-        """A write, after the choice of a session if it needs one."""
+    def _write(self, *, in_transaction: bool = False, session_probability: float | None = None) -> list[RedisAction]:
+        """The actions for a write: the write itself, preceded by the choice of a session if it needs one."""
         self._last_number += 1
         token = self._value(self._last_number).ljust(pick(self._draw, TOKEN_BYTES), b"_")
         words: Words = (b"SET", self._key, token, *pick(self._draw, ((), (b"GET",), (b"GET",))))
-        if self._has("script") and self.plan.script_clients and has_lua():
+        if self._draw_feature("script") and self.plan.script_clients and has_lua():
             words = (b"EVAL", pick(self._draw, _SCRIPTS), b"1", self._key, token)
         requests = [(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words]
         write = RedisAction(requests, self._database, token)
-        if session_share is None:
-            session_share = self._session_share
-        if self._draw() >= session_share:
+        if session_probability is None:
+            session_probability = self._session_probability
+        if self._draw() >= session_probability:
             return [write]
         write.number = self._last_number
         lowest = (b"%d" % self._lowest,) if self._draw() < 0.8 else ()
@@ -151,11 +151,12 @@ class RedisProgram(RedisClient):
 
     def _run(self, actions: list[RedisAction]) -> None:
         behind_quit = []
-        if self._has("quit"):
+        if self._draw_feature("quit"):
             actions.append(RedisAction([(b"QUIT",)]))
             behind_quit = self._write()
             self.writes.record_refused(behind_quit[-1].token)
-        # A write with an unknown outcome keeps its place only among those in the session of the node.
+        # A write with an unknown outcome keeps its order only among writes in the node's own session. These have the
+        # number 0, so each run of them forms one group, and each SESSION RUN is a group of its own.
         writes = (action for action in actions + behind_quit if action.token)
         for _, group in groupby(writes, lambda action: action.number):
             self.writes.record_sent([action.token for action in group])
@@ -168,11 +169,11 @@ class RedisProgram(RedisClient):
 
         self._open = tuple(actions)
         requests = [words for action in actions + behind_quit for words in action.requests]
-        self._send(requests, on_replies, wait_s=self._read_late() if self._has("slow") else 0.0)
+        self._send(requests, on_replies, wait_s=self._read_late() if self._draw_feature("slow") else 0.0)
         assert self._step is not None, "no reply comes at once"
         self._step.count = sum(len(action.requests) for action in actions)
-        if self._has("impatient"):
-            self._loop.call_later(about(self._draw, IMPATIENT_S), self._give_up, self._step)
+        if self._draw_feature("impatient"):
+            self._loop.call_later(about(self._draw, EARLY_CLOSE_S), self._give_up, self._step)
 
     def _read_late(self) -> float:
         """Stop reading for a while, and return for how long."""
@@ -183,7 +184,7 @@ class RedisProgram(RedisClient):
 
     def _packets(self, requests: list[bytes]) -> list[bytes]:
         data = b"".join(requests)
-        cut_count = 3 if self._has("split") else 0
+        cut_count = 3 if self._draw_feature("split") else 0
         cuts = [int(self._draw() * len(data)) for _ in range(cut_count)]
         return [data[start:end] for start, end in pairwise(sorted({0, *cuts, len(data)}))]
 

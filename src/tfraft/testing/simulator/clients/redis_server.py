@@ -1,6 +1,7 @@
-"""The Redis port of a simulated node: the real server with its gateway, without a socket.
+"""The Redis port of a simulated node: the real server, without a socket.
 
-The real code therefore handles WATCH, the combination of writes, and forwarding to the leader.
+The server includes its *gateway*, which combines writes and forwards requests to the leader. So the real code handles
+these, and WATCH as well.
 """
 
 import asyncio
@@ -41,7 +42,7 @@ WatchRead = Callable[[bytes, OnAnswer], OnAnswer]
 
 
 class _WatchedReads(list[QueryWithCallback]):
-    """The reads of a batch, which may grow after the node has got it."""
+    """The reads of a batch, each with a check of its answer. Reads may be added after the node has got the batch."""
 
     def __init__(self, reads: list[QueryWithCallback], watch: WatchRead) -> None:
         super().__init__((query, watch(query, on_answer)) for query, on_answer in reads)
@@ -164,7 +165,7 @@ class SimulatedRedisServer(RespServer):
         if plan.has_small_limits:
             limits = replace(limits, max_waiting_commands=FEW_WAITING_COMMANDS)
         self._state = ServerState(self.gateway, limits, as_asyncio, durable=True, subscribers=self.subscribers)
-        # Usually random, but it is in the log.
+        # A real server draws a random token. It goes into the log, so here it must be the same in every run.
         self._state.blocked_clients.server_token = life.rjust(SERVER_BYTES).encode()
         self._server = cast(Any, NoSocket())
         self.connections = cast(set[Connection], OrderedSet())
@@ -204,7 +205,7 @@ class SimulatedTransport:
         """What was written while the client does not read; None while it does."""
 
     def receive(self, data: bytes) -> None:
-        """Pass data from the client to the server, as soon as that reads."""
+        """Pass data from the client to the server, as soon as the server reads."""
         self._input += data
         if self._input and not self._is_paused and self.protocol is not None:
             data = self._input
@@ -246,9 +247,9 @@ class SimulatedTransport:
         if self._output is None:
             self._on_data(data)
             return
-        had_room = len(self._output) <= HIGH_WATER_BYTES
+        was_below_limit = len(self._output) <= HIGH_WATER_BYTES
         self._output += data
-        if had_room and len(self._output) > HIGH_WATER_BYTES and self.protocol is not None:
+        if was_below_limit and len(self._output) > HIGH_WATER_BYTES and self.protocol is not None:
             self.protocol.pause_writing()
 
     def close(self) -> None:

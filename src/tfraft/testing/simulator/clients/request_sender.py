@@ -62,7 +62,7 @@ class RequestSender:
         hosts: Mapping[ServerId, SimulatedHost],
         request_checker: RequestChecker,
         history: History,
-        patience_s: float,
+        timeout_s: float,
     ) -> None:
         self.name = name
         self.loss = LOSS
@@ -74,11 +74,11 @@ class RequestSender:
         self._late_copies = streams.stream("late copy", name)
         self._hosts = hosts
         self._request_checker = request_checker
-        self._patience_s = patience_s
-        self._names = 1
+        self._timeout_s = timeout_s
+        self._name_suffix = 1
 
     def execute(self, target: ServerId, operation: ClientOperation, on_end: OnEnd) -> None:
-        """Send `operation` to `target`. `on_end` is called with the outcome before the timeout ends."""
+        """Send `operation` to `target`. `on_end` is called with the outcome, at the latest after the timeout."""
         number = None if operation.is_stale else self.invoke(operation)
 
         def on_answer(answer: Answer) -> None:
@@ -91,12 +91,12 @@ class RequestSender:
 
     def invoke(self, operation: ClientOperation) -> int:
         """Record the invocation of an operation in the history, and return its number."""
-        return self.history.invoke(f"{self.name}.{self._names}", *operation.commands)
+        return self.history.invoke(f"{self.name}.{self._name_suffix}", *operation.commands)
 
     def complete(self, operation: ClientOperation, number: int, outcome: AttemptOutcome, answer: Answer) -> None:
         """Record the end of operation `number` in the history."""
         match outcome:
-            case AttemptOutcome.DONE if self.expects_shortages and operation.lacks_room(answer.response):
+            case AttemptOutcome.DONE if self.expects_shortages and operation.is_refused_for_shortage(answer.response):
                 self.history.discard(number)
             case AttemptOutcome.DONE if answer.response.startswith(b"-BUSY the script was not executed"):
                 self.history.discard(number)
@@ -107,12 +107,12 @@ class RequestSender:
             case AttemptOutcome.REFUSED:
                 self.history.discard(number)
             case AttemptOutcome.UNKNOWN:
-                self._names += 1
+                self._name_suffix += 1
 
     def send(self, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Send `request` to `target`. `on_answer` receives the answer, or a TIMEOUT."""
         attempt = Attempt(on_answer)
-        self._loop.call_later(self._patience_s, self._on_event, attempt, TIMED_OUT)
+        self._loop.call_later(self._timeout_s, self._on_event, attempt, TIMED_OUT)
         self._transmit(self._deliver, attempt, target, request)
 
     def send_late(self, request: NodeRequest) -> None:

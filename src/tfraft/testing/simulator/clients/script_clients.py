@@ -1,7 +1,7 @@
 """Redis clients that mix scripts into their pipelines, and commands that add much more data than they contain.
 
-Most scripts have the effect and the reply of a plain command, under whose name they are in the history. The others are
-checked in `message_ledger.py`, and by the checksum of their effects.
+Most scripts have the effect and the reply of a plain command, and are in the history as that command. The other scripts
+are checked by `message_ledger.py`, and by the checksum of their effects.
 """
 
 from typing import Final
@@ -29,7 +29,7 @@ _BRIEF: Final = b"brief"
 _AUDITED: Final = (*KEYS, COUNTER, _BRIEF, ALL_COMMANDS, b"a", *COUNTERS, *EXPIRING_KEYS, *RACE_KEYS)
 _PUBLISH: Final = b" redis.call('PUBLISH', 'news', ARGV[1]) "
 _FIRST_WRITE: Final = b"redis.call('DEL', KEYS[1])"
-"""After a write, a script is no longer refused for lack of room."""
+"""Makes a script write at its start. After that, it is no longer refused for lack of memory or disk space."""
 _EXPAND: Final = (b"SETRANGE", BALLAST, b"100", b"x")
 _ADD_TO_BALLAST: Final = (b"EVAL", b"redis.call('APPEND', KEYS[1], 'x')", b"1", BALLAST)
 EXPANSION_PROBABILITY: Final = 0.15
@@ -76,7 +76,7 @@ class ScriptClient(RedisClient):
         return [(b"EVAL", stopped, b"2", b"never", STOPPED_KEY, message)]
 
     def _expand(self) -> None:
-        """Count in a transaction that exceeds the memory limit for a moment, and may then try to add more."""
+        """Send an INCR in a transaction that exceeds the memory limit for a moment, and may then try to add more."""
         more = pick(self._draw, ([], [], [_EXPAND], [_ADD_TO_BALLAST]))
         count = (b"INCR", COUNTER)
         operation = self._record_invocation(0, count)

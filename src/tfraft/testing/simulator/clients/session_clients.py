@@ -19,7 +19,7 @@ MAX_ATTEMPTS: Final = 30
 COPY_PROBABILITY: Final = 0.1
 """The probability that a copy of a request arrives at some server later."""
 CONFIRMS_AFTER: Final = (0, 1, 5)
-"""How many numbers later a client confirms that it has received a response. Differs between clients."""
+"""Possible delays, in sequence numbers, with which a client confirms responses. Each client draws one."""
 
 
 @dataclass(slots=True)
@@ -98,7 +98,7 @@ class SessionClient(SimulatedClient):
                     self._give_up(write, answer)
 
     def _give_up(self, write: SimulatedWrite, answer: Answer) -> None:
-        """A refusal does not cover earlier copies of the request, so the rule of the real client applies."""
+        """End the write. Earlier copies may have been executed despite a refusal, so use the real client's rule."""
         outcome = outcome_of(outcome_of_write(answer, write.may_have_been_executed))
         self._sender.complete(write.operation, write.number, outcome, answer)
         self._failed(answer.leader_hint, self._next)

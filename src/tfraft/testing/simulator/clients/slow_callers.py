@@ -1,4 +1,4 @@
-"""The clients of an overload: those that make slow calls (see `processor.py`), and a bystander with a lock."""
+"""The clients of an overload: those that make slow calls (see `loops/processor.py`), and a bystander with a lock."""
 
 import asyncio
 from contextlib import suppress
@@ -16,7 +16,7 @@ from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.violation import Violation
 
 TTLS_S: Final = (3.0, 10.0)
-"""The least that the manual advises, and the default."""
+"""Lifetimes of a lease: the minimum that the manual advises, and the default."""
 THINK_TIME_S: Final = 0.5
 
 
@@ -85,7 +85,7 @@ class SlowPipeline(RedisClient):
             self._send_calls(_overload_of(self.plan))
 
     def _send_calls(self, load: Overload) -> None:
-        tokens = [slow_token(self._value(place), load.call_s) for place in range(load.pipeline_length)]
+        tokens = [slow_token(self._value(position), load.call_s) for position in range(load.pipeline_length)]
         self.writes.record_sent(tokens)
 
         def on_replies(received: list[bytes]) -> None:

@@ -17,8 +17,8 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 RETRANSMISSION_S: Final = 0.2
 NOTICE_S: Final = 0.05
 """The time until a connection is found to be broken."""
-RESET_SHARE: Final = 0.25
-"""The probability of a reset for each transmission, as a share of the loss of messages."""
+RESETS_PER_LOSS: Final = 0.25
+"""The probability of a reset for each transmission is this factor times the probability that a message is lost."""
 
 _BROKEN: Final = Answer(AnswerStatus.TIMEOUT, reason="the connection was lost")
 _REFUSED: Final = Answer(AnswerStatus.NOT_LEADER, reason="connection refused")
@@ -57,7 +57,7 @@ class StreamConnection:
         quality = self.network.link_quality
         if link.blocks:
             self.loop.call_later(RETRANSMISSION_S, self._transmit, sender, receiver, call, arrive)
-        elif self.draw() < RESET_SHARE * quality.loss:
+        elif self.draw() < RESETS_PER_LOSS * quality.loss:
             if self.source in self.hosts:
                 self.hosts[self.source].resets_at.append(self.loop.now)
             self.loop.call_later(about(self.draw, NOTICE_S), call, _BROKEN)
@@ -73,7 +73,7 @@ class StreamConnection:
         self.loop.call_later(NOTICE_S, self._break_if_server_ends, host, host.life, call)
 
     def _answer(self, call: _Call, answer: Answer) -> None:
-        """Once the answer is on its way, the end of the server no longer affects it."""
+        """Send the answer back. Once it is on its way, a crash of the server no longer affects it."""
         if call.is_open:
             call.is_open = False
             way_back = _Call(call.on_answer)

@@ -1,7 +1,7 @@
 """A client that watches two counters, and checks that it gets each change once and in order.
 
-Its writes increment both counters in one transaction. So whichever writes take effect, the changes must be known in
-advance: the first counter becomes 1, the second becomes 1 and ends the group, the first becomes 2, and so on.
+Its writes increment both counters in one transaction. So whichever writes take effect, the sequence of changes is known
+in advance: the first counter becomes 1, the second becomes 1 and ends the transaction, the first becomes 2, and so on.
 """
 
 from collections.abc import Callable
@@ -58,6 +58,7 @@ class CounterWatch:
             self.seen = first + second
             return
         position = _COUNTERS.index(change.key)
+        # The changes are numbered from 1, and alternate between the two counters.
         number = 2 * (int(change.value) - 1) + position + 1
         if number != self.seen + 1 or change.is_last != (position == 1):
             facts = f"change {number} of the watched keys follows change {self.seen}, at revision {change.revision}"

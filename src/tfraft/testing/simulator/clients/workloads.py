@@ -1,7 +1,8 @@
-"""The operations of each workload: its own few keys, half reads, and a read of all data at the end.
+"""The operations of each workload. A workload has a few keys of its own, and half of its operations are reads.
 
-Except for counters, values are never used twice. `history_conversion` converts operations for the linearizability
-checker.
+At the end of a run, all its data are read. Except for counters, values are never used twice. `history_conversion.py`
+converts operations for the linearizability checker. A *draft* is the copy of the state on which a leader runs scripts
+(see `node/service/drafts.py`).
 """
 
 from collections.abc import Callable
@@ -158,9 +159,9 @@ def _draw_random_member(draw: Draw, value: bytes) -> Commands:
 
 READ_SCRIPT: Final = b"return redis.call('GET', KEYS[1])"
 ADD_SCRIPT: Final = b"local n = (redis.call('GET', KEYS[1]) or 0) + ARGV[1] redis.call('SET', KEYS[1], n) return n"
-"""Unlike INCRBY, its effect is wrong in any other state than that of its draft."""
+"""Adds like INCRBY, but writes the sum with SET. So its effect is wrong if its draft differs from the real state."""
 AUDIT_SCRIPT: Final = b"for _, key in ipairs(KEYS) do redis.call('SET', key, '', 'IFEQ', 'never', 'GET') end"
-"""It changes nothing, but the checksum of its effects shows any value that differs between draft and state."""
+"""Changes nothing. But the checksum of its effects reveals any value that differs between draft and real state."""
 STOPPED_SCRIPTS: Final = tuple(
     b"redis.call('INCRBY', KEYS[1], 1000000) redis.call('SET', KEYS[2], 1) " + ending
     for ending in (b"while true do end", b"string.rep('x', 2^30)", b"redis.call('SET', KEYS[2], string.rep('x', 999))")
@@ -169,7 +170,7 @@ STOPPED_SCRIPTS: Final = tuple(
 
 
 def _as_script(draw: Draw, operation: ClientOperation) -> ClientOperation:
-    """Mostly, send a script instead of the command; sometimes in a transaction after one that is stopped."""
+    """Usually replace the command with a script; sometimes in a transaction, after a script that exceeds a limit."""
     [(_, key, *amount)] = operation.commands
     script = (b"EVAL_RO", READ_SCRIPT, b"1", key) if operation.is_read else (b"EVAL", ADD_SCRIPT, b"1", key, *amount)
     kind = draw()
@@ -182,7 +183,8 @@ def _as_script(draw: Draw, operation: ClientOperation) -> ClientOperation:
 
 
 def _as_method(draw: Draw, operation: ClientOperation) -> ClientOperation:
-    """Call a method instead of the command; sometimes after others, in a transaction or a batch. One may raise."""
+    """Replace the command with a method call. Other calls may precede it, in a transaction or a batch, and may
+    raise."""
     if operation.is_read:
         return replace(operation, scripts=(TOTAL_MOVED,))
     accounts = (pick(draw, OWNERS), pick(draw, OWNERS))

@@ -53,8 +53,8 @@ def groups_of(servers: list[ServerId], cuts: set[tuple[ServerId, ServerId]]) -> 
         else:
             groups.append([server])
     side = {server: number for number, group in enumerate(groups) for server in group}
-    apart = {(one, other) for one in servers for other in servers if side[one] != side[other]}
-    return groups if len(groups) > 1 and apart == cuts else []
+    cuts_of_partition = {(one, other) for one in servers for other in servers if side[one] != side[other]}
+    return groups if len(groups) > 1 and cuts_of_partition == cuts else []
 
 
 def changes_between(before: ActiveFaults, now: ActiveFaults, t: float) -> Iterator[Step]:

@@ -1,4 +1,4 @@
-"""Takes backups of random servers at random times, and checks that each contains everything that was answered before.
+"""Takes backups of random servers at random times, and checks that each contains all writes acknowledged before.
 
 Uses the same code as the server and the client of `tf-raft backup`.
 """

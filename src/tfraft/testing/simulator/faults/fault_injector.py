@@ -1,4 +1,7 @@
-"""The nemesis: injects faults, often at the moments when they do the most harm, and repairs each after a while."""
+"""The fault injector, or nemesis: injects faults, often when they do the most harm, and repairs each after a while.
+
+Faults come at random times, from a fixed schedule, or after a *trigger*: an event such as an election.
+"""
 
 from collections.abc import Callable, Iterable, Mapping
 from itertools import product
@@ -14,7 +17,7 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 
 TRIGGER_DELAY_S: Final = 0.004
 """Maximum delay between an event and a fault triggered by it."""
-FAILED_TRANSFERS: Final = 0.3
+FAILED_TRANSFER_PROBABILITY: Final = 0.3
 TRIGGERED_FAULTS: Final = (
     FaultKind.CRASH,
     FaultKind.CRASH,
@@ -30,11 +33,13 @@ ENDING_FAULTS: Final = (FaultKind.CRASH, FaultKind.CRASH_MAJORITY, FaultKind.LOS
 """The faults that end the process of some servers."""
 TRUE_REPORTS: Final = 0.7
 FALSE_REPORTS: Final = 0.4
-"""The shares of these faults, and of all others, whose targets are reported gone (see `core/fast_failover.py`)."""
+"""The probability that the targets of a fault are reported gone (see `core/fast_failover.py`).
+
+The first value is for `ENDING_FAULTS`, and the second for all other faults, after which the report is false."""
 MISSING_REPORTS: Final = 0.15
 LATE_REPORTS: Final = 0.15
-"""The shares of the servers that get no such report, or get it up to two election timeouts late."""
-BASELESS_REPORT_EVERY_S: Final = 2.0
+"""The probabilities that a server gets no such report, and that it gets one up to two election timeouts late."""
+FALSE_REPORT_EVERY_S: Final = 2.0
 """The average time between reports to one server that a healthy leader is gone."""
 DURATION: Final = (0.3, 8.0)
 """The range of the duration of a fault, in election timeouts."""
@@ -80,7 +85,7 @@ class FaultInjector:
         # With leases, a report about a healthy leader has no effect, so even runs that must stay calm can have them.
         may_disturb = bool(self._plan.allowed) and not self._plan.has_drills
         if self._plan.has_whole_servers and (may_disturb or self._plan.config.lease_reads):
-            self._report_baselessly()
+            self._report_healthy_leader_gone()
         if self._plan.has_drills:
             return
         if self._plan.schedule is not None:
@@ -119,7 +124,7 @@ class FaultInjector:
         plan = self._plan
         draw = self._streams.stream("frozen target")
         is_allowed = FaultKind.PAUSE in plan.allowed and plan.schedule is None and not plan.has_drills
-        if plan.has_whole_servers and is_allowed and draw() < FAILED_TRANSFERS:
+        if plan.has_whole_servers and is_allowed and draw() < FAILED_TRANSFER_PROBABILITY:
             self._loop.call_soon(
                 self.inject, PlannedFault(FaultKind.PAUSE, (target,), 1.5 * plan.config.election_timeout_s)
             )
@@ -182,7 +187,7 @@ class FaultInjector:
                 delay_s = about(draw, 3 * self._plan.latency_s)
             self._loop.call_later(delay_s, self._report, host, target)
 
-    def _report_baselessly(self) -> None:
+    def _report_healthy_leader_gone(self) -> None:
         if self._stopped:
             return
         draw = self._streams.stream("baseless reports")
@@ -190,7 +195,7 @@ class FaultInjector:
         host = pick(draw, list(self._hosts.values()))
         if leader is not None and host.running and not leader_is_busy(host.raft):
             host.report_gone(leader.server_id)
-        self._loop.call_later(about(draw, BASELESS_REPORT_EVERY_S), self._report_baselessly)
+        self._loop.call_later(about(draw, FALSE_REPORT_EVERY_S), self._report_healthy_leader_gone)
 
     def _report(self, host: SimulatedHost, target: ServerId) -> None:
         if not self._stopped:
@@ -249,7 +254,7 @@ class FaultInjector:
             repair(*args)
 
     def _lose_disk(self, fault: PlannedFault, host: SimulatedHost) -> None:
-        """Damage the disk of a voter that the others can do without. No other disk is damaged until it is repaired."""
+        """Damage the disk of a voter, if the cluster can do without it and no other disk is being repaired."""
         fewest = self._plan.servers if self._plan.change_every_s is None else self._plan.fewest_voters
         is_voter = host.running and host.server_id in host.raft.configuration
         is_any_repairing = any(other.disk.repairing for other in self._hosts.values())

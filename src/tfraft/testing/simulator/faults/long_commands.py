@@ -1,6 +1,7 @@
-"""Long commands: a node uses the processor without running its event loop, and sends the notices of its `BusyWatch`.
+"""Simulates long commands, during which a node computes and does not run its event loop.
 
-If the plan has no other reason for an election, the leader must not change.
+Meanwhile, a thread of the node (`BusyWatch`) sends *notices*, which inform its peers that it is busy and not dead. If
+the plan has no other reason for an election, the leader must not change.
 """
 
 from collections.abc import Callable, Mapping
@@ -17,11 +18,11 @@ from tfraft.testing.simulator.violation import Violation
 
 DURATION_S: Final = (0.1, 5.0)
 LONG_CALLS: Final = 0.1
-"""The probability that a notice is followed by a call in C, during which no other can be sent."""
+"""The probability that a notice is followed by a long call of C code, during which no notice can be sent."""
 
 
 class LongCommands:
-    """Keeps one node busy, as a read does, or the leader and then all others, as a write does."""
+    """Keeps one node busy, as a long read does, or first the leader and then all others, as a long write does."""
 
     def __init__(
         self,
@@ -72,7 +73,8 @@ class LongCommands:
             self.block(host, self._loop.now + duration_s)
 
     def block(self, host: SimulatedHost, until: float) -> None:
-        """Like `compute`, for a node that has just run a command, which takes its time even during the recovery."""
+        """Keep the node busy until this time. Unlike `compute`, this also works while the cluster recovers at the
+        end."""
         host.pause()
         self._step(host, host.life, until, 0.0)
 

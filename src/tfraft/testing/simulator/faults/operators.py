@@ -118,7 +118,7 @@ class MembershipOperator(PeriodicOperator):
         self._changes = RandomChanges(self._what, plan.fewest_voters, MAX_VOTERS, self._newcomer)
 
     def add_slow_server(self) -> None:
-        """Add a new server that does not answer at first, if the plan has membership changes, and there is room."""
+        """Add a new server that does not answer at first, if the plan has changes and the cluster is not too large."""
         leader = self._leader()
         if self._every_s is None or leader is None or len(leader.raft.configuration.members) >= MAX_VOTERS:
             return

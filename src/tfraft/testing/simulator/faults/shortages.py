@@ -1,4 +1,7 @@
-"""Lets servers run out of memory or disk space for a while, and checks that a full leader refuses only growth."""
+"""Lets servers run out of memory or disk space for a while: a *shortage*, during which a server is *full*.
+
+*Probes* are commands that check that a full cluster refuses what adds data, and nothing else.
+"""
 
 from collections.abc import Callable, Mapping
 from typing import Final
@@ -17,17 +20,17 @@ from tfraft.testing.simulator.violation import Violation
 _GROWTH: Final = codec.encode([b"SET", b"growth", b"1"])
 _SCRIPT: Final = codec.encode([b"EVAL", b"return redis.call('SET', KEYS[1], 1)", b"1", b"growth"])
 _MORE_GROWTH: Final = (_GROWTH, _SCRIPT, together([codec.encode([b"DEL", b"growth"]), _GROWTH]))
-"""The response to each of them ends with OK if it has added data."""
+"""Commands that add data. The response to each ends with OK if it was executed."""
 _NO_GROWTH: Final = (b"", codec.encode([b"DEL", b"growth"]), codec.encode([b"TTL", b"growth"]))
 SPARE_BYTES: Final = (-1, 0, 0, 50)
-"""What a full server has left. Unless that is negative, it is full only with the entries that it has not applied."""
+"""The bytes that a full server has left. With 0 or more, it is full only if its unapplied entries are counted."""
 PROBE_EVERY_S: Final = 0.3
 RECENT_S: Final = 3.0
-"""A leader must consider an answer for this long, on the fastest clock."""
+"""For this long, a leader must take into account a follower's report of a shortage, even on the fastest clock."""
 
 
 class ShortageInjector:
-    """Fills a server at the average interval of the plan, for half of that time."""
+    """Makes a random server full at the average interval of the plan, for about half of that interval."""
 
     def __init__(
         self,
@@ -85,7 +88,8 @@ class ShortageInjector:
             self._loop.call_later(about(self._draw, PROBE_EVERY_S), self._watch, full, since)
 
     def _probe_growth(self, host: SimulatedHost, full: SimulatedHost) -> None:
-        """Raise Violation if `host` accepts more data, although it has learnt that its log does not fit into `full`."""
+        """Raise Violation if `host` accepts more data, although it knows that the server `full` cannot store its
+        log."""
         assert host.node is not None
         log = host.raft.log
         if not full.disk.lacks or not full.running:
@@ -111,7 +115,7 @@ class ShortageInjector:
             host.node.request(ClientRequest(probe), on_answer)
 
     def _has_asked(self, host: SimulatedHost, full: SimulatedHost) -> bool:
-        """Whether `host` has a recent answer from the voter `full` about its shortage, since that was last started."""
+        """Whether `host` has a recent answer from the voter `full`, given after its shortage and its last start."""
         answer = host.heard.get((full.server_id, ROOM_QUESTION))
         since = max(self._short_since[full.server_id], full.awake_since, self._loop.now - RECENT_S)
         return answer is not None and answer.asked_at > since and full.server_id in host.raft.configuration.ids

@@ -2,6 +2,9 @@
 
 The next release (`NextStore`) has a new command, and changes the effect of all others. If servers switched at
 different indexes, or an old one applied entries of the new version, their states would differ.
+
+The *cluster version* is the version of the commands that all servers apply. A leader raises it with a log entry, after
+it has asked all members which versions they support.
 """
 
 from collections.abc import Callable, Mapping
@@ -20,22 +23,23 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import NEXT_COMMAND, NEXT_COUNTER, NEXT_VERSION
 from tfraft.testing.simulator.violation import Violation
 
-ROLLBACKS: Final = 0.3
+ROLLBACK_PROBABILITY: Final = 0.3
 """The probability that the operator installs the old release instead of the new one."""
 USE_EVERY_S: Final = 0.2
 """The average time between two uses of the new command."""
-JOINS: Final = 0.5
-"""The probability that a server is added with such a use, if all members are upgraded, but the version is still old."""
-ROLLBACKS_AT_THE_RISE: Final = 0.5
+JOIN_PROBABILITY: Final = 0.5
+"""The probability of adding a server with such a use, if all members are upgraded but the cluster version is old."""
+LATE_ROLLBACK_PROBABILITY: Final = 0.5
 """The probability that a follower is rolled back while the entry with the new version is on its way to it."""
-FRESH_S: Final = 2.0
-"""Maximum duration of a round of questions, on the slowest clock."""
+MAX_ANSWER_AGE_S: Final = 2.0
+"""How long a leader may take to ask all servers for their versions, on the slowest clock."""
 
 
 class UpgradeOperator:
-    """Restarts a random server with one of the releases at the average interval of the plan.
+    """Restarts a random server with the old or the new release, at the average interval of the plan.
 
-    `add_server` adds one of the old release. It is called at the worst moment: when the version is about to rise."""
+    `add_server` adds a server with the old release. It is called at the worst moment: when the version is about to
+    rise."""
 
     def __init__(
         self,
@@ -48,8 +52,8 @@ class UpgradeOperator:
         self._loop = loop
         self._draw = streams.stream("upgrades")
         self._every_s = plan.upgrade_every_s
-        self._hurries = plan.has_whole_servers
-        """Whether it prefers servers that are not upgraded, so that the version rises within a short run."""
+        self._prefers_old_servers = plan.has_whole_servers
+        """Whether to prefer servers that are not upgraded, so that the version rises within a short run."""
         self._hosts = hosts
         self._is_stopped = False
         self._acknowledged = 0
@@ -88,7 +92,7 @@ class UpgradeOperator:
         if index > 1:
             for server in _other_members_and_newcomers(raft):
                 self._check_consent(host, server)
-        if self._hurries and raft.others and self._draw() < ROLLBACKS_AT_THE_RISE:
+        if self._prefers_old_servers and raft.others and self._draw() < LATE_ROLLBACK_PROBABILITY:
             self._loop.call_soon(self._roll_back, self._hosts[pick(self._draw, list(raft.others))])
 
     def _check_consent(self, leader: SimulatedHost, server: ServerId) -> None:
@@ -96,7 +100,7 @@ class UpgradeOperator:
         answer = leader.heard.get((server, QUESTION))
         if answer is not None and answer.response == b"+%d %d\r\n" % (NEXT_VERSION, NEXT_VERSION):
             age_s = min(self._loop.now - answer.asked_at, leader.awake_s)
-            if age_s <= FRESH_S:
+            if age_s <= MAX_ANSWER_AGE_S:
                 return
         facts = f"{leader.server_id} appends version {NEXT_VERSION}, and the last answer of {server} is {answer}"
         raise Violation("the version rises only when all servers support it", facts)
@@ -122,14 +126,14 @@ class UpgradeOperator:
             return
         hosts = list(self._hosts.values())
         old = [host for host in hosts if host.running and not host.is_upgraded]
-        if self._hurries and old:
+        if self._prefers_old_servers and old:
             candidates = old
             pause_s = every_s / 3
         else:
             candidates = hosts
             pause_s = every_s
         host = pick(self._draw, candidates)
-        host.install(upgraded=self._draw() >= ROLLBACKS)
+        host.install(upgraded=self._draw() >= ROLLBACK_PROBABILITY)
         self._loop.call_later(about(self._draw, pause_s), self._replace_one, every_s)
 
     def _use_new_command(self) -> None:
@@ -138,7 +142,7 @@ class UpgradeOperator:
         host = pick(self._draw, list(self._hosts.values()))
         if host.node is not None:
             host.call("new command", host.node.request, ClientRequest(NEXT_COMMAND), self._on_answer)
-            if self._is_about_to_raise(host) and self._draw() < JOINS:
+            if self._is_about_to_raise(host) and self._draw() < JOIN_PROBABILITY:
                 self._add_server()
         self._loop.call_later(about(self._draw, USE_EVERY_S), self._use_new_command)
 

@@ -23,7 +23,7 @@ class SimulatedNodeLoop:
         self._turn_delay = turn_delay
         self._run = run
         self.processor = Processor()
-        """The clock is ahead by the time of the slow calls in the current event."""
+        """Tracks the slow calls of the current event. The node's clock is ahead by their duration."""
 
     def time(self) -> float:
         """The current time on the node's clock."""
@@ -38,7 +38,7 @@ class SimulatedNodeLoop:
     def call_at(self, when: float, callback: Callback, *args: Any) -> "NodeTimer":
         """Run `callback` when the node's clock reaches `when`."""
         at = when / self._rate
-        while at * self._rate < when:  # Rounded down, it would fire early, again and again.
+        while at * self._rate < when:  # If rounded down, the timer would fire early, again and again.
             at = nextafter(at, inf)
         timer = NodeTimer(when, callback, args)
         timer.scheduled = self._loop.call_at(at, self._run, "timer", timer)

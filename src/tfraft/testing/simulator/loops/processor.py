@@ -18,10 +18,10 @@ from tfraft.testing.judge.history import Words
 
 SLOW_TOKEN: Final = re.compile(rb"<\S+ takes (\d+) ms>")
 TICK_S: Final = 0.001
-"""The work clock also advances by this much whenever it is read, so that an endless script is stopped."""
+"""The work clock also advances by this much whenever it is read, so that an endless script reaches its time limit."""
 
 _SCRIPT: Final = b"redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], ARGV[1]) return ARGV[1]"
-"""A client may first try it as a query. Its first write ends that attempt, before it takes any time."""
+"""A client may first try this script as a query. The INCR ends that attempt before the SET takes any time."""
 
 
 class SlowObject(ReplicatedBase):
@@ -55,7 +55,7 @@ class Processor:
         self.begun: list[bytes] = []
         """The tokens of the calls in the current event."""
         self.owed_s = 0.0
-        """The time that they take."""
+        """The total duration of these calls."""
         self.busy_until = 0.0
         """When the calls of the last event end. The clock of the node would go back if it continued earlier."""
         self._worked_s = 0.0

@@ -38,7 +38,8 @@ class TaskLoop(SimulatedNodeLoop):
         self._tasks: list[asyncio.Task[Any]] = []
 
     def call_soon(self, callback: Callback, *args: Any, context: Context | None = None) -> NodeTimer:
-        """Run `callback` in the next turn of the loop. Those of tasks and futures have a context, and run in order."""
+        """Run `callback` in the next turn of the loop. Callbacks of tasks and futures have a context, and run in
+        order."""
         if context is None:
             return super().call_soon(callback, *args)
         return self.call_in_order(context.run, callback, *args)
@@ -97,7 +98,8 @@ class TaskLoop(SimulatedNodeLoop):
             coroutine = task.get_coro()
             assert inspect.iscoroutine(coroutine)
             if inspect.getcoroutinestate(coroutine) == inspect.CORO_SUSPENDED:
-                # A timeout that is just expiring absorbs the cancellation. The next one then finds no task, and raises.
+                # A timeout that is just expiring absorbs the cancellation. The next timeout then finds no current task,
+                # and raises RuntimeError.
                 with suppress(asyncio.CancelledError, StopIteration, RuntimeError):
                     coroutine.throw(asyncio.CancelledError())
             coroutine.close()

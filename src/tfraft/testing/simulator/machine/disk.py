@@ -1,6 +1,9 @@
 """The simulated disk of a server. A save takes time; in a crash, it is either lost or kept completely.
 
 The disk outlives the node. The checks compare it with what the server claims to have saved.
+
+A *save* writes term, vote and new entries. The *base* of a log is the index and term before its first entry, and a
+*trim* removes the entries up to a new base.
 """
 
 from array import array
@@ -49,7 +52,7 @@ class VirtualDisk:
         self.votes: dict[int, ServerId] = {}
         """Every vote that was ever on this disk, by term. A vote may be counted later."""
         self.past: list[VirtualDisk] = []
-        """The contents at each loss of data. They do not change any more."""
+        """A copy of the disk from just before each loss of its data, by incarnation."""
         self.slowness = 1.0
         """The factor by which all operations are slowed down."""
         self.stalled_until = 0.0
@@ -63,8 +66,9 @@ class VirtualDisk:
         self.incarnation = 0
         """How often the disk has lost its data."""
         self.repairing = False
+        """Whether the disk has lost its data, and the other servers have not restored them yet."""
         self._syncs = 0
-        self._watcher = watcher
+        self._observer = watcher
         self._written = False
         self._terms = array("Q")
         self._kinds = bytearray()
@@ -112,7 +116,7 @@ class VirtualDisk:
 
     def write(self, save: Save) -> None:
         """Apply `save`."""
-        self._watcher.before_write(self, save)
+        self._observer.before_write(self, save)
         self._written = True
         self.current_term = save.current_term
         self.voted_for = save.voted_for
@@ -135,7 +139,7 @@ class VirtualDisk:
         """Remove the log up to `base`. Has no effect if `base` is not higher than the current one."""
         if base.index <= self.base.index:
             return
-        self._watcher.before_trim(self, base)
+        self._observer.before_trim(self, base)
         rows = base.index - self.base.index
         del self._terms[:rows], self._kinds[:rows], self._data[:rows]
         self.base = base
@@ -148,7 +152,7 @@ class VirtualDisk:
             self.trim(work)
 
     def lose(self) -> None:
-        """Lose all data. The new disk records that this has happened."""
+        """Lose all data. The empty disk has a record of the loss: a new incarnation."""
         self.past.append(copy(self))
         self.current_term = 0
         self.voted_for = None
@@ -164,7 +168,7 @@ class VirtualDisk:
         self.repairing = True
 
     def wipe(self) -> None:
-        """Lose all data, without any sign that there ever were any."""
+        """Lose all data, and leave no record of the loss: the disk looks new."""
         self.lose()
         self.past.clear()
         self.incarnation = 0
@@ -173,7 +177,7 @@ class VirtualDisk:
 
     def keep(self, snapshot: Snapshot, data: bytes) -> None:
         """Replace the latest snapshot."""
-        self._watcher.before_snapshot(self, snapshot)
+        self._observer.before_snapshot(self, snapshot)
         self.snapshot = snapshot
         self.snapshot_data = data
 

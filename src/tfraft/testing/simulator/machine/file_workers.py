@@ -1,7 +1,7 @@
 """Worker threads for virtual files, simulated in virtual time: as slow as the disk, and stopped by a crash.
 
-The real log and snapshot store each have a thread for blocking operations. In the simulator, each has a pair of these
-objects.
+The real log and the real snapshot store each have a thread for blocking operations. In the simulator, a `VirtualWorker`
+replaces each thread.
 """
 
 from collections import deque
@@ -48,10 +48,10 @@ class Task:
 
 
 class VirtualWorker:
-    """The worker of a node between a start and a crash. `kind` is the name of the next operation.
+    """The worker of a node between a start and a crash. Set `kind` to the name of an operation before submitting it.
 
-    `is_done` is called with each result as soon as it exists, even if the node never receives it. It returns the kind
-    of event for the node's callback."""
+    `record_result` is called with each result as soon as it exists, even if the node never receives it. It returns the
+    kind of event under which the node's callback runs."""
 
     def __init__(
         self,
@@ -60,7 +60,7 @@ class VirtualWorker:
         loop: VirtualLoop,
         run: Run,
         time_s: Callable[[], float],
-        is_done: Callable[[str, Any], str],
+        record_result: Callable[[str, Any], str],
     ) -> None:
         self.kind = ""
         self._disk = disk
@@ -68,7 +68,7 @@ class VirtualWorker:
         self._loop = loop
         self._run = run
         self._time_s = time_s
-        self._is_done = is_done
+        self._record_result = record_result
         self._tasks: deque[Task] = deque()
         self._timer: Timer | None = None
 
@@ -99,7 +99,7 @@ class VirtualWorker:
             self._files.failing = "any"
         outcome = task.work()
         self._files.failing = ""
-        kind = self._is_done(task.kind, outcome)
+        kind = self._record_result(task.kind, outcome)
         if self._tasks:
             self._begin()
         self._run(kind, task.on_done, outcome)
@@ -120,7 +120,7 @@ class VirtualWorker:
         self._stop()
         while self._tasks:
             task = self._tasks.popleft()
-            self._is_done(task.kind, task.work())
+            self._record_result(task.kind, task.work())
             task.afterwards()
 
     def _stop(self) -> None:

@@ -7,7 +7,9 @@ from tfraft.testing.simulator.machine.disk import VirtualDisk
 from tfraft.testing.simulator.state_machine_checker import CountingStore
 
 BALLAST: Final = b"ballast"
-"""A key that exceeds any memory limit. Clients delete it in the same transaction, so only drafts have it."""
+"""A key that exceeds any memory limit.
+
+Clients delete it in the transaction that writes it, so only drafts have it (see `node/service/drafts.py`)."""
 
 
 class SimulatedGauge:

@@ -61,7 +61,10 @@ class Destination(Protocol):
 
 @dataclass(slots=True)
 class Link:
-    """The connection from one server to another, with its faults. Several can overlap, so blocks and delays add up."""
+    """The connection from one server to another, with its faults. Faults can overlap, so blocks and delays add up.
+
+    The first six fields are random streams. They decide on the loss and the delay of a message, on a duplicate and its
+    delay, and on a late copy (`returns`) and its delay."""
 
     lost: Draw
     jitter: Draw
@@ -102,7 +105,7 @@ class SimulatedNetwork:
     ) -> None:
         self.link_quality = link_quality
         self.has_handshakes = False
-        """Whether nodes refuse those that do not support their cluster version, as they do over TCP."""
+        """Whether a node refuses peers that do not support its cluster version, as it does over TCP."""
         self._loop = loop
         self._streams = streams
         self._servers = servers

@@ -1,4 +1,7 @@
-"""The connections between simulated nodes."""
+"""The connections between simulated nodes.
+
+They carry Raft messages and *questions*: the requests that one node sends to another, for example for its version.
+"""
 
 import asyncio
 from collections.abc import Callable

@@ -39,7 +39,7 @@ class Device:
 
     files: VirtualFiles = field(default_factory=VirtualFiles)
     under_way: deque[Save | Base] = field(default_factory=deque)
-    """Saves, and bases for trimming, in order of arrival. After a crash, the log contains some of the first ones."""
+    """Saves, and bases for trimming, in order of arrival. After a crash, the log contains a prefix of these."""
     finishing: list[Base] = field(default_factory=list)
     """The bases of snapshots that may be complete."""
     is_damaged: bool = False
@@ -53,7 +53,8 @@ class Device:
         log.close()
 
     def damage(self, segments: bool) -> None:
-        """Delete a segment of the log, or change a bit in the metadata. Neither can result from a crash."""
+        """Delete a segment of the log, or flip a bit in the metadata. A crash alone can cause neither kind of
+        damage."""
         names = [name for name in self.files.names(DIRECTORY) if name.endswith(".wal")]
         # While the log is being trimmed, the first segment may no longer be needed.
         if segments and not any(isinstance(work, Base) for work in self.under_way):
@@ -86,7 +87,7 @@ class RealState:
         self._device = device
         self._loop = loop
         self._draw = draw
-        self._worker = VirtualWorker(disk, device.files, loop, run, save_time_s, self._is_done)
+        self._worker = VirtualWorker(disk, device.files, loop, run, save_time_s, self._record_result)
         self._log = log_on(disk.server_id, device.files, self._worker)
 
     @property
@@ -140,7 +141,8 @@ class RealState:
         self._worker.kind = "trimmed"
         self._log.trim(base, on_trimmed)
 
-    def _is_done(self, kind: str, error: TfRaftError | None) -> str:
+    def _record_result(self, kind: str, error: TfRaftError | None) -> str:
+        """Apply a finished operation to the simulated disk, and return the kind of event for the node."""
         if error is not None:
             return "failed"
         self._disk.take(self._device.under_way.popleft())
@@ -179,7 +181,7 @@ class RealSnapshots:
     ) -> None:
         self.disk = disk
         self.device = device
-        self.worker = VirtualWorker(disk, device.files, loop, run, piece_time_s, self._is_done)
+        self.worker = VirtualWorker(disk, device.files, loop, run, piece_time_s, self._record_result)
         self.is_damaged = is_damaged
         """Whether a snapshot from the leader is damaged when it is complete."""
         self._draw = draw
@@ -215,7 +217,8 @@ class RealSnapshots:
         """The data of the latest snapshot."""
         return self._store.pieces(snapshot)
 
-    def _is_done(self, kind: str, outcome: Any) -> str:
+    def _record_result(self, kind: str, outcome: Any) -> str:
+        """Record a finished snapshot on the simulated disk, and return the kind of event for the node."""
         if not kind.startswith("snapshot"):
             return kind
         if not isinstance(outcome, Snapshot):

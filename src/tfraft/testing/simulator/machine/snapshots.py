@@ -14,7 +14,7 @@ from tfraft.testing.simulator.random_streams import Draw
 from tfraft.testing.simulator.violation import Violation
 
 PIECE_BYTES: Final = 97
-"""The size of the pieces from which snapshots are restored. Not aligned with anything in the format."""
+"""The size of the pieces from which snapshots are restored. A prime, so that pieces end anywhere in the format."""
 
 
 class SimulatedSnapshots:
@@ -94,7 +94,7 @@ class SimulatedSnapshots:
         self._loop.call_later(self._piece_time_s() * self.disk.slowness, run_when_ready)
 
     def failure(self) -> TfRaftError | None:
-        """The current error of the disk, if any. Resets it."""
+        """The error for the current operation, if any. An injected disk error occurs once, so this clears it."""
         if self.disk.lacks == "disk":
             return SnapshotDoesNotFit("the simulated disk is full")
         if not self.disk.failing:

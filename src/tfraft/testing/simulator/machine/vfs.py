@@ -1,8 +1,8 @@
 """A virtual file system for the real log and snapshot code, which simulates the effects of a crash byte by byte.
 
-A file consists of the bytes on disk, the bytes visible to readers, and the writes in between. A sync of the file writes
-these to disk; new names are written by a sync of their directory. After a crash, some of the unsynced changes are on
-disk, depending on the mode.
+A file consists of the bytes on disk, the bytes visible to readers, and the unsynced writes by which they differ. A sync
+of the file makes these writes durable, and a sync of its directory makes its name durable. After a crash, some of the
+unsynced changes are on disk, depending on the `CrashMode`.
 """
 
 import errno
@@ -78,28 +78,28 @@ class Inode:
                 return bytes(self.on_disk)
 
     def _after_writes(self, writes: int) -> bytes:
-        found = bytearray(self.on_disk)
+        contents = bytearray(self.on_disk)
         for offset, data in self.unsynced[:writes]:
-            _put(found, offset, data)
-        return bytes(found)
+            _put(contents, offset, data)
+        return bytes(contents)
 
     def _after_torn_write(self, draw: Draw) -> bytes:
-        found = bytearray(self.on_disk)
-        left = int(draw() * (sum(len(data) for _, data in self.unsynced) + 1))
+        contents = bytearray(self.on_disk)
+        surviving_bytes = int(draw() * (sum(len(data) for _, data in self.unsynced) + 1))
         for offset, data in self.unsynced:
-            _put(found, offset, data[:left])
-            left -= min(left, len(data))
-        return bytes(found)
+            _put(contents, offset, data[:surviving_bytes])
+            surviving_bytes -= min(surviving_bytes, len(data))
+        return bytes(contents)
 
     def _after_random_sectors(self, draw: Draw) -> bytes:
         after = self._after_writes(len(self.unsynced))
         size = pick(draw, (len(self.on_disk), len(after)))
-        found = bytearray(self.on_disk[:size].ljust(size, b"\0"))
+        contents = bytearray(self.on_disk[:size].ljust(size, b"\0"))
         probability = pick(draw, (0.1, 0.5, 0.9))
         for start in range(0, size, SECTOR):
             if draw() < probability:
-                found[start : start + SECTOR] = after[start : min(start + SECTOR, size)]
-        return bytes(found)
+                contents[start : start + SECTOR] = after[start : min(start + SECTOR, size)]
+        return bytes(contents)
 
 
 def _put(contents: bytearray, offset: int, data: bytes) -> None:
@@ -196,7 +196,9 @@ class VirtualFiles(LogFiles):
         del self.inodes[path], self._names_on_disk[path]
 
     def _step(self, operation: str, change: Callable[[], object], *, is_sync: bool = False) -> None:
-        """Execute an operation, unless the power is off. If it fails now, a write may be partly done, a sync is not."""
+        """Execute an operation, unless the power is off.
+
+        If the power fails during this operation, a write is still made, as an unsynced change, but a sync is not."""
         if self.on_operation is not None:
             self.on_operation(operation)
         if self.failing in (operation, "any"):
