@@ -10,7 +10,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, RequestVoteReply
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.node.reporting.status import EventKind
-from tfraft.node.service.cluster_version import PATIENCE_S, QUESTION, Support
+from tfraft.node.service.cluster_version import MAX_WRITE_WAIT_S, QUESTION, Support
 from tfraft.node.settings import NodeSettings
 from tfraft.store import Store, codec
 from tfraft.store.transactions import together
@@ -54,7 +54,7 @@ class OldCluster(Lab):
 
     def lose_patience(self):
         """Let the time pass in which commands wait for members, while b keeps answering heartbeats."""
-        for _ in range(int(2 * PATIENCE_S) + 1):
+        for _ in range(int(2 * MAX_WRITE_WAIT_S) + 1):
             self.loop.advance(self.loop.now + 0.5)
             self.receive(AppendEntriesReply(1, "b", True, match_index=1))
         return self

@@ -1,9 +1,9 @@
 """Servers that are busy with a long command are not treated as failed. This is an addition to the dissertation.
 
-While a server executes a command, it sends neither heartbeats nor replies. If that takes long, it sends `Busy` notices
-by other means (see `node/busy.py`). A follower with a busy leader then starts no election and supports none, and a
-leader counts a busy follower as alive. Afterwards, the busy server postpones its own timeouts, since the others had
-nothing to answer.
+While a server executes a command, it sends neither heartbeats nor replies. If the command takes long, another thread
+sends `Busy` notices (see `node/busy.py`). A follower with a busy leader then neither starts an election nor votes in
+one, and a leader counts a busy follower as alive. Afterwards, the busy server postpones its own timeouts, since it has
+sent the others nothing that they could have answered.
 
 A notice only delays elections, so it cannot affect safety. It changes no term, renews no lease, confirms no read, and
 makes no state fresher.
@@ -16,7 +16,8 @@ from tfraft.core.progress import Progress
 from tfraft.core.state import RaftState
 
 GRACE_S: Final = 3.0
-"""Minimum time for which a notice is valid. No notice is sent while a call holds the global interpreter lock."""
+"""Minimum time for which a notice is valid. It must be long, as no notice can be sent while a call holds the global
+interpreter lock."""
 LIMIT_S: Final = 60.0
 """Notices are valid for at most this long after the last other message, so that a server that hangs is replaced."""
 NOT_SENT: Final = 0.0
@@ -38,7 +39,7 @@ def on_busy(raft: RaftState, notice: Busy) -> None:
 
 
 def valid_until(now: float, heard_at: float) -> float:
-    """When a notice expires that arrives now, from a server whose last other message arrived at `heard_at`.
+    """The expiry time of a notice that arrives now. `heard_at` is when its sender's last other message arrived.
 
     The longer a command has run, the longer the next notice may take: ZUNIONSTORE spends a third of its time in one
     sort, during which no notice can be sent."""
@@ -47,7 +48,8 @@ def valid_until(now: float, heard_at: float) -> float:
 
 
 def leader_is_busy(raft: RaftState) -> bool:
-    """Whether a notice of our leader is valid. An AppendEntries that was sent after the notice ends it."""
+    """Whether a notice of our leader is valid. An AppendEntries that was sent after the notice makes the notice
+    invalid."""
     return raft.leader_id is not None and raft.now < raft.leader_busy_until
 
 

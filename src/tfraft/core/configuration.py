@@ -14,6 +14,7 @@ Number = TypeVar("Number", int, float)
 MAX_NAME_BYTES: Final = 1024
 """Maximum size of an id or address. They are sent in every message, and in gRPC metadata, which is limited to 8 KiB."""
 NEVER_LOST: Final[Mapping[ServerId, int]] = {}
+"""The incarnations of a cluster in which no disk has lost its data."""
 
 
 @record
@@ -138,7 +139,7 @@ class Configuration:
     def without_vote(self, server: ServerId, incarnation: int) -> "Configuration":
         """This configuration with `server`, whose disk has lost its data, as a learner that waits for its vote.
 
-        It is now a different server with the same name, and its old votes and entries no longer count (§3.8)."""
+        It now counts as a different server with the same name, and its old votes and entries no longer count (§3.8)."""
         rest = replace(self, voters=without(self.voters, server))
         return rest.with_learner(server, self.address_of(server)).with_incarnations({server: incarnation})
 
@@ -179,10 +180,11 @@ class Configuration:
         return all(is_majority(granted, voters) for voters in self._sets_of_voters())
 
     def quorum_value(self, reached: Mapping[ServerId, Number]) -> Number:
-        """The highest number that a majority of the voters (of both sets, if joint) has reached. Others count as 0.
+        """The highest number that a majority of the voters (of both sets, if joint) has reached. Voters that are
+        missing from `reached` count as 0.
 
-        Used to compute the index stored by a quorum (§3.6.2), the last heartbeat round that it has answered (§6.4), and
-        the time of its last contact (§6.2). 0 for an empty configuration."""
+        Used to compute the index stored by a quorum (§3.6.2), the last heartbeat round that a quorum has answered
+        (§6.4), and the time of the last contact with a quorum (§6.2). 0 for an empty configuration."""
         if self.old_voters:
             among_new = Configuration(self.voters).quorum_value(reached)
             among_old = Configuration(self.old_voters).quorum_value(reached)

@@ -1,4 +1,7 @@
-"""The results of a turn: `Effects`, to be carried out in the order of its fields."""
+"""The inputs and outputs of the core that concern I/O, above all `Effects`: what the node must do after a turn.
+
+A *turn* is one batch of inputs, followed by one call of `Raft.take_effects` (see `raft.py`).
+"""
 
 from typing import Any
 
@@ -82,7 +85,7 @@ class ConfirmedReads:
 
 @record
 class Piece:
-    """Part of a snapshot from the leader, starting at `offset`. The first piece of another snapshot starts it."""
+    """Part of a snapshot from the leader, starting at `offset`. A piece with offset 0 starts a new transfer."""
 
     snapshot: Snapshot
     offset: int
@@ -96,7 +99,7 @@ class Piece:
 
 @record
 class Settled:
-    """The result of a request without an entry to apply: a refusal, or the end of a membership change."""
+    """The result of a request that has no entry to apply: a refusal, or the end of a membership change."""
 
     token: Token
     answer: Answer

@@ -2,15 +2,17 @@
 
 When a process ends, its machine closes its connections and refuses new ones. A follower that sees this asks its leader
 for a heartbeat. If none arrives within a short grace period, the follower treats the leader as gone: it starts PreVote
-(§9.6), and no longer ignores other candidates (§4.2.3). With leases, it first keeps its promise not to vote for an
-election timeout (§6.4.1).
+(§9.6), and no longer ignores other candidates (§4.2.3). With leases, the follower first waits out the election timeout
+during which it has promised not to vote (§6.4.1).
 
-A report may be wrong. Then the heartbeat cancels it. If the heartbeat is late, the servers in contact with the leader
-refuse the pre-vote, and no term changes. Without PreVote there would be no such protection, so reports are ignored.
+A report may be wrong. Then the leader's heartbeat cancels the report. If the heartbeat is late, the servers in contact
+with the leader refuse the pre-vote, and no term changes. Without PreVote there would be no such protection, so reports
+are ignored.
 
-All followers get the report at the same moment, so no random timeout separates them. Instead, each supports only the
-best server that it knows of, including itself: the one with the most up-to-date log, and among equals the one with the
-lowest id. This tie-break lasts for one election timeout, since the best server may be unable to reach a majority.
+All followers get the report at the same moment, so no random timeout separates them. Instead, each follower supports
+only the best server that it knows of, including itself: the one with the most up-to-date log, and among equals the one
+with the lowest id. This tie-break lasts for one election timeout, since the best server may be unable to reach a
+majority.
 """
 
 from math import inf

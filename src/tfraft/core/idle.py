@@ -4,7 +4,7 @@ Many messages and saves only confirm what a server already knew. In a cluster of
 confirmations of each write, from its own disk and from both followers, and only the second one commits it. Turns for
 the other two took a seventh of the leader's time.
 
-In doubt, these functions say that there is work: an unnecessary turn costs time, but a missing one delays requests.
+If in doubt, these functions say that there is work: an unnecessary turn costs time, but a missing one delays requests.
 """
 
 from tfraft.core.progress import Progress

@@ -23,7 +23,7 @@ from tfraft.core.roles import new_catch_up, new_progress, notify_removed_servers
 from tfraft.core.state import CatchUp, PendingChange, RaftState, Role
 
 LAST_HEARTBEATS = 3
-"""Number of heartbeats after which a removed server that has its removal in its log is no longer contacted."""
+"""A removed server is contacted for this many more heartbeats once it has the committed entry that removes it."""
 
 # --- Requests ---
 
@@ -70,7 +70,7 @@ def outdated_reason(raft: RaftState, configuration_index: int) -> str:
 
 
 def already_done_reason(configuration: Configuration, request: MembershipChange) -> str:
-    """The result if the request is already fulfilled; an empty string if it is not."""
+    """Why there is nothing to do for this request; an empty string if it is not fulfilled yet."""
     match request:
         case AddServer(new_server=server, address=address, learner=learner):
             if address and address != configuration.address_of(server):
@@ -79,8 +79,8 @@ def already_done_reason(configuration: Configuration, request: MembershipChange)
                 return f"{server} is already a learner" if configuration.is_learner(server) else ""
             return f"{server} is already a member" if server in configuration else ""
         case UpdateServer(server=server, address=address):
-            is_there = server in configuration.members and configuration.address_of(server) == address
-            return f"{server} already has the address {address}" if is_there else ""
+            has_address = server in configuration.members and configuration.address_of(server) == address
+            return f"{server} already has the address {address}" if has_address else ""
         case ChangeServers(voters=voters):
             same = addresses_of(configuration, voters) == dict(configuration.voters)
             return "these are already the voters" if same else ""
@@ -144,8 +144,8 @@ def quorum_loss_reason(raft: RaftState, request: AddServer | RemoveServer | Chan
         return ""
     goal = target_configuration(raft, request)
     old = set(raft.configuration.ids)
-    limit = raft.now - raft.config.election_timeout_s
-    live = {server for server, progress in raft.intact_peers() if progress.heard_at >= limit}
+    heard_since = raft.now - raft.config.election_timeout_s
+    live = {server for server, progress in raft.intact_peers() if progress.heard_at >= heard_since}
     newcomers = set(goal.ids) - old
     if not goal.has_quorum({raft.server_id} | live | newcomers):
         return "the remaining voters that answer would not be a quorum"
@@ -171,7 +171,7 @@ def target_configuration(raft: RaftState, request: MembershipChange) -> Configur
 
 
 def addresses_of(configuration: Configuration, voters: tuple[tuple[ServerId, str], ...]) -> dict[ServerId, str]:
-    """The addresses of these voters: the known one if none is given."""
+    """The addresses of these voters. For a voter without an address, the one in `configuration` is used."""
     return {server: address or configuration.address_of(server) for server, address in voters}
 
 
@@ -236,8 +236,8 @@ def may_append(raft: RaftState) -> bool:
 def append_configuration(raft: RaftState, configuration: Configuration, token: Token | None) -> None:
     """Append a configuration, which takes effect at once (§4.1). The token is settled when the final one is committed.
 
-    New voters are recorded with their current incarnation: a later one counts as a different server (see `repair.py`).
-    Removed servers are notified for a while, so that they can shut down."""
+    New voters are recorded with their current incarnation: a later incarnation counts as a different server (see
+    `repair.py`). Removed servers are notified for a while, so that they can shut down."""
     newcomers = [server for server in configuration.ids if server not in raft.configuration]
     incarnations = {server: raft.progress[server].incarnation for server in newcomers}
     configuration = configuration.with_incarnations(incarnations)

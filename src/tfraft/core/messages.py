@@ -96,9 +96,10 @@ class AppendEntriesReply:
     """The reply to AppendEntries.
 
     After success, the log matches the leader's up to `match_index`, and is on disk. After a failure, `prev_log_index`
-    identifies the request, and the conflict tells the leader where to continue (§3.5): `conflict_term` is the term of
-    the entry at `prev_log_index`, and `conflict_index` the first index of that term. If the log was too short, they are
-    0 and the index after the last entry. `incarnation` is as in RequestVoteReply, `priority` as in RaftConfig."""
+    identifies the request, and two fields show the leader where to continue (§3.5): `conflict_term` is the term of the
+    entry at `prev_log_index`, and `conflict_index` the first index of that term. If the log was too short,
+    `conflict_term` is 0, and `conflict_index` is the index after the last entry. `incarnation` is as in
+    RequestVoteReply, `priority` as in RaftConfig."""
 
     term: int
     server_id: ServerId
@@ -161,7 +162,9 @@ class ReadIndexReply:
 
 @record
 class Busy:
-    """The sender is running, but executes a long command (see `busy.py`). `sent_at` is its clock. There is no reply."""
+    """The sender is running, but executes a long command (see `busy.py`). There is no reply.
+
+    `sent_at` is the time on the sender's clock."""
 
     term: int
     server_id: ServerId

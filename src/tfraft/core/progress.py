@@ -25,7 +25,8 @@ class OutgoingSnapshot:
     def record_reply(self, offset: int, now: float) -> None:
         """Process a request for the bytes from `offset` on. Offset 0 means that the server has lost the earlier ones.
 
-        Any other offset that is lower than `acked` belongs to a delayed reply, unless it persists (see `try_again`)."""
+        Any other offset below `acked` is taken for a delayed reply. If it was not one, `try_again` resumes from
+        there."""
         self.requested_offset = offset
         if offset > self.acked:
             self.progressed_at = now
@@ -40,8 +41,10 @@ class OutgoingSnapshot:
         """Resume from the offset that the server last requested if there was no progress for `timeout_s` seconds.
 
         The server may have lost its data, and received the beginning again from a delayed message. If it has the
-        complete snapshot, start again from the first byte: the reply that it is installed may have been lost."""
+        complete snapshot, start again from the first byte: the reply that confirms the installation may have been
+        lost."""
         if now - self.tried_at > timeout_s:
+            # The modulo turns the end of the snapshot into 0.
             self.acked = self.requested_offset % self.snapshot.size_bytes
             self.offset = self.acked
             self.tried_at = now
@@ -53,8 +56,8 @@ class Progress:
 
     At first, the leader probes: it sends one AppendEntries and waits for the reply, until it knows where the logs
     match. Then it sends further messages without waiting, up to a limit (§10.2.2): `next_index` advances when entries
-    are sent, and moves back if the server did not receive them. If entries that it needs were compacted, it gets a
-    snapshot (§5.1)."""
+    are sent, and moves back if the server did not receive them. If entries that the server needs were compacted, it
+    gets a snapshot (§5.1)."""
 
     next_index: int
     heard_at: float
@@ -64,7 +67,10 @@ class Progress:
     accepted_at: float = float("inf")
     """When the latest successful reply arrived."""
     probing: bool = True
+    """Whether it is still unknown where the logs match, so that only one AppendEntries, the probe, is sent at a
+    time."""
     awaiting_probe: bool = False
+    """Whether a probe has been sent, and is not answered yet."""
     inflight: deque[tuple[int, int]] = field(default_factory=deque)
     """The last index and the size of each unanswered AppendEntries with entries."""
     inflight_bytes: int = 0

@@ -3,8 +3,8 @@
 Inputs: `tick`, `receive`, `propose`, `query` and the other methods change the state and return at once. They do no I/O.
 
 Output: after each batch of inputs, which is called a turn, the caller takes one `Effects` record from `take_effects`:
-messages to send, data to save, committed entries to apply, and results for waiting requests. It carries them out in the
-order of the fields, and reports a finished save with `saved`.
+messages to send, data to save, committed entries to apply, and results for waiting requests. The caller carries them
+out in the order of the fields, and reports a finished save with `saved`.
 
 Only one save is in progress at a time. Meanwhile, new entries and the replies that depend on the disk accumulate for
 the next save, and everything else continues: the slower the disk, the larger the next batch.
@@ -51,7 +51,8 @@ MAX_HELD_REPLIES: Final = 1_000
 """Maximum number of replies that wait for the disk. Older ones are dropped, as the network might have done: while a
 disk hangs, each read of the cluster adds one."""
 NUMBER_BITS = 62
-"""Numbers on the wire have 63 bits; starting with 62 random bits leaves enough room to count up."""
+"""The size of the random first number of a ReadIndex. Numbers on the wire have 63 bits, which leaves enough to count
+up."""
 
 
 class Raft:
@@ -60,8 +61,9 @@ class Raft:
     It starts from the contents of its disk: `saved`, and the `latest` snapshot, which the state machine has loaded.
 
     A `token` is any value that the caller wants back with the result of a request. Each token is returned exactly once:
-    in `Effects.committed` when its entry is committed, in `Effects.reads`, or in `Effects.settled`. Exceptions: the
-    server stops, or the fate of a proposal's entry is not decided while it runs."""
+    in `Effects.committed` when its entry is committed, in `Effects.reads`, or in `Effects.settled`. A token is not
+    returned if the server stops first, or for as long as it is undecided whether the proposal's entry will be
+    committed."""
 
     def __init__(
         self,
@@ -229,7 +231,8 @@ class Raft:
             reads.query(self.state, token, now, consistency, max_staleness_s)
 
     def ping_leader(self) -> None:
-        """Ask the leader for a read index that no read needs. A ReadIndexReply shows that it gets our messages."""
+        """Ask the leader for a read index that no read needs. A ReadIndexReply shows that the leader gets our
+        messages."""
         reads.ping_leader(self.state)
 
     def refuse_reads(self) -> None:
@@ -426,12 +429,13 @@ class Raft:
         return ready
 
     def _settle_orphans(self, committed: Committed) -> None:
-        """Settle proposals from earlier terms of leadership, as far as the committed entries decide them (§3.6.3).
+        """Settle the *orphans*, our proposals from earlier terms as leader, as far as the committed entries decide them
+        (§3.6.3).
 
-        If the entry that is committed at a proposal's index has the same term, it is the proposal's own, and succeeded.
-        If it has another term, the proposal's entry will never be committed anywhere. The same holds if it would have
-        to follow a committed entry of a higher term: every later leader has that entry, and terms never decrease along
-        a log."""
+        If the entry that is committed at a proposal's index has the same term, it is the proposal's entry, and the
+        proposal has succeeded. If the committed entry has another term, the proposal's entry will never be committed
+        anywhere. The same holds if the proposal's entry would have to follow a committed entry of a higher term: every
+        later leader has that entry, and terms never decrease along a log."""
         raft = self.state
         if not committed.tokens:
             committed.tokens.extend([None] * len(committed.entries))
@@ -447,11 +451,11 @@ class Raft:
 
 
 def recover(saved: Saved, latest: Snapshot | None) -> tuple[Saved, Base | None]:
-    """The state to start from, and the base that the log on disk must be reset to first, if it has another one.
+    """The state to start from, and the base to which the log on disk must first be reset; None if it needs no reset.
 
-    A crash between receiving a leader's snapshot and the next save leaves a log that does not reach the snapshot. Its
-    entries were not committed, or are contained in the snapshot, so the log is dropped. The snapshot's term may not
-    have been saved either; in that case we never voted in it."""
+    A crash between receiving a leader's snapshot and the next save leaves a log that does not reach the snapshot. The
+    entries of that log were not committed, or are contained in the snapshot, so the log is dropped. The snapshot's term
+    may not have been saved either; in that case we never voted in that term."""
     if latest is None or log_reaches(saved, latest.base):
         return saved, None
     base = latest.base

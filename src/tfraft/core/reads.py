@@ -3,6 +3,8 @@
 The leader notes its commit index as the read index, and confirms with a round of heartbeats that it is still the
 leader. The read is answered when the state machine has applied the entries up to the read index. Followers ask the
 leader for a read index, and then answer the read themselves.
+
+A *stale read* accepts data up to a maximum age. Any server answers it from its own state, without any message.
 """
 
 from math import inf
@@ -48,8 +50,8 @@ def confirm_at_once(raft: RaftState, token: Token) -> None:
 def is_confirmed_by(raft: RaftState, witness: Witness) -> bool:
     """Whether we lead, and form a majority with the server that has forwarded a read, as two of three voters do.
 
-    Both were still in our term after the read began, so no other leader was elected before it. That is all that a round
-    of heartbeats would show (§6.4), and needs no clock."""
+    Both servers were still in our term after the read began, so no other leader was elected before the read. That is
+    all that a round of heartbeats would show (§6.4), and needs no clock."""
     return (
         raft.role is Role.LEADER
         and raft.has_committed_in_term
@@ -62,10 +64,10 @@ def is_confirmed_by(raft: RaftState, witness: Witness) -> bool:
 def lease_is_valid(raft: RaftState) -> bool:
     """Whether no other leader can have been elected yet (§6.4.1).
 
-    Servers do not vote for an election timeout after a message from the leader. So the lease starts when we sent the
-    latest message that a majority has answered, and lasts one election timeout, reduced by the clock drift bound, as
-    the other clocks may run faster. Restarted servers also wait before they vote (see `Raft`). Sending TimeoutNow ends
-    the lease."""
+    After a message from the leader, servers refuse to vote for the duration of an election timeout. So the lease starts
+    when we sent the latest message that a majority has answered, and lasts one election timeout, reduced by the clock
+    drift bound, as the other clocks may run faster. Restarted servers also wait before they vote (see `Raft`). Sending
+    TimeoutNow ends the lease."""
     duration_s = raft.config.election_timeout_s / raft.config.clock_drift_bound
     lease_end = raft.last_quorum_contact_at() + duration_s
     allowed = raft.config.lease_reads and not raft.lease_broken and raft.has_committed_in_term
@@ -114,15 +116,15 @@ def close_rounds(raft: RaftState) -> None:
         confirm(raft, rounds.pop(0))
 
 
-def confirm(raft: RaftState, done: ReadRound) -> None:
-    """Confirm the reads of a round. Those of other servers are answered there, after applying the entries they need."""
-    for token in done.tokens:
+def confirm(raft: RaftState, read_round: ReadRound) -> None:
+    """Confirm the reads of a round. For reads on other servers, send the read index to those servers."""
+    for token in read_round.tokens:
         if isinstance(token, RemoteRead):
-            reply = ReadIndexReply(raft.current_term, raft.server_id, token.number, done.read_index)
+            reply = ReadIndexReply(raft.current_term, raft.server_id, token.number, read_round.read_index)
             raft.messages.append((token.server_id, reply))
-    ours = [token for token in done.tokens if not isinstance(token, RemoteRead)]
+    ours = [token for token in read_round.tokens if not isinstance(token, RemoteRead)]
     if ours:
-        raft.confirmed.append(ReadRound(done.number, done.read_index, ours))
+        raft.confirmed.append(ReadRound(read_round.number, read_round.read_index, ours))
 
 
 def on_read_index(raft: RaftState, request: ReadIndex) -> None:
@@ -150,20 +152,20 @@ def query_follower(raft: RaftState, token: Token) -> None:
 def advance_follower_reads(raft: RaftState) -> None:
     """Ask the leader for a read index for all waiting reads, and repeat the request after each heartbeat interval.
 
-    Repeated requests keep their number: all of its reads arrived before the first one was sent, so a reply to any of
-    them is valid, however late. Later reads need a new request, because their read index may be higher."""
+    Repeated requests keep their number: all reads of a request arrived before it was first sent, so a reply to any
+    repetition is valid, however late. Later reads need a new request, because their read index may be higher."""
     if raft.leader_id is None:
         refuse_follower_reads(raft)
         return
-    asked = raft.pending_read_index
-    if asked is None:
+    pending = raft.pending_read_index
+    if pending is None:
         raft.read_index_requests += 1
-        asked = PendingReadIndex(raft.read_index_requests, asked_at=-inf, tokens=raft.follower_reads)
-        raft.pending_read_index = asked
+        pending = PendingReadIndex(raft.read_index_requests, asked_at=-inf, tokens=raft.follower_reads)
+        raft.pending_read_index = pending
         raft.follower_reads = []
-    if raft.now >= asked.asked_at + raft.config.heartbeat_interval_s:
-        asked.asked_at = raft.now
-        request = ReadIndex(raft.current_term, raft.server_id, asked.number)
+    if raft.now >= pending.asked_at + raft.config.heartbeat_interval_s:
+        pending.asked_at = raft.now
+        request = ReadIndex(raft.current_term, raft.server_id, pending.number)
         raft.messages.append((raft.leader_id, request))
 
 
@@ -198,9 +200,9 @@ def on_read_index_reply(raft: RaftState, reply: ReadIndexReply) -> None:
     """Confirm the reads for which the leader has returned a read index (§6.4)."""
     if reply.term > raft.current_term:
         become_follower(raft, reply.term)
-    asked = raft.pending_read_index
-    if asked is not None and asked.number == reply.number:
-        raft.confirmed.append(ReadRound(asked.number, reply.read_index, asked.tokens))
+    pending = raft.pending_read_index
+    if pending is not None and pending.number == reply.number:
+        raft.confirmed.append(ReadRound(pending.number, reply.read_index, pending.tokens))
         raft.pending_read_index = None
 
 
@@ -211,7 +213,7 @@ def query_stale(raft: RaftState, token: Token, max_staleness_s: float) -> None:
     """Accept a read of the local state if it is fresh enough. If not, the caller may try another server."""
     staleness_s = staleness(raft)
     if staleness_s <= max_staleness_s:
-        # The staleness is that of the commit index, so the read must wait until that index is applied.
+        # The staleness is measured for the commit index, so the read must wait until that index is applied.
         read_index = 0 if raft.last_applied == raft.commit_index else raft.commit_index
         raft.confirmed.append(ReadRound(number=0, read_index=read_index, tokens=[token]))
     else:

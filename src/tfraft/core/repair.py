@@ -51,7 +51,8 @@ def promote_to_voter(raft: RaftState, server: ServerId) -> None:
 
 
 def end_repair(raft: RaftState) -> bool:
-    """End the repair if the lost data are restored, and the vote of a former voter. Returns whether it has ended.
+    """End the repair if the lost data are restored and, for a former voter, also its vote. Returns whether it has
+    ended.
 
     The log must contain everything that was committed when we first heard from a leader, and the current configuration.
     A server that has since been elected has all of it (Leader Completeness, §3.6.3), and needs no contact with a

@@ -2,8 +2,8 @@
 
 `RegisterClient` and `ClientRequest` change the state machine, `ClientQuery` reads it (§6.3, §6.4). `AddServer`,
 `RemoveServer`, `UpdateServer` and `ChangeServers` change the membership (ch. 4), `TransferLeadership` the leader
-(§3.10). The result is always an `Answer`. With `ClientBatch`, a server forwards many of the first three to the leader.
-`PubSub` passes messages between clients of different servers without the log.
+(§3.10). The result is always an `Answer`. With `ClientBatch`, a server forwards many registrations, writes and reads to
+the leader. `PubSub` passes messages between clients of different servers without the log.
 """
 
 from dataclasses import field
@@ -87,7 +87,8 @@ class Consistency(IntEnum):
 
 @record
 class Witness:
-    """The server that forwards a read, and its term when it did so. That counts like an answer to a heartbeat."""
+    """The server that forwards a read, and its term when it did so. The leader counts it like a reply to a
+    heartbeat."""
 
     server_id: ServerId
     term: int

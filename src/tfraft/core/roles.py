@@ -176,7 +176,8 @@ def become_leader(raft: RaftState) -> None:
 
 
 def notify_removed_servers(raft: RaftState, former: Iterable[ServerId]) -> None:
-    """Keep contacting those in `former` that are no longer members, so that they learn of their removal (§4.2.2)."""
+    """Keep contacting the servers in `former` that are no longer members, so that they learn of their removal
+    (§4.2.2)."""
     until = raft.now + LEAVING_TIMEOUTS * raft.config.election_timeout_s
     for server in former:
         if server not in raft.configuration.members and server != raft.server_id:

@@ -16,8 +16,9 @@ from tfraft.core.requests import AnswerStatus
 from tfraft.core.roles import become_follower, on_leader_contact
 from tfraft.core.state import IncomingSnapshot, RaftState
 
-PATIENCE_TIMEOUTS = 10
-"""A snapshot transfer without progress for this many election timeouts no longer prevents compaction."""
+STALLED_AFTER_TIMEOUTS = 10
+"""A snapshot transfer without progress, or a follower without a reply, for this many election timeouts no longer
+prevents compaction."""
 
 # --- On every server ---
 
@@ -28,7 +29,7 @@ def compact(raft: RaftState, snapshot: Snapshot) -> Base | None:
     Some entries are kept for followers that lag slightly, and all entries after any snapshot that is being sent. If the
     log were compacted faster than a snapshot is transferred, the transfer would have to start again forever."""
     raft.snapshot = snapshot
-    needed = [sending.snapshot.base.index for sending in active_transfers(raft)]
+    needed = [outgoing.snapshot.base.index for outgoing in active_transfers(raft)]
     index = min([entries_kept_after(raft, snapshot), raft.durable_index, raft.last_applied, *needed])
     return raft.compact_log(index) if index > raft.log.base_index else None
 
@@ -36,33 +37,33 @@ def compact(raft: RaftState, snapshot: Snapshot) -> Base | None:
 def entries_kept_after(raft: RaftState, snapshot: Snapshot) -> int:
     """The index after which entries are kept in the log, given the limits on their number and size.
 
-    Under high load, a responding follower may lack more than that. It still gets the entries from the log if they are
-    smaller than the snapshot that it would have to load instead."""
+    Under high load, a responding follower may lack more entries than these limits keep. Those entries are kept, too, if
+    they are smaller than the snapshot that it would have to load instead."""
     config = raft.config
     log = raft.log
     last = snapshot.base.index
     index = log.start_of_tail(last, config.keep_entries, config.keep_bytes)
     earliest = log.start_of_tail(last, config.keep_entries, snapshot.size_bytes)
-    limit = raft.now - PATIENCE_TIMEOUTS * config.election_timeout_s
-    matches = [progress.match_index for progress in raft.progress.values() if progress.heard_at >= limit]
+    active_since = raft.now - STALLED_AFTER_TIMEOUTS * config.election_timeout_s
+    matches = [progress.match_index for progress in raft.progress.values() if progress.heard_at >= active_since]
     within_reach = [match_index for match_index in matches if match_index >= earliest]
     return min([index, *within_reach])
 
 
 def active_transfers(raft: RaftState) -> list[OutgoingSnapshot]:
     """The snapshot transfers that are making progress."""
-    limit = raft.now - PATIENCE_TIMEOUTS * raft.config.election_timeout_s
+    active_since = raft.now - STALLED_AFTER_TIMEOUTS * raft.config.election_timeout_s
     under_way = [
         progress.outgoing_snapshot for progress in raft.progress.values() if progress.outgoing_snapshot is not None
     ]
-    return [sending for sending in under_way if sending.progressed_at >= limit]
+    return [outgoing for outgoing in under_way if outgoing.progressed_at >= active_since]
 
 
 # --- The leader's side ---
 
 
 def send_snapshots(raft: RaftState) -> None:
-    """Send pieces to each server that needs compacted entries, up to its window (§5.1)."""
+    """Send pieces to each server that needs compacted entries, as far as `snapshot_window` allows (§5.1)."""
     for server, progress in raft.progress.items():
         if progress.next_index <= raft.log.base_index:
             send_pieces(raft, server, progress)
@@ -71,25 +72,25 @@ def send_snapshots(raft: RaftState) -> None:
 def send_pieces(raft: RaftState, server: ServerId, progress: Progress) -> None:
     """Send pieces of the latest snapshot until the limit on unconfirmed ones is reached."""
     assert raft.snapshot is not None, "a log that was compacted without a snapshot"
-    sending = progress.outgoing_snapshot
-    if sending is None or sending.snapshot != raft.snapshot:
-        restarts = count_restarts(sending)
-        sending = OutgoingSnapshot(raft.snapshot, progressed_at=raft.now, tried_at=raft.now, restarts=restarts)
-        progress.outgoing_snapshot = sending
+    outgoing = progress.outgoing_snapshot
+    if outgoing is None or outgoing.snapshot != raft.snapshot:
+        restarts = count_restarts(outgoing)
+        outgoing = OutgoingSnapshot(raft.snapshot, progressed_at=raft.now, tried_at=raft.now, restarts=restarts)
+        progress.outgoing_snapshot = outgoing
     piece_bytes = raft.config.snapshot_piece_bytes
-    total_bytes = sending.snapshot.size_bytes
-    window_end = min(total_bytes, sending.acked + raft.config.snapshot_window * piece_bytes)
-    while sending.offset < window_end:
+    total_bytes = outgoing.snapshot.size_bytes
+    window_end = min(total_bytes, outgoing.acked + raft.config.snapshot_window * piece_bytes)
+    while outgoing.offset < window_end:
         request = InstallSnapshot(
             term=raft.current_term,
             leader_id=raft.server_id,
-            snapshot=sending.snapshot,
-            offset=sending.offset,
-            size_bytes=min(piece_bytes, total_bytes - sending.offset),
+            snapshot=outgoing.snapshot,
+            offset=outgoing.offset,
+            size_bytes=min(piece_bytes, total_bytes - outgoing.offset),
             leader_address=raft.address_of(raft.server_id),
         )
         raft.messages.append((server, request))
-        sending.offset += request.size_bytes
+        outgoing.offset += request.size_bytes
 
 
 def count_restarts(replaced: OutgoingSnapshot | None) -> int:
@@ -102,7 +103,7 @@ def count_restarts(replaced: OutgoingSnapshot | None) -> int:
 
 
 def on_install_snapshot_reply(raft: RaftState, reply: InstallSnapshotReply) -> None:
-    """Record how much of the snapshot a server has. A reply for another one only shows that the server is up."""
+    """Record how much of the snapshot a server has. A reply for another snapshot only shows that the server is up."""
     if reply.term > raft.current_term:
         become_follower(raft, reply.term)
         return
@@ -118,7 +119,8 @@ def on_install_snapshot_reply(raft: RaftState, reply: InstallSnapshotReply) -> N
 
 
 def on_install_snapshot(raft: RaftState, request: InstallSnapshot) -> None:
-    """Follow the leader of this term. Accept the piece if it is the next one, otherwise report which one is (§5.1)."""
+    """Follow the leader of this term. Accept the piece if it is the next one, otherwise report the expected offset
+    (§5.1)."""
     base = request.snapshot.base
     if request.term < raft.current_term:
         reply = InstallSnapshotReply(raft.current_term, raft.server_id, base.index, 0)
@@ -132,30 +134,30 @@ def on_install_snapshot(raft: RaftState, request: InstallSnapshot) -> None:
         return
     if request.offset == 0 and (raft.incoming_snapshot is None or raft.incoming_snapshot.snapshot != request.snapshot):
         raft.incoming_snapshot = IncomingSnapshot(request.snapshot)
-    receiving = raft.incoming_snapshot
-    if receiving is None or receiving.snapshot != request.snapshot:
+    incoming = raft.incoming_snapshot
+    if incoming is None or incoming.snapshot != request.snapshot:
         reply = InstallSnapshotReply(raft.current_term, raft.server_id, base.index, 0)
         raft.replies.append((request.leader_id, reply))
-    elif request.offset == receiving.offset and request.data:
+    elif request.offset == incoming.offset and request.data:
         raft.pieces.append(Piece(request.snapshot, request.offset, request.data))
-        receiving.offset += len(request.data)
+        incoming.offset += len(request.data)
     else:
-        report_offset(raft, receiving)
+        report_offset(raft, incoming)
 
 
 def on_piece_written(raft: RaftState, snapshot: Snapshot, written: int) -> None:
     """Request more data after the first `written` bytes of a snapshot were written to a file."""
-    receiving = raft.incoming_snapshot
-    if receiving is not None and receiving.snapshot == snapshot:
-        receiving.written = written
-        report_offset(raft, receiving)
+    incoming = raft.incoming_snapshot
+    if incoming is not None and incoming.snapshot == snapshot:
+        incoming.written = written
+        report_offset(raft, incoming)
 
 
-def report_offset(raft: RaftState, receiving: IncomingSnapshot) -> None:
+def report_offset(raft: RaftState, incoming: IncomingSnapshot) -> None:
     """Report how much has been written, so that the leader sends no faster than our disk can write."""
     if raft.leader_id is not None:
-        index = receiving.snapshot.base.index
-        reply = InstallSnapshotReply(raft.current_term, raft.server_id, index, receiving.written)
+        index = incoming.snapshot.base.index
+        reply = InstallSnapshotReply(raft.current_term, raft.server_id, index, incoming.written)
         raft.replies.append((raft.leader_id, reply))
 
 
@@ -192,7 +194,9 @@ def stop_receiving(raft: RaftState, base: Base) -> None:
 
 
 def settle_replaced_proposals(raft: RaftState) -> None:
-    """Settle our earlier proposals that the snapshot decides. Those that it covers may or may not be part of it."""
+    """Settle our earlier proposals that the snapshot decides.
+
+    If the snapshot covers the index of a proposal, it is unknown whether the proposal was committed."""
     log = raft.log
     decided = [(index, term) for index, term in raft.orphans if index <= log.base_index or term < log.base_term]
     for index, term in decided:

@@ -69,7 +69,8 @@ class CatchUp:
 
 @dataclass(slots=True)
 class PendingChange:
-    """A membership change that is not in the log yet. `goal` is appended once all in `catching_up` are up to date."""
+    """A membership change that is not in the log yet. `goal` is appended once all servers in `catching_up` are up to
+    date."""
 
     subject: str
     goal: Configuration
@@ -78,7 +79,10 @@ class PendingChange:
 
     @property
     def is_requested(self) -> bool:
-        """Whether an operator requested the change. One that the leader started itself gives way (see `repair.py`)."""
+        """Whether an operator requested the change.
+
+        A change that the leader has started itself, for a repair, is dropped in favour of a request (see
+        `repair.py`)."""
         return self.token is not None
 
 
@@ -114,7 +118,7 @@ class IncomingSnapshot:
 
 @dataclass(slots=True)
 class RaftState:
-    """The complete state of one server. Only `roles` changes `role`, and only the methods below change the log."""
+    """The complete state of one server. Only `roles.py` changes `role`, and only the methods below change the log."""
 
     config: RaftConfig
     server_id: ServerId
@@ -163,7 +167,9 @@ class RaftState:
     broadcast_due: bool = False
     """A message must be sent to all other servers in this turn, with or without entries."""
     reads_waiting: list[Token] = field(default_factory=list)
+    """The reads that wait for the next round of heartbeats, which confirms that we still lead (§6.4)."""
     read_round: int = 0
+    """The number of the latest round."""
     open_rounds: list[ReadRound] = field(default_factory=list)
     """The rounds of reads that a majority has not answered yet, oldest first."""
     overlap: Overlap = field(init=False)
@@ -205,6 +211,7 @@ class RaftState:
 
     # The disk: its known contents, and the save in progress.
     incarnation: int = 0
+    """How often our disk has lost its data (see `repair.py`)."""
     repairing: bool = False
     """The disk has lost its data, which are not restored yet. Our votes and replies do not count (see `repair.py`)."""
     repair_index: int | None = None
@@ -231,6 +238,7 @@ class RaftState:
     replies: list[Envelope] = field(default_factory=list)
     """Messages that may be sent only after the next save: replies, and also RequestVote."""
     settled: list[Settled] = field(default_factory=list)
+    """The results of requests that have no entry to apply, such as refusals."""
     proposals: dict[int, Token] = field(default_factory=dict)
     """Tokens of the entries that we appended as leader of the current term, by index."""
     orphans: dict[tuple[int, int], Token] = field(default_factory=dict)
@@ -238,6 +246,7 @@ class RaftState:
     confirmed: list[ReadRound] = field(default_factory=list)
     """Rounds of reads that can be answered once their read index is applied."""
     pieces: list[Piece] = field(default_factory=list)
+    """Received pieces of a snapshot that the node must write to disk."""
     installed: Snapshot | None = None
     """The snapshot that the state machine must load in the next turn."""
     installing: Snapshot | None = None
@@ -295,7 +304,9 @@ class RaftState:
         ]
 
     def last_quorum_contact_at(self) -> float:
-        """On a leader: when the latest message answered by a majority was sent. No other leader was elected before."""
+        """On a leader: when we sent the latest message that a majority has answered.
+
+        No other leader was elected before that time."""
         answered = {server: progress.acked_sent_at for server, progress in self.intact_peers()}
         answered[self.server_id] = self.now
         return self.configuration.quorum_value(answered)

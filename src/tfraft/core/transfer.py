@@ -35,15 +35,15 @@ def transfer_to_higher_priority(raft: RaftState) -> None:
         return
     raft.priority_check_at = raft.now + PRIORITY_CHECK_TIMEOUTS * raft.config.election_timeout_s
     if raft.change is not None:
-        return  # A transfer would cancel our own change, which would then start again each time (see `repair.py`).
-    limit = raft.now - raft.config.election_timeout_s
+        return  # A transfer would cancel a repair's change, which would then have to start again (see `repair.py`).
+    heard_since = raft.now - raft.config.election_timeout_s
     better = {
         server: progress.priority
         for server, progress in raft.intact_peers()
         if server in raft.configuration
         and progress.priority > raft.config.priority
         and progress.match_index >= raft.commit_index
-        and progress.heard_at > limit
+        and progress.heard_at > heard_since
     }
     if better:
         target = max(better, key=lambda server: better[server])

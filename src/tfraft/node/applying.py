@@ -1,4 +1,8 @@
-"""Applies committed entries to the state machine, with the sessions of its clients (§6.3), and answers the clients."""
+"""Applies committed entries to the state machine, within the sessions of its clients (§6.3), and answers the clients.
+
+It also answers the reads that the core has confirmed. *Log time* is the highest timestamp of all applied entries, and
+decides when keys expire (see `clock.py`).
+"""
 
 import logging
 from collections.abc import Callable, Iterator
@@ -36,7 +40,7 @@ NOTHING_TO_DO = Outcome(OutcomeKind.DONE)
 
 _OK: Final = AnswerStatus.OK
 _COMMAND: Final = EntryKind.COMMAND
-"""Aliases for the path of each request: looking up a member of an enum is slow."""
+"""Aliases for code that runs for every request: looking up a member of an enum is slow."""
 _LARGE_BYTES: Final = 64 * 1024
 """After an answer of this size, the rest of a batch of reads is checked for disconnected clients."""
 _NEED_LEADER: Final = (Consistency.LINEARIZABLE, Consistency.LEASE)
@@ -51,8 +55,8 @@ ReadTimeout = tuple[float, float] | None
 class Read:
     """A read that waits for confirmation. Like the callbacks of other requests, it can be called with an answer.
 
-    If `query` is None, it only waits until all entries that were answered before the read have been applied. A `timely`
-    read must not return data that have expired by now."""
+    If `query` is None, the read only waits until this server has applied all writes that were answered before it. A
+    `timely` read must not return data that have expired by now."""
 
     query: bytes | None
     on_answer: OnAnswer
@@ -73,13 +77,13 @@ class Read:
 class ReadBatch:
     """Reads that a leader confirms together, each with the callback for its answer (see `gateway/read_batcher.py`).
 
-    `on_refused` gets the reads and the reason if this server cannot confirm them."""
+    If this server cannot confirm the reads, `on_refused` is called with them and with the refusal."""
 
     __slots__ = ("_on_refused", "reads")
 
     def __init__(self, on_refused: Callable[[list[QueryWithCallback], Answer], None]) -> None:
         self.reads: list[QueryWithCallback] = []
-        """The reads without an answer."""
+        """The reads that have not been answered yet."""
         self._on_refused = on_refused
 
     def __call__(self, answer: Answer) -> None:
@@ -115,9 +119,9 @@ class ReadHolder:
 
 
 class Applier:
-    """Adds timestamps to the requests of clients, and executes them once they are committed.
+    """Adds timestamps to the requests of clients, and executes the requests once they are committed.
 
-    `request` is called with the requests that the applier itself has to send through the log."""
+    `request` submits a write to the node. The applier uses it for the empty entries that advance log time."""
 
     def __init__(
         self,
@@ -133,14 +137,14 @@ class Applier:
         self._holder = holder
         self.fingerprints = Fingerprints(sessions, loop, settings.mark_every)
         self._clock = clock
-        self._times = Histogram()
+        self._apply_durations = Histogram()
         self._sessions = sessions
         self._request = request
         self._timeout_ms = round(settings.session_timeout_s * 1000)
         self._max_sessions = settings.max_sessions
 
     def encode_command(self, request: ClientRequest) -> bytes:
-        """The entry data for `request`. They contain the time, because replicas must not use their own clocks."""
+        """The entry data for `request`. The data contain the time, because replicas must not use their own clocks."""
         return CommandEnvelope(
             self._clock.now_ms(),
             request.command,
@@ -151,8 +155,8 @@ class Applier:
         ).encode()
 
     def encode_registration(self) -> bytes:
-        """The entry data that open a session. They contain the session settings, so that all servers use the same
-        ones."""
+        """The entry data that open a session. The data include the session settings, so that all servers agree on
+        them."""
         return Registration(self._clock.now_ms(), self._timeout_ms, self._max_sessions).encode()
 
     def apply(self, committed: Committed) -> Committed | None:
@@ -182,20 +186,20 @@ class Applier:
                 else:
                     outcome = NOTHING_TO_DO
                 if outcome is None:  # Keys are still expiring, so the entry was not applied.
-                    self._times.observe(perf_counter() - began)
+                    self._apply_durations.observe(perf_counter() - began)
                     return committed.skip(index - committed.first_index)
                 if self._sessions.error is not None:
                     self._log_error(index)
                 if on_answer is not None:
                     # Keyword arguments are slower. The empty fields are only for redirects and batches.
                     on_answer(Answer(STATUS_OF[outcome.kind], outcome.response, "", "", outcome.reason, (), index))
-        self._times.observe(perf_counter() - began)
+        self._apply_durations.observe(perf_counter() - began)
         return None
 
     def samples(self) -> Iterator[Sample]:
         """The number of open sessions, and a histogram of the duration of `apply`."""
         yield "sessions", {}, self._sessions.open_count
-        yield from self._times.samples("apply_duration_seconds")
+        yield from self._apply_durations.samples("apply_duration_seconds")
 
     def _log_error(self, index: int) -> None:
         """Log the exception that the state machine raised for the entry at `index`, once."""
@@ -207,8 +211,8 @@ class Applier:
     def answer(self, reads: ConfirmedReads, index: int) -> None:
         """Answer reads from the state machine, which has applied all entries that they need, up to `index`.
 
-        Reads that would return expired data or an old time wait for an empty entry, which advances log time. They
-        cannot just use the clock: a write with an earlier timestamp may be on its way, and extend a deadline."""
+        Reads that would return expired data or an old time wait for an empty entry, which advances log time. Such reads
+        cannot just use the clock: a write with an earlier timestamp may still be uncommitted, and extend a deadline."""
         now_ms = self._clock.now_ms()
         for read in reads.tokens:
             if type(read) is ReadBatch:
@@ -221,7 +225,7 @@ class Applier:
                 )
 
     def _on_time_advanced(self, reads: list[QueryWithCallback], answer: Answer) -> None:
-        """Answer the reads that have waited for an empty entry. It is the last one that was applied."""
+        """Answer the reads that have waited for an empty entry. That entry is the last one that was applied."""
         if answer.status is _OK:
             self._answer_each(reads, 0, answer.index, may_wait=False)
         else:
@@ -237,7 +241,7 @@ class Applier:
         may_wait: bool = True,
         timeout: ReadTimeout = None,
     ) -> None:
-        """Answer these reads. If they `may_wait`, those that need log time to reach `now_ms` wait for an empty entry.
+        """Answer these reads. With `may_wait`, a read that needs log time to reach `now_ms` waits for an empty entry.
 
         If the state machine raises an exception, its state is unchanged, and the node continues."""
         query_at = self._sessions.query_at if may_wait else self._sessions.query_locally

@@ -1,4 +1,7 @@
-"""Checks the arguments of `RaftNode.create`. Many are first used in an election or a snapshot, long after the start."""
+"""Checks the arguments of `RaftNode.create`.
+
+Many of them are first used in an election or a snapshot, so a mistake would otherwise show long after the start.
+"""
 
 import logging
 from collections.abc import Iterable
@@ -17,6 +20,7 @@ from tfraft.store.sessions import Sessions
 
 logger = logging.getLogger(__name__)
 
+# The methods that each adapter must have, with their parameters.
 _SERVER: Final[Methods] = {"start": ("handler",), "stop": ()}
 _STATE: Final[Methods] = {"load": (), "save": ("save", "on_saved"), "wait": (), "close": ()}
 _TRIM: Final[Methods] = {"trim": ("base", "on_trimmed")}
@@ -89,16 +93,16 @@ def check_options(
 
 
 def sessions_for(machine: StateMachine | None, *, has_snapshots: bool) -> Sessions:
-    """The sessions around `machine`, by default a store. Raises SettingError if a node cannot use it."""
+    """Wrap `machine`, by default the key-value store, in `Sessions`. Raises SettingError if a node cannot use it."""
     if machine is None:
         return Sessions(DEFAULT_MACHINE())
     check_machine(machine)
     if DEFAULT_MACHINE in type(machine).__mro__:
         return Sessions(machine)
-    own = OwnMachine(machine)
+    wrapper = OwnMachine(machine)
     if has_snapshots:
-        own.try_snapshot()
-    return Sessions(own)
+        wrapper.try_snapshot()
+    return Sessions(wrapper)
 
 
 def _check_type(argument: str, value: object, kind: type, example: str) -> None:

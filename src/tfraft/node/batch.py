@@ -1,9 +1,9 @@
 """Batches of requests that a server forwards to the leader. Each request is processed as if it had arrived alone.
 
-Over a slow network, a server sends the next batch of writes before the previous one is answered. That one may be lost,
-late or refused, and is then sent again, so the next one must not be executed meanwhile. Such batches form a *chain*. A
-leader accepts one only if it has accepted the previous one in the same term. That one is then earlier in its log, and
-by Log Matching (§3.5), in every log that has the later one.
+Over a slow network, a server sends the next batch of writes before the previous one is answered. The previous batch may
+be lost, late or refused, and is then sent again, so the next batch must not be executed meanwhile. Such batches form a
+*chain*. A leader accepts a batch of a chain only if it has accepted the previous batch in the same term. The previous
+batch is then earlier in the leader's log, and by Log Matching (§3.5), in every log that has the later batch.
 """
 
 from collections.abc import Callable
@@ -16,10 +16,10 @@ from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED, Postponable
 from tfraft.ports import OnAnswer
 
 MAX_ANSWERS_BYTES: Final = 256 * 1024 * 1024
-"""Maximum size of the answers that wait for the last one of their batch. Further reads must be sent again: a
-batch of a thousand short requests may read the longest value with each."""
+"""Maximum size of the answers that are collected for one batch. Reads beyond it must be sent again. Without a limit,
+each of a thousand short requests could read the longest possible value."""
 MAX_CHAINS: Final = 256
-"""The number of chains that a leader remembers. The next batch of another one is refused, and sent again."""
+"""The number of chains that a leader remembers. The next batch of a forgotten chain is refused, and sent again."""
 
 
 def request_all(batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], None], on_answer: OnAnswer) -> None:
@@ -58,12 +58,15 @@ class BatchChains:
             on_answer(Answer(AnswerStatus.NOT_LEADER))
 
     def _answer(self, chain: str, on_answer: OnAnswer, answer: Answer) -> None:
-        """A refusal ends the chain: if it is lost, the request is sent again (simulator seed 18 with --overlap)."""
+        """Pass on `answer`. A refusal ends the chain, as the request may be sent again (simulator seed 18 with
+        --overlap)."""
         if answer.status is not AnswerStatus.OK:
             self._accepted.pop(chain, None)
         on_answer(answer)
 
     def _accept(self, batch: ClientBatch) -> bool:
+        """Record `batch` as the latest of its chain. Returns False, and ends the chain, if the batch must be
+        refused."""
         term = self._raft.current_term
         previous = self._accepted.pop(batch.chain, None)
         if self._raft.role is not Role.LEADER:
@@ -92,7 +95,7 @@ class AnswerCollector:
 
     @property
     def sender(self) -> object:
-        """See `sender_of`."""
+        """Identifies this batch as the sender of its requests (see `sender_of` in `service/backlog.py`)."""
         return self
 
     def add(self, position: int, answer: Answer) -> None:

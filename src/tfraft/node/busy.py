@@ -1,16 +1,16 @@
 """Detects that a node is busy: its event loop computes for a long time without running its timers.
 
-A timer, the *beat*, notes how much processor time the thread of the event loop has used. If that thread has used much
-more since the last beat, and still does, the node is busy. Another thread polls `notice`, and notifies the
-peers (see `core/busy.py`). So requests pay nothing, and it does not matter what takes the time: a command, a script,
-the conversion of a reply, or garbage collection. A node that is frozen, or whose disk hangs, uses no processor time,
-and is never busy.
+A timer, the *beat*, records how much processor time the thread of the event loop has used. If that thread has used much
+more since the last beat, and is still running, the node is busy. Another thread polls `notice`, and notifies the peers
+(see `core/busy.py`). So the detection adds no cost to requests, and it does not matter what takes the time: a command,
+a script, the conversion of a reply, or garbage collection. A node that is frozen, or whose disk hangs, uses no
+processor time, and is never busy.
 
 On a slow network, a large message also holds up the heartbeats and replies behind it. The transport reports that it is
 `still_arriving`, and the receiver then treats the sender as busy. A follower asks its leader to do the same for it.
 
-A save can wait for several syncs, not one, when the log gets a new segment or is trimmed. As long as the syncs
-finish, a leader keeps leading, and a follower asks its leader to wait. A large save gets time for its size, too.
+A save can take several syncs when the log gets a new segment or is trimmed. As long as the syncs finish, a leader keeps
+leading, and a follower asks its leader to wait. A large save also gets extra time in proportion to its size.
 """
 
 from collections.abc import Callable
@@ -26,19 +26,22 @@ from tfraft.ports import CountsSyncs, ScheduledCall, Scheduler, StateManager
 from tfraft.version import BUSY_NOTICES_SINCE
 
 BEAT_S: Final = 0.05
-"""The interval between two beats, each of which costs about 0.1 ms. It is halved for short election timeouts."""
+"""The interval between two beats, each of which costs about 0.1 ms. The interval is halved for short election
+timeouts."""
 LATE_S: Final = 0.025
-"""A node is busy when its beat is late by this much processor time. Any number of short requests takes less."""
+"""A node is busy when its beat is late by this much processor time. Short requests never delay it that much, however
+many there are."""
 REPEAT_S: Final = 0.1
 """The interval between two notices."""
 SAVED_BYTES_PER_S: Final = 10_000_000
 MAX_SAVE_S: Final = 5.0
 """A save does not count as hanging while it could still be writing at `SAVED_BYTES_PER_S`, for at most this time."""
 _ANY_TERM: Final = 0
+"""The term of a notice from `still_arriving`. `BusyWatch.received` replaces it with the current term."""
 
 
 def still_arriving(sender: ServerId) -> Busy:
-    """What a transport passes to its node while a message from `sender` takes long to arrive."""
+    """The notice that a transport passes to its node while a message from `sender` takes long to arrive."""
     return Busy(_ANY_TERM, sender, NOT_SENT)
 
 
@@ -68,15 +71,17 @@ class BusyWatch:
         self._used_at_notice_s = 0.0
         self._notice_at = -inf
         self.waited_s = 0.0
-        """Counts in addition to processor time. `MethodTimer` adds the duration of methods, since they may sleep."""
+        """Seconds that are added to the processor time. `MethodTimer` adds the duration of methods, since they may
+        sleep."""
         self.may_notify = False
         """Whether all servers understand notices."""
         self.is_stopped = False
         self.on_busy: Callable[[float, float], None] = lambda since, until: None
-        """Called after the node has been busy."""
+        """Called after the node has been busy, with the start and the end of that period."""
 
     def start(self, processor_time: Callable[[], float]) -> None:
-        """Start the beat. `processor_time` returns the seconds that the event loop has used, in any thread."""
+        """Start the beat. `processor_time` returns the seconds that the event loop has used, and may be called from any
+        thread."""
         self._processor_time = lambda: processor_time() + self.waited_s
         self._used_at_beat_s = processor_time()
         self._beat()
@@ -114,7 +119,9 @@ class BusyWatch:
             self.catch_up(now)
 
     def notice(self) -> Busy | None:
-        """The notice to send to all peers now, if any. Called in another thread, so it only reads single values."""
+        """Take the notice to send to all peers now, if one is due.
+
+        This is called in another thread, so it reads only single values of the node's state."""
         now = self._loop.time()
         used_s = self._processor_time()
         is_busy = self._until_busy_s(used_s) <= 0 and used_s > self._used_at_notice_s
@@ -129,7 +136,8 @@ class BusyWatch:
         return Busy(self._raft.state.current_term, self._raft.state.server_id, now)
 
     def received(self, notice: Busy) -> Busy:
-        """The notice for the core. If a message of the leader is `still_arriving`, also ask the leader to wait."""
+        """The notice to pass to the core. If a message of the leader is `still_arriving`, also ask the leader to
+        wait."""
         if notice.term != _ANY_TERM:
             return notice
         raft = self._raft.state
@@ -167,6 +175,7 @@ class BusyWatch:
         return max(until_busy_s, LATE_S / 5) if until_busy_s > 0 else LATE_S
 
     def _until_busy_s(self, used_s: float) -> float:
+        """How much more processor time the loop may use before it counts as busy; at most 0 if it is busy."""
         return self._used_at_beat_s + self._beat_s + LATE_S - used_s
 
     def _beat(self) -> None:

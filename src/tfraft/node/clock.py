@@ -1,10 +1,10 @@
 """The clock of one server for log time: it provides the timestamps of entries, and is compared with deadlines.
 
-Log time is the highest timestamp of all applied entries, and never goes back (§6.3). Usually, the wall clock has
-reached it, and is used unchanged. But if another leader's clock was ahead, or this one was set back, log time would
-stand still until the wall clock has caught up: for minutes or years, no key, lock or session would expire. Therefore,
-it advances with the monotonic clock meanwhile, starting when this server applied the entry. Expiry times in
-seconds stay correct; only dates, as in EXPIREAT, are reached early.
+Log time is the highest timestamp of all applied entries, and never goes back (§6.3). Usually, the wall clock is not
+behind log time, and is used unchanged. But if another leader's clock was ahead, or this server's clock was set back,
+log time would stand still until the wall clock has caught up: for minutes or years, no key, lock or session would
+expire. So meanwhile, log time advances with the monotonic clock, starting when this server applied the latest entry.
+Expiry times in seconds stay correct; only dates, as in EXPIREAT, are reached early.
 """
 
 from collections.abc import Callable
@@ -12,7 +12,8 @@ from typing import Final
 
 RATE_AHEAD: Final = 0.99
 """Speed of log time while it is ahead of the wall clock. It is a little slower than real time, so that the two meet
-again: after a step of a minute, within two hours. A timeout then lasts at most 1 % longer, and never shorter."""
+again: a difference of one minute is gone within two hours. A timeout then lasts at most 1 % longer, and never
+shorter."""
 _US_PER_S: Final = RATE_AHEAD * 1_000_000
 """The same speed in microseconds per second."""
 WARN_AHEAD_S: Final = 1.0

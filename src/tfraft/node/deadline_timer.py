@@ -24,8 +24,10 @@ class DeadlineTimer:
         self._was_late = False
 
     def set(self, deadline: float) -> None:
-        """Set the timer to `deadline`. Only necessary if that is before `at`: most deadlines are postponed, and after a
-        timer has fired too early, it is set again."""
+        """Set the timer to `deadline`.
+
+        This is only necessary if `deadline` is before `at`. Most deadlines are postponed: the timer then fires too
+        early, and the node sets it again."""
         self.cancel()
         self.at = deadline
         self._timer = self._loop.call_at(deadline, self._on_timer)

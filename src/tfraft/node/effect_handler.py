@@ -51,7 +51,7 @@ class EffectHandler:
     def handle(self, effects: Effects) -> Effects:
         """Handle the effects in the order of their fields, as `Effects` requires.
 
-        Returns those that were handled: the last entries and the reads may be left for the next turn."""
+        Returns the effects that were handled: the last entries and the reads may be left for the next turn."""
         if effects.messages:
             self._peers.send(effects.messages)
         if effects.save is not None:
@@ -100,4 +100,5 @@ class EffectHandler:
         self._busy.on_save(save)
         self._state.save(save, on_saved)
         if replies:
+            # The replies wait for this save, so give it a moment to finish within this turn.
             self._state.wait()

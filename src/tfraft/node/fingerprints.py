@@ -1,8 +1,10 @@
 """Fingerprints of the state at certain log indexes, called marks, so that the states of servers can be compared.
 
-The servers choose the same marks without exchanging messages. Each server waits for a while after a fingerprint, and
-then for an index that is divisible by a large power of two: the more entries are applied per pause, the larger the
-power. So servers that start at different times, or are slower, still have fingerprints at common indexes.
+The servers choose the same marks without exchanging messages. After a fingerprint, each server pauses, and then waits
+for an index that is divisible by a large power of two: the more entries are applied per pause, the larger the power. So
+servers that start at different times, or are slower, still have fingerprints at common indexes.
+
+A fingerprint is a hash of the state.
 """
 
 from collections.abc import Generator, Iterator
@@ -15,8 +17,9 @@ from tfraft.store.sessions import Sessions
 KEPT_FINGERPRINTS: Final = 8
 """Number of recent fingerprints that are kept for comparison."""
 PAUSE_S: Final = 10.0
+"""The minimum time between the starts of two fingerprints."""
 PAUSE_TIMES: Final = 100
-"""The pause is this many times as long as the last fingerprint took. So they take at most 1 % of the time."""
+"""The pause is this many times as long as the last fingerprint took, so fingerprints take at most 1 % of the time."""
 
 
 class Fingerprints:
@@ -26,13 +29,13 @@ class Fingerprints:
         self._sessions = sessions
         self._loop = loop
         self._every = every
-        self._is_busy = False
-        self._last = 0
+        self._is_computing = False
+        self._last_mark = 0
         self._began_at = float("-inf")
         self._pause_s = PAUSE_S
         self.by_index: dict[int, str] = {}
         self.next_index = 0
-        """The next possible mark. Most turns end before it, and their entries need not be split into runs."""
+        """The next possible mark. The entries of most turns end before it, and need not be split into runs."""
 
     def runs(self, committed: Committed) -> Iterator[Committed]:
         """Split the entries into runs that end at marks. The caller must apply each run before it requests the next."""
@@ -52,15 +55,15 @@ class Fingerprints:
     def _is_due(self, index: int) -> bool:
         """Whether the pause is over, and `index` is divisible by the power of two required at the current rate."""
         waited_s = self._loop.time() - self._began_at
-        if self._is_busy or waited_s < self._pause_s:
+        if self._is_computing or waited_s < self._pause_s:
             return False
-        entries_per_pause = int((index - self._last) * self._pause_s / waited_s)
+        entries_per_pause = int((index - self._last_mark) * self._pause_s / waited_s)
         power_of_two = 1 << entries_per_pause.bit_length()
         return index % power_of_two == 0
 
     def _begin(self, index: int) -> None:
-        self._is_busy = True
-        self._last = index
+        self._is_computing = True
+        self._last_mark = index
         self._began_at = self._loop.time()
         self._next_step(index, self._sessions.fingerprint())
 
@@ -69,7 +72,7 @@ class Fingerprints:
         try:
             next(steps)
         except StopIteration as end:
-            self._is_busy = False
+            self._is_computing = False
             self._pause_s = max(PAUSE_S, PAUSE_TIMES * (self._loop.time() - self._began_at))
             if end.value is not None:
                 latest = [*self.by_index.items(), (index, end.value)]

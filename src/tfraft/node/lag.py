@@ -1,17 +1,17 @@
-"""Notices that a node does not keep up with its leader, although it receives its heartbeats.
+"""Notices that a node does not keep up with its leader, although it receives the leader's heartbeats.
 
-Its disk may hang, its replies may be lost, or it may need a snapshot. Its clients must then go elsewhere: their
-watches, caches and waits depend on entries that it does not apply.
+The node's disk may hang, its replies may be lost, or it may need a snapshot. Its clients must then use another server:
+their watches, caches and waits depend on entries that this node does not apply.
 
-The measure is that of stale reads (`staleness` in `core/reads.py`): the node is up to date when it has applied all that
-the leader had committed at a heartbeat. But the time is taken from the node's own clock, because the difference to the
-leader's clock drifts by seconds within days.
+Lag is measured like the age of stale reads (`staleness` in `core/reads.py`): the node is up to date when it has applied
+all entries that the leader had committed at a heartbeat. But the time is taken from the node's own clock, because the
+difference to the leader's clock drifts by seconds within days.
 
-A node whose own messages are lost may be up to date, but can forward nothing. Heartbeats do not show that, so it
-*pings* the leader with a request for a read index, which every release answers.
+A node whose outgoing messages are lost may be up to date, but cannot forward requests. Heartbeats do not reveal that,
+so the node *pings* the leader with a request for a read index, which every release answers.
 
 On a link that is slower than the writes, each message looks current, however long it was queued. The answers to pings
-wait in the same queue, so they show that.
+wait in the same queue, so their delay reveals the queue.
 """
 
 from collections import deque
@@ -31,8 +31,9 @@ _PAUSE_S: Final = 0.02
 
 
 def outage_after_s(election_timeout_s: float) -> float:
-    """How long it takes to distinguish an outage from an election: two election timeouts at their longest, at least 1
-    s."""
+    """The time after which a delay counts as an outage and not as an election.
+
+    This is twice the longest random election timeout, and at least 1 s."""
     return max(1.0, 4 * election_timeout_s)
 
 
@@ -68,27 +69,28 @@ class _LateAnswers:
     def late_s(self, *, at_once: bool) -> float:
         """How long the last answer took, if it was late; otherwise 0.
 
-        Unless `at_once`, it is 0 for a moment longer: after a single large message, a punctual answer follows."""
+        Without `at_once`, a late answer counts only after a grace period. If a single large message caused the delay, a
+        punctual answer follows within that period."""
         grace_s = 0.0 if at_once else self._limit_s / 4
         late_for_s = self._clock_s - self._late_since
         return self._delay_s if late_for_s >= grace_s else 0.0
 
     def update(self, raft: RaftState, elapsed_s: float) -> None:
-        """Let time pass, and note a new ping."""
+        """Advance the clock by `elapsed_s`, and record a ping if a new one was sent."""
         self._clock_s += elapsed_s
         if raft.read_index_requests != self._last_number:
             self._last_number = raft.read_index_requests
             self._pings.append(_Ping(raft.read_index_requests, self._clock_s, raft.commit_index))
 
     def answered(self, reply: ReadIndexReply) -> bool:
-        """Note an answer, after which earlier pings no longer matter. Returns False for a duplicate."""
-        before = len(self._pings)
+        """Record an answer, and drop all pings up to the one that it answers. Returns False for a duplicate."""
+        ping_count = len(self._pings)
         while self._pings and self._pings[0].number <= reply.number:
             ping = self._pings.popleft()
             self._delay_s = self._clock_s - ping.sent_s
             is_late = self._delay_s >= self._limit_s and reply.read_index > ping.commit_index
             self._late_since = min(self._late_since, self._clock_s) if is_late else inf
-        return len(self._pings) < before
+        return len(self._pings) < ping_count
 
     def forget(self) -> None:
         """Drop the pings that were sent to an earlier leader."""
@@ -99,7 +101,7 @@ class _LateAnswers:
 class Lag:
     """Measures the lag of one server. Call `update` after each turn.
 
-    Unless it `pings_regularly`, it pings only after a follower read has got no read index."""
+    Without `pings_regularly`, the server pings only after a follower read has received no read index."""
 
     def __init__(self, raft: Raft, schedule_turn: Callable[[], None], *, pings_regularly: bool) -> None:
         self._raft = raft
@@ -111,24 +113,26 @@ class Lag:
         self._term = 0
         self._read_index_requests = 0
         self._paused_until = -inf
-        self._fresh_at = -inf
+        self._seen_commits_known_until = -inf
         self._goal_index: int | None = None
         """The node is up to date when it has applied this entry."""
         self._outdated_s = 0.0
         self._saving_s = 0.0
         self._unanswered_s: float | None = None
-        """For how long it has asked for a read index without getting any; None if it has got one since."""
+        """For how long the node has asked for a read index without receiving one; None if it is not waiting for one."""
         self._answers = _LateAnswers(self._limit_s)
         self.seconds = 0.0
         """For how long the node has had a leader without being up to date."""
         self.was_up_to_date = False
-        """Whether it has been up to date since it last had no leader."""
+        """Whether the node has been up to date since it last had no leader."""
         self.is_behind = False
-        """Whether it has lagged, or waited for its disk or a read index, for longer than an election explains."""
+        """Whether the node has lagged, or waited for its disk or a read index, for longer than `outage_after_s`."""
 
     def update(self, *, is_expiring: bool) -> None:
-        """Take the current state into account. While the node `is_expiring` many keys in steps, it does not fall
-        behind: every server has to do that before the next entry."""
+        """Update the measurements.
+
+        `is_expiring` means that the node is expiring many keys in steps. That time does not count as lag: every server
+        has to do the same before the next entry."""
         raft = self._raft.state
         may_skip = raft.now < self._paused_until and raft.leader_id is not None
         if may_skip and raft.read_index_requests == self._read_index_requests:
@@ -139,7 +143,7 @@ class Lag:
         self._paused_until = raft.now + _PAUSE_S if is_healthy else -inf
 
     def _measure(self, raft: RaftState, is_expiring: bool) -> None:
-        if raft.role is _LEADER:  # It steps down if its disk hangs, or a majority does not follow.
+        if raft.role is _LEADER:  # A leader never lags: it steps down if its disk hangs or it loses contact.
             self.was_up_to_date = self.was_up_to_date or raft.log.term_at(raft.last_applied) == raft.current_term
             self.seconds = 0.0
             self._outdated_s = 0.0
@@ -151,8 +155,8 @@ class Lag:
         elapsed_s = min(raft.now - self._updated_at, self._limit_s / 2)
         self._updated_at = raft.now
         waited_s = 0.0 if leader_is_busy(raft) else elapsed_s
-        if raft.commits_known_until != self._fresh_at and self._goal_index is None:
-            self._fresh_at = raft.commits_known_until
+        if raft.commits_known_until != self._seen_commits_known_until and self._goal_index is None:
+            self._seen_commits_known_until = raft.commits_known_until
             self._goal_index = None if raft.commits_known_until == -inf else raft.commit_index
         if self._goal_index is not None and raft.last_applied >= self._goal_index and raft.installing is None:
             self._outdated_s = 0.0
@@ -163,7 +167,7 @@ class Lag:
         elif not is_expiring:
             self._outdated_s += waited_s
         self._saving_s = min(self._saving_s + elapsed_s, saving_s(raft, raft.now))
-        self._check_contact(raft, waited_s)
+        self._ping_if_due(raft, waited_s)
         is_leader_computing = leader_is_busy(raft) and raft.busy_notice_sent_at != NOT_SENT
         self._answers.update(raft, 0.0 if is_leader_computing else elapsed_s)
         self.seconds = max(self._outdated_s, self._answers.late_s(at_once=self.is_behind))
@@ -174,7 +178,8 @@ class Lag:
         if self._answers.answered(reply):
             self._unanswered_s = None
 
-    def _check_contact(self, raft: RaftState, waited_s: float) -> None:
+    def _ping_if_due(self, raft: RaftState, waited_s: float) -> None:
+        """Update the time for which the leader has not answered, and ping the leader if that is due."""
         if raft.leader_id is None or raft.current_term != self._term:
             self._term = raft.current_term
             self._answers.forget()

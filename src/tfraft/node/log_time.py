@@ -24,7 +24,8 @@ most an hour, but not continuously."""
 class LogTime:
     """Proposes an empty command on the leader when the next deadline of the state machine has passed.
 
-    There is at most one such command at a time. Reads do not need it (see `Applier.answer`): it only frees memory."""
+    There is at most one such command at a time. The command only frees memory: reads do not depend on it (see
+    `Applier.answer`)."""
 
     def __init__(
         self,

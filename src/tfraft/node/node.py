@@ -1,11 +1,11 @@
 """RaftNode: one running server of the cluster.
 
-`core.Raft` implements the algorithm without I/O. The node passes messages, requests and timeouts to it. In a *turn*, it
-collects the resulting `Effects`, and `EffectHandler` performs them: it sends messages, saves entries, applies committed
-ones and answers clients. The first input with effects schedules the turn with `call_soon`, so that all inputs that
-arrive before it runs are processed as one batch.
+`core.Raft` implements the algorithm without I/O. The node passes messages, requests and timeouts to it. In a *turn*,
+the node collects the resulting `Effects`, and `EffectHandler` performs them: it sends messages, saves entries, applies
+committed ones and answers clients. The first input with effects schedules the turn with `call_soon`, so that all inputs
+that arrive before it runs are processed as one batch.
 
-A turn never waits for the network, and uses callbacks instead of tasks. Of the event loop, it needs only a
+A turn never waits for the network, and uses callbacks instead of tasks. The node uses the event loop only through a
 `Scheduler`, so that the same node also runs in the simulator.
 
 The node replicates any state machine. What the key-value store needs beyond that, such as scripts and watches, is
@@ -86,7 +86,7 @@ logger = logging.getLogger(__name__)
 
 OnEvent = Callable[[Event], None]
 _STALE: Final = Consistency.STALE
-"""An alias for the path of each read: looking up a member of an enum is slow."""
+"""An alias for code that runs for every read: looking up a member of an enum is slow."""
 
 
 class RaftNode:
@@ -353,8 +353,8 @@ class RaftNode:
     def read(self, batch: ReadBatch) -> None:
         """Answer linearizable reads of clients, if this node is the leader.
 
-        Reads may be added to `batch` as long as it is the last one in `reads_waiting`: the round that confirms it has
-        not started yet."""
+        Reads may be added to `batch` as long as it is the last item in `RaftState.reads_waiting`: the round that
+        confirms it has not started yet."""
         if self._running and not self._shutdown.is_drained:
             self.raft.query(batch, self._loop.time())
             self._schedule_turn()
@@ -553,8 +553,8 @@ class RaftNode:
         meanwhile."""
         compaction = self._compaction
         if compaction is None or not self._running:
-            why = "keeps no snapshots" if self._running else "is stopped"
-            on_taken(Unavailable(f"{self.server_id} {why}"))
+            reason = "keeps no snapshots" if self._running else "is stopped"
+            on_taken(Unavailable(f"{self.server_id} {reason}"))
             return
 
         def on_read_index_applied(answer: Answer) -> None:

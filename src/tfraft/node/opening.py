@@ -32,6 +32,8 @@ _ALONE: Final = (
 )
 
 MAX_CHECKS: Final = 1_000
+"""How often a sole server checks, once per heartbeat interval, whether it has become leader and can update its
+address."""
 
 
 @record
@@ -55,7 +57,8 @@ async def open_state(
 
     If the disk is empty, the configuration `initial` is saved; if that is None, the server waits for a leader. With
     `repair`, damaged data are set aside if the state manager supports it and there are other servers: the server starts
-    without a vote, and gets all data from them. Raises DataError for unusable data, after closing all files."""
+    without a vote, and gets all data from the other servers. Raises DataError for unusable data, after closing all
+    files."""
     try:
         try:
             opened = await asyncio.to_thread(load, state, snapshots, sessions)
@@ -83,33 +86,34 @@ class ListeningServer:
     def __init__(self, server: Server) -> None:
         self._server = server
         self._node: Handler | None = None
-        self._is_open = False
-        self._may_grow = True
+        self._is_listening = False
+        self._accepts_new_servers = True
         """Whether other servers may join. False until the configuration contains this server's actual address."""
 
     async def bootstrap(self, server_id: ServerId) -> Configuration:
         """Start listening, and return the configuration of a cluster that consists only of this server.
 
-        It contains the address for other servers. With port 0, which selects a free port, it is not known before."""
+        The configuration contains the server's address. With port 0, which selects a free port, that address is only
+        known once the server listens."""
         await self._server.start(self)
-        self._is_open = True
+        self._is_listening = True
         return Configuration.of({server_id: self._server.address})
 
     async def attach(self, node: Handler, raft: RaftState) -> None:
-        """Start listening if necessary, and pass all input to `node` from now on. `raft` is its state."""
+        """Start listening if necessary, and pass all input to `node` from now on. `raft` is the node's state."""
         self._node = node
         address = self._server.address
-        if not self._is_open:
+        if not self._is_listening:
             await self._server.start(node)
         # If a configuration was passed in, it may have been created before the port was known.
-        may_correct = self._is_open or self._server.address != address
+        may_correct = self._is_listening or self._server.address != address
         if may_correct and raft.configuration.members == (raft.server_id,):
-            self._may_grow = raft.configuration.address_of(raft.server_id) == self._server.address
+            self._accepts_new_servers = raft.configuration.address_of(raft.server_id) == self._server.address
             self._correct_address(raft, MAX_CHECKS)
 
     async def close(self) -> None:
         """Stop listening, if that was started before the node existed."""
-        if self._is_open:
+        if self._is_listening:
             await self._server.stop()
 
     def receive(self, message: Message, on_reply: OnReply | None = None) -> None:
@@ -119,7 +123,7 @@ class ListeningServer:
 
     def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         """See `Handler`."""
-        if self._node is None or (not self._may_grow and isinstance(request, AddServer | ChangeServers)):
+        if self._node is None or (not self._accepts_new_servers and isinstance(request, AddServer | ChangeServers)):
             on_answer(Answer(AnswerStatus.NOT_LEADER, reason="this server is starting"))
         else:
             self._node.request(request, on_answer)
@@ -130,9 +134,9 @@ class ListeningServer:
         With port 0, the address changes with each start. `checks_left` limits the checks for leadership."""
 
         def on_answer(answer: Answer) -> None:
-            self._may_grow = True
+            self._accepts_new_servers = True
 
-        if self._may_grow or self._node is None:
+        if self._accepts_new_servers or self._node is None:
             return
         if raft.role is Role.LEADER and raft.has_committed_in_term:
             self._node.request(UpdateServer(raft.server_id, self._server.address), on_answer)
@@ -140,7 +144,7 @@ class ListeningServer:
             pause_s = raft.config.heartbeat_interval_s
             asyncio.get_running_loop().call_later(pause_s, self._correct_address, raft, checks_left - 1)
         else:
-            self._may_grow = True
+            self._accepts_new_servers = True
 
 
 def load(state: StateManager, snapshots: SnapshotStore | None, sessions: Sessions) -> LoadedState:

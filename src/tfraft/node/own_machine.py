@@ -1,8 +1,8 @@
 """Protects a node from the mistakes in a user's state machine.
 
 All servers run the same code on the same log. So a mistake that stops one node stops them all, and again after each
-restart. What can be seen in advance is therefore refused at the start, and all else fails only one request, snapshot or
-metric. The exception is `restore`: a node cannot run without its state.
+restart. Therefore, a mistake that can be detected in advance is refused at the start, and any other mistake fails only
+one request, snapshot or metric. The exception is `restore`: a node cannot run without its state.
 
 The store has further methods, for expiry, fingerprints and metrics (see `store/sessions.py`). A state machine that
 wraps a store may have them, too. But any class may have a `fingerprint` or `samples` for its own purposes, so such a
@@ -36,6 +36,7 @@ from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp
 
 logger = logging.getLogger(__name__)
 
+# The methods of a state machine, and those of one that has deadlines (`HasTime`), with their parameters.
 _METHODS: Final[Methods] = {"apply": ("command",), "query": ("query",), "snapshot": (), "restore": ("pieces",)}
 _FOR_TIME: Final[Methods] = {"next_deadline_ms": (), "advance": ("time_ms",), "needs_time": ("query", "now_ms")}
 _NO_SNAPSHOT: Final = "exception in %s.snapshot; the log grows until a snapshot succeeds"
@@ -48,7 +49,7 @@ class _WrongResult(TypeError):
 def check_machine(machine: object, *, needs_all: bool = False) -> None:
     """Raise SettingError, which names the method, if a node could not call a method of `machine`.
 
-    Unless it `needs_all`, only `apply` must exist: a first sketch can run without queries and snapshots."""
+    Without `needs_all`, only `apply` must exist: a first sketch can run without queries and snapshots."""
     used = {
         name: parameters
         for name, parameters in _METHODS.items()
@@ -63,26 +64,30 @@ def check_machine(machine: object, *, needs_all: bool = False) -> None:
 
 
 class OwnMachine:
-    """Has all the methods that a node may call, and passes them on to `machine` as far as it has them."""
+    """Wraps a user's state machine. It has every method that a node may call, and delegates those that `machine`
+    has."""
 
     def __init__(self, machine: StateMachine) -> None:
         self.machine = machine
         self._name = type(machine).__name__
-        self._reported: set[str] = set()
+        self._failed_methods: set[str] = set()
         self._timed = machine if isinstance(machine, HasTime) else None
         has_time = self._timed is not None
-        self._advance_some = self._optional(
+        self._advance_some = self._optional_method(
             has_time and isinstance(machine, AdvancesInSteps), "advance_some", "time_ms"
         )
-        self._query_at = self._optional(has_time and isinstance(machine, AnswersAtTime), "query_at", "query", "now_ms")
-        self._query_locally = self._optional(has_time, "query_locally", "query", "now_ms")
-        self._restoring = self._optional(isinstance(machine, RestoresInSteps), "restoring", "pieces")
-        self._fingerprint = self._optional(isinstance(machine, HasFingerprint), "fingerprint", "fingerprint")
-        self._samples = self._optional(isinstance(machine, HasMetrics), "samples")
+        self._query_at = self._optional_method(
+            has_time and isinstance(machine, AnswersAtTime), "query_at", "query", "now_ms"
+        )
+        self._query_locally = self._optional_method(has_time, "query_locally", "query", "now_ms")
+        self._restoring = self._optional_method(isinstance(machine, RestoresInSteps), "restoring", "pieces")
+        self._fingerprint = self._optional_method(isinstance(machine, HasFingerprint), "fingerprint", "fingerprint")
+        self._samples = self._optional_method(isinstance(machine, HasMetrics), "samples")
         has_versions = isinstance(machine, HasVersions) and type(machine.newest_version) is int
         self._versioned: Any = machine if has_versions else None
 
-    def _optional(self, may_have: bool, name: str, *parameters: str) -> Callable[..., Any] | None:
+    def _optional_method(self, may_have: bool, name: str, *parameters: str) -> Callable[..., Any] | None:
+        """The method `name` of the machine; None unless `may_have` is set and the method accepts these parameters."""
         method: object = getattr(self.machine, name, None) if may_have else None
         if not callable(method):
             return None
@@ -92,15 +97,16 @@ class OwnMachine:
         return method
 
     @contextmanager
-    def _only_logged(self, method: str) -> Iterator[None]:
-        """Continue after an exception. Only the first of each method is logged, as it may recur in every turn."""
+    def _logging_errors(self, method: str) -> Iterator[None]:
+        """Continue after an exception. Only the first exception of each method is logged, as it may recur in every
+        turn."""
         try:
             yield
         except (*FATAL, GeneratorExit):
             raise
         except BaseException:
-            if method not in self._reported:
-                self._reported.add(method)
+            if method not in self._failed_methods:
+                self._failed_methods.add(method)
                 logger.exception("exception in %s.%s; the node continues without its result", self._name, method)
 
     # --- Commands and queries ---
@@ -131,7 +137,8 @@ class OwnMachine:
     def try_snapshot(self) -> None:
         """Request the first piece of a snapshot, so that a mistake shows now and not days later.
 
-        Raises SettingError if it is not bytes. An exception is only logged: it may depend on the state."""
+        Raises SettingError if the piece is not bytes. An exception is only logged, because it may depend on the
+        state."""
         try:
             next(self._pieces(), None)
         except _WrongResult as error:
@@ -174,7 +181,10 @@ class OwnMachine:
             pass
 
     def restoring(self, pieces: Iterable[bytes]) -> Iterator[None]:
-        """See `RestoresInSteps`. A mistake in the code is not `CorruptState`: a repair would set good data aside."""
+        """See `RestoresInSteps`.
+
+        A mistake in the user's code raises `DataError` and not `CorruptState`, which would make a repair set good data
+        aside."""
         try:
             if self._restoring is not None:
                 yield from self._restoring(pieces)
@@ -197,7 +207,7 @@ class OwnMachine:
     def next_deadline_ms(self) -> int | None:
         """See `HasTime`."""
         if self._timed is not None:
-            with self._only_logged("next_deadline_ms"):
+            with self._logging_errors("next_deadline_ms"):
                 deadline_ms = self._timed.next_deadline_ms()
                 return None if deadline_ms is None else int(deadline_ms)
         return None
@@ -209,13 +219,13 @@ class OwnMachine:
     def advance(self, time_ms: int) -> None:
         """See `HasTime`."""
         if self._timed is not None:
-            with self._only_logged("advance"):
+            with self._logging_errors("advance"):
                 self._timed.advance(time_ms)
 
     def advance_some(self, time_ms: int) -> bool:
         """See `AdvancesInSteps`."""
         if self._advance_some is not None:
-            with self._only_logged("advance_some"):
+            with self._logging_errors("advance_some"):
                 return self._advance_some(time_ms) is True
         self.advance(time_ms)
         return False
@@ -240,7 +250,7 @@ class OwnMachine:
     def fingerprint(self, fingerprint: object) -> Iterator[None]:
         """See `HasFingerprint`."""
         if self._fingerprint is not None:
-            with self._only_logged("fingerprint"):
+            with self._logging_errors("fingerprint"):
                 try:
                     yield from self._fingerprint(fingerprint)
                     return
@@ -251,13 +261,13 @@ class OwnMachine:
     def samples(self) -> list[Sample]:
         """See `HasMetrics`."""
         if self._samples is not None:
-            with self._only_logged("samples"):
+            with self._logging_errors("samples"):
                 return [(str(name), dict(labels), float(value)) for name, labels, value in self._samples()]
         return []
 
 
 def _without_exit(method: Callable[[bytes], object], data: bytes) -> object:
-    """Call `method`, and turn its `sys.exit()`, as in argparse, into an error: it would stop all servers.
+    """Call `method`, and turn a `sys.exit()` in it (argparse calls that) into an error, or all servers would stop.
 
     The `sys.exit()` of a signal handler is passed on, because it concerns only this server."""
     try:
@@ -269,7 +279,9 @@ def _without_exit(method: Callable[[bytes], object], data: bytes) -> object:
 
 
 def _is_from_signal_handler(error: SystemExit) -> bool:
-    """A handler is recognized by its argument: the frame that it has interrupted. That may be inside `*args`."""
+    """Whether a signal handler has raised `error`.
+
+    A handler is recognized by one of its arguments, the interrupted frame, which may be inside `*args`."""
     for frame, _ in walk_tb(error.__traceback__):
         for variable in frame.f_locals.values():
             values = variable if type(variable) is tuple else (variable,)
@@ -279,7 +291,7 @@ def _is_from_signal_handler(error: SystemExit) -> bool:
 
 
 def _discard(result: object) -> bool:
-    """Close `result` if it is a coroutine or a generator, whose body has not run. Returns whether it is."""
+    """Close `result` if it is a coroutine or a generator, whose body has not run. Returns whether it was closed."""
     if inspect.iscoroutine(result) or inspect.isgenerator(result):
         result.close()
         return True

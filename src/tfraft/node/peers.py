@@ -38,7 +38,7 @@ class Peers:
         self._address_of = address_of
         self._snapshots = snapshots
         self._peers: dict[ServerId, _AddressedConnection] = {}
-        self._retired: list[PeerConnection] = []
+        self._replaced_connections: list[PeerConnection] = []
         self._reported_addresses: dict[ServerId, str] = {}
         self._reply_callbacks: dict[ServerId, OnReply] = {}
         self._received_at: dict[ServerId, float] = {}
@@ -71,13 +71,13 @@ class Peers:
                 self._send_one(server, message)
 
     def connection_to(self, server: ServerId) -> PeerConnection:
-        """The connection to the address in the configuration, or else to the one that the server has reported."""
+        """The connection to the address in the configuration, or else to the address that the server has reported."""
         address = self._address_of(server) or self._reported_addresses.get(server, "")
         known = self._peers.get(server)
         if known is not None:
             if known.address == address:
                 return known.connection
-            self._retired.append(known.connection)
+            self._replaced_connections.append(known.connection)
         connection = self._connect(server, address)
         self._peers[server] = _AddressedConnection(address, connection)
         notify_when_gone(connection, partial(self._report_gone, server, address))
@@ -96,7 +96,7 @@ class Peers:
     async def close(self) -> None:
         """Close all connections."""
         current = [peer.connection for peer in self._peers.values()]
-        for connection in self._retired + current:
+        for connection in self._replaced_connections + current:
             await connection.close()
 
     def _report_gone(self, server: ServerId, address: str) -> None:

@@ -1,11 +1,11 @@
-"""Reads that are not executed while their client has many unsent replies.
+"""Postpones reads while their client has many unsent replies.
 
 A thousand short reads are confirmed together, and each may have a reply of megabytes. So the network server passes a
-`Postponable` callback with each read. If it `is_full` when the read is due, the node answers `POSTPONED` instead. The
-network server asks again when the client has read its replies.
+`Postponable` callback with each read. If the callback's `is_full` returns true when the read is due, the node answers
+`POSTPONED` instead. The network server asks again when the client has read its replies.
 
-In a batch, there may be room only for the replies to the first reads. The others get `POSTPONED`, which means "not
-executed" to the client, so it sends them again.
+In a batch, only the replies to the first reads may fit within the limit. The other reads get `POSTPONED`, which means
+"not executed" to the client, so it sends them again.
 """
 
 from collections.abc import Callable
@@ -26,7 +26,7 @@ class Postponable:
 
     def __init__(self, on_answer: OnAnswer, is_full: Callable[[], bool]) -> None:
         self.func = on_answer
-        """Named as in `functools.partial`, for `sender_of`."""
+        """The wrapped callback. It has the same name as in `functools.partial`, so that `sender_of` unwraps both."""
         self.is_full = is_full
 
     def __call__(self, answer: Answer) -> None:

@@ -1,6 +1,6 @@
-"""Reports that a disk has lost data (§3.8), and limits the time to wait for their repair by the other servers.
+"""Reports that a disk has lost data (§3.8), and limits how long the server waits for the other servers to repair it.
 
-`core.repair` decides which servers have a vote meanwhile, and when the repair is complete.
+`core/repair.py` decides which servers have a vote meanwhile, and when the repair is complete.
 """
 
 from collections.abc import Callable
@@ -21,19 +21,20 @@ class RepairMonitor:
         state: StateManager,
         events: EventReporter,
         loop: Scheduler,
-        patience_s: float,
+        timeout_s: float,
         fail: Callable[[StorageFailed], None],
     ) -> None:
         self._raft = raft
         self._state = state
         self._events = events
         self._loop = loop
-        self._patience_s = patience_s
+        self._timeout_s = timeout_s
         self._fail = fail
         self._timer: ScheduledCall | None = None
 
     def start(self, damage: str) -> None:
-        """Report `damage`, if there is any, and start the timeout for a leader to repair it."""
+        """Report `damage`, if there is any, and start the timeout within which a leader must be found for the
+        repair."""
         if damage:
             text = (
                 f"{self._raft.server_id} does not vote until it has recovered the damaged data from the "
@@ -41,7 +42,7 @@ class RepairMonitor:
             )
             self._events.report(EventKind.DAMAGED, text, "§3.8")
         if self._raft.repairing:
-            self._timer = self._loop.call_at(self._loop.time() + self._patience_s, self._time_out)
+            self._timer = self._loop.call_at(self._loop.time() + self._timeout_s, self._time_out)
 
     def repaired(self) -> None:
         """Record that all data are restored: from now on the server votes, also after a restart."""
@@ -56,5 +57,5 @@ class RepairMonitor:
 
     def _time_out(self) -> None:
         if self._raft.repairing and self._raft.leader_id is None:
-            text = f"no leader was found within {self._patience_s:g} s to recover the damaged data"
+            text = f"no leader was found within {self._timeout_s:g} s to recover the damaged data"
             self._fail(StorageFailed(f"{text}: start the other servers, or restore a backup"))

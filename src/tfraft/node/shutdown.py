@@ -1,6 +1,6 @@
 """Graceful shutdown: a leader first transfers leadership, and waits until its proposals are decided (§3.10).
 
-Then, like every server that shuts down, it answers the requests in progress.
+Then the server *drains*, whether it was the leader or not: it answers the requests in progress, and rejects new ones.
 """
 
 import asyncio
@@ -55,8 +55,8 @@ class GracefulShutdown:
     async def drain(self, server: Server | None) -> None:
         """Answer the requests in progress, and reject new ones. Returns after `DRAIN_S` at the latest.
 
-        The clients of `server` are served first, while this node is still fully working. Afterwards, it continues to
-        vote and to store entries, as other servers may need that to answer their clients."""
+        The clients of `server` are served first, while this node is still fully working. Afterwards, the node continues
+        to vote and to store entries, as other servers may need that to answer their clients."""
         if self._draining is None:
             self._draining = asyncio.create_task(self._drain(server), name="answer the requests in progress")
         await self._draining
@@ -99,7 +99,8 @@ class GracefulShutdown:
 
 
 def is_handed_over(state: RaftState) -> bool:
-    """Whether the transfer has succeeded or failed, and all proposals made as an earlier leader are decided."""
+    """Whether the transfer has succeeded or failed, and all proposals that this server made while it was leader are
+    decided."""
     return state.transfer is None and (state.role is Role.LEADER or not state.orphans)
 
 

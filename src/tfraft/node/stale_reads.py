@@ -1,9 +1,10 @@
 """Keeps slow stale reads from starving elections and writes.
 
-Other requests wait for messages, and so leave gaps for other work. Stale reads do not: a few clients can keep a node
-busy in every iteration of its event loop. A write needs dozens of iterations on several nodes, and busy time does not
-count towards the election timeout (`core/busy.py`). So after stale reads have kept it busy, a node *rests*: further
-ones wait, while all other work continues.
+A *stale read* accepts old data up to a maximum age, so any server answers it from its own state. Other requests wait
+for messages, and so leave gaps for other work. Stale reads do not: a few clients can keep a node busy in every
+iteration of its event loop. A write needs dozens of iterations on several nodes, and busy time does not count towards
+the election timeout (`core/busy.py`). So after stale reads have kept a node busy, it *rests*: further stale reads wait,
+while all other work continues.
 """
 
 from collections.abc import Callable
@@ -17,11 +18,13 @@ from tfraft.node.busy import BEAT_S, BusyWatch
 from tfraft.ports import OnAnswer, Scheduler
 
 SHORT_REST_S: Final = 0.01
-"""Enough to read the messages that have arrived meanwhile, and to pass on the writes of clients."""
+"""The shortest rest. It is enough to read the messages that have arrived meanwhile, and to pass on the writes of
+clients."""
 LONGEST_WAIT_TIMEOUTS: Final = 2
 """No read waits for longer than this many election timeouts."""
 ELECTION_FACTOR: Final = 2
-"""Without a leader, a rest is this much longer than the reads before it, so that the rests of two nodes overlap."""
+"""Without a leader, a rest is this many times as long as the reads before it took, so that the rests of two nodes
+overlap."""
 
 
 class StaleReads:
@@ -69,6 +72,7 @@ class StaleReads:
             self._is_releasing = False
 
     def _begin_rest(self, since: float, until: float) -> None:
+        """The node was busy from `since` to `until`. Begin a rest if it has admitted stale reads in that period."""
         if self._admitted_at >= since - BEAT_S:
             self._rests_since = until
             self._busy_s = until - since
@@ -84,7 +88,7 @@ class StaleReads:
 
     def _lacks_leader(self, now: float) -> bool:
         raft = self._raft
-        if raft.role is Role.LEADER:  # It needs a rest to find out whether it has to step down.
+        if raft.role is Role.LEADER:  # A leader needs a rest to find out whether it has to step down.
             return now - raft.last_quorum_contact_at() >= raft.config.election_timeout_s and not follower_is_busy(raft)
         return now - raft.leader_heard_at >= raft.config.election_timeout_s
 

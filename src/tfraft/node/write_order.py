@@ -1,8 +1,9 @@
 """Keeps writes that are `in_order` from being executed after later ones, for a state machine without cluster versions.
 
-The store leaves that to its sessions, with a mark in the log entry. But servers of 0.1.0 cannot read such an entry, and
-without cluster versions it is unknown whether there are any. So the leader refuses the write before it enters the log.
-That is as safe, since an entry is only ever committed after the same entries as in the log of its leader (§3.5).
+For the key-value store, the sessions enforce the order, using a flag in the log entry. But servers of 0.1.0 cannot read
+such an entry, and without cluster versions it is unknown whether the cluster has such servers. So the leader refuses
+the write before it enters the log. That is equally safe, since an entry is only ever committed after the same entries
+as in the log of its leader (§3.5).
 """
 
 import sys
@@ -16,6 +17,7 @@ from tfraft.store.envelope import numbers_in
 from tfraft.store.sessions import Sessions
 
 MAX_REMEMBERED: Final = 10_000
+"""The maximum number of sessions in `WriteOrder._highest`."""
 _UNDECIDED: Final = Answer(AnswerStatus.NOT_LEADER, reason="other requests of the session are not applied yet")
 
 
@@ -27,10 +29,12 @@ class WriteOrder:
         self._sessions = sessions
         self._term = 0
         self._highest: dict[int, int] = {}
-        """For some sessions, a number that no unapplied entry exceeds. It saves searching the log for each write."""
+        """For some sessions, an upper bound on the sequence numbers of their unapplied entries. It saves searching the
+        log for each write."""
 
     def objection(self, request: ClientRequest) -> Answer | None:
-        """The answer to a write that may not be proposed now. Call this for each write."""
+        """The answer to a write that may not be proposed now; otherwise None. Call this for each write, as it records
+        the number."""
         client_id = request.client_id
         number = request.sequence_num
         if self._term != self._raft.current_term or len(self._highest) > MAX_REMEMBERED:

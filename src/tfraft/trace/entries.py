@@ -15,14 +15,14 @@ from tfraft.store.transactions import apart
 LONGEST_TEXT: Final = 60
 MAX_TEXTS: Final = 5
 _MAX_WRITES: Final = 20
-"""More writes do not fit into any description."""
+"""The maximum number of writes that are shown for a script. More would not fit into any description."""
 _SHA: Final = re.compile(rb"[0-9a-f]{40}")
 
 
 def texts_of(entries: Entries) -> list[str]:
     """A short description of each entry. If there are more than `MAX_TEXTS`, all but the last ones are empty.
 
-    Otherwise, a busy node would spend more time on unreadable amounts of text than on its work."""
+    Otherwise, a busy node would spend more time on unreadable amounts of text than on serving requests."""
     left_out = max(len(entries) - MAX_TEXTS, 0)
     return [""] * left_out + [text_of(entry) for entry in entries.skip(left_out)]
 
@@ -66,7 +66,7 @@ def _command(data: bytes, longest: int) -> str:
 def _words(command: bytes, longest: int) -> str:
     """The words of a command, as many as fit.
 
-    Commands of a state machine other than the store have an unknown format."""
+    A command of a state machine other than the store has an unknown format, and is shown as text or by its size."""
     try:
         words = readable(codec.decode(command))
     except CommandError:
@@ -87,6 +87,7 @@ def readable(words: list[bytes]) -> list[bytes]:
         return words
     shown = [b"script" if _SHA.fullmatch(words[1]) else words[1], b"writes"]
     try:
+        # The words are: TF.EFFECTS, the name of the script, its reply, a checksum, and then the encoded writes.
         writes = [write for write in map(codec.decode, words[4:][:_MAX_WRITES]) if write[0] != b"TF.KEEP"]
     except CommandError:  # They are compressed.
         writes = [[b"much"]]

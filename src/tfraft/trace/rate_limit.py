@@ -1,4 +1,7 @@
-"""Rate limit for routine steps, which counts the omitted ones."""
+"""The rate limit for *routine* steps of a trace: the frequent ones, such as heartbeats, saves and commits.
+
+It counts the steps that it omits.
+"""
 
 from math import inf
 from typing import Final
@@ -10,7 +13,8 @@ _BUSY_FACTOR: Final = 4
 
 
 class StepRateLimit:
-    """Allows `per_s` steps per second, and a fifth of that at once: enough to show how a command is processed.
+    """Allows `per_s` steps per second, in bursts of up to a fifth of that number. A burst is enough to show how a
+    command is processed.
 
     On a busy node the limit is lower, because observing it must not slow it down."""
 
@@ -22,7 +26,7 @@ class StepRateLimit:
         self._dropped = 0
 
     def allows(self, now: float, *, is_heartbeat: bool = False) -> bool:
-        """Whether another step may be reported. If not, it is counted as dropped.
+        """Use up the allowance for one step. Returns False, and counts the step as dropped, if there is none left.
 
         Omitted heartbeats (`is_heartbeat`) are not counted. Heartbeats leave half of the capacity to other steps."""
         required = 1 + self._capacity / 2 if is_heartbeat else 1

@@ -31,17 +31,18 @@ def on_message(raft: RaftState, message: Message, answer: Message | None) -> tup
 
 
 def overwritten_by(raft: RaftState, message: Message) -> str:
-    """The entries that the server will replace when it processes `message` (§3.5); empty if there are none."""
+    """A description of the entries that the server will replace when it processes `message` (§3.5); empty if there are
+    none."""
     if not isinstance(message, AppendEntries) or message.prev_log_index >= raft.log.last_index:
         return ""
     index = message.prev_log_index
     entries = message.entries
     if message.term < raft.current_term or not raft.log.has_entry(index, message.prev_log_term):
         return ""
-    known = raft.log.count_matching(index, entries)
-    first = index + known + 1
+    matching_count = raft.log.count_matching(index, entries)
+    first = index + matching_count + 1
     last = raft.log.last_index
-    if known == len(entries) or first > last:
+    if matching_count == len(entries) or first > last:
         return ""
     if first == last:
         return f"{_entries(first, last)} ({text_of(raft.log.entry(first))})"
@@ -113,8 +114,8 @@ def _append_entries_reply(raft: RaftState, reply: AppendEntriesReply, answer: Me
         return f"{name} ignores the reply of {follower}: it is outdated", "§3.5"
     if reply.success:
         return f"{name} records that {follower} has all entries up to {reply.match_index}", "§3.5"
-    after = raft.progress[follower].next_index if follower in raft.progress else reply.conflict_index
-    return f"{name} goes back to entry {after}, because {follower}'s log differs", "§3.5"
+    next_index = raft.progress[follower].next_index if follower in raft.progress else reply.conflict_index
+    return f"{name} goes back to entry {next_index}, because {follower}'s log differs", "§3.5"
 
 
 def _install_snapshot(raft: RaftState, request: InstallSnapshot, answer: Message | None) -> Sentence:
@@ -156,4 +157,5 @@ _TRANSITIONS: Final[dict[type[Message], tuple[str, Callable[[RaftState, Any, Mes
     ReadIndex: ("HandleReadIndexRequest", _read_index),
     ReadIndexReply: ("HandleReadIndexResponse", _read_index_reply),
 }
-"""The transition for each type of message, with the name used in raft.tla if it exists there."""
+"""The transition for each type of message, with its name in Ongaro's TLA+ specification (raft.tla) if it exists
+there."""

@@ -53,27 +53,28 @@ class ReportedState:
         self._last_term = 0
         self._commit_index = 0
 
-    def take_state_changes(self, raft: RaftState, t: float, rate: float) -> Changes:
+    def take_state_changes(self, raft: RaftState, t: float, clock_speed: float) -> Changes:
         """The fields that have changed. Marks them as reported.
 
-        `t` is the current time in the trace. The server's clock runs at `rate`, relative to that time."""
+        `t` is the current time in the trace. `clock_speed` is the speed of the server's clock: 1 is real time, and less
+        is slow motion."""
         state = state_of(raft)
         changes = {
             name: value for name, value in state.items() if name not in self._state or self._state[name] != value
         }
         deadline = inf if raft.role is Role.LEADER else raft.election_deadline
         if deadline != self._deadline or not self._state:
-            changes["timeout_at"] = None if deadline == inf else round(t + (deadline - raft.now) / rate, 3)
+            changes["timeout_at"] = None if deadline == inf else round(t + (deadline - raft.now) / clock_speed, 3)
             self._deadline = deadline
         self._state = state
         return changes
 
     def mark_reported(self, changes: Changes) -> None:
-        """Mark `changes` as reported by other means."""
+        """Mark `changes` as reported, because the caller has put them into a step itself."""
         self._state |= changes
 
     def lacks_entries(self, raft: RaftState) -> bool:
-        """Whether the log has new entries after the reported ones, which are unchanged."""
+        """Whether the log has new entries after the reported ones, and the reported ones are unchanged."""
         return raft.log.last_index > self.last_index and raft.log.term_at(self.last_index) == self._last_term
 
     def take_log_changes(self, raft: RaftState) -> LogChange | None:
@@ -90,5 +91,6 @@ class ReportedState:
         self.last_index = log.last_index
         self._last_term = log.last_term
         self._commit_index = raft.commit_index
+        # A VERSION entry is shown as a no-op, which it is for Raft.
         kinds = entries.kinds.replace(bytes([EntryKind.VERSION]), bytes([EntryKind.NO_OP]))
         return LogChange(from_=first, terms=entries.terms.tolist(), kinds=list(kinds), commands=texts_of(entries))

@@ -242,7 +242,7 @@ def in_paper(text: str) -> str:
 
 
 def citation(text: str) -> str:
-    """These sections of the dissertation, and those of the paper beside them."""
+    """A citation of the dissertation's sections in `text`, followed by the corresponding sections of the paper."""
     paper = in_paper(text)
     if not paper:
         return f"Dissertation {text} · not in the paper"

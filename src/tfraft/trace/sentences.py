@@ -1,6 +1,7 @@
 """Explanations of what a server did and why, with the section of the dissertation.
 
-They are derived from the state afterwards, because the core does not log. The prompt shows some of them, a trace all.
+The explanations are derived from the state afterwards, because the core does not log. The interactive prompt shows some
+of them, and a trace has all of them.
 """
 
 from tfraft.core.configuration import ServerId

@@ -1,4 +1,7 @@
-"""The format of traces: a header and steps, each a JSON object on a single line (docs/trace.md)."""
+"""The format of traces (docs/trace.md): a header and then steps, each a JSON object on a single line.
+
+A *trace* records what happens in a cluster. A *step* is one event in it, such as a received message or a timeout.
+"""
 
 from pathlib import Path
 from typing import Any, Final, Literal
@@ -17,12 +20,14 @@ Changes = dict[str, Any]
 """The fields of a node's state that have changed, by name."""
 
 DOWN: Final[Changes] = {"role": "down"}
+"""The state change of a server that has stopped."""
 
 _ENCODER: Final = msgspec.json.Encoder()
 
 MAX_HEADER_BYTES: Final = 64 * 1024
 
 
+# `inspected` prepares the JSON decoder of a class at import time (see `record.py`).
 @inspected
 class Header(msgspec.Struct, kw_only=True):
     """The first line of a trace. `started_at` is in seconds since 1970, or None if the time is simulated."""
@@ -39,7 +44,7 @@ class Header(msgspec.Struct, kw_only=True):
 class LogChange(msgspec.Struct):
     """Replaces all entries from `from_` on with these, which may be none if the log was truncated.
 
-    `commands` contains a short description of each entry."""
+    The three lists have one item per entry: its term, the value of its `EntryKind`, and a short description."""
 
     from_: int = msgspec.field(name="from")
     terms: list[int]
@@ -48,7 +53,7 @@ class LogChange(msgspec.Struct):
 
 
 class TracedMessage(msgspec.Struct):
-    """A message that leaves `from_` or arrives at `to`. `id` is the same for both steps."""
+    """A message from `from_` to `to`. It appears in two steps, sending and receiving, with the same `id`."""
 
     id: int
     from_: ServerId = msgspec.field(name="from")
@@ -68,16 +73,15 @@ class InjectedFault(msgspec.Struct):
 
 @inspected
 class Network(msgspec.Struct):
-    """The simulated faults of the network and the disks.
+    """The injected faults of the network and the disks.
 
-    * `groups`: nodes in different groups cannot communicate. All nodes in no group form another one.
+    * `groups`: nodes in different groups cannot communicate. Nodes that are not listed form one more group.
     * `cuts`: the first node cannot send to the second.
-    * `injected`: all other faults of a live cluster, by name. The following fields repeat some of them for display.
+    * `injected`: all other faults of a live cluster, by name. The four fields below repeat some of them for display.
     * `delays_ms`: additional delay of all messages to and from a node.
     * `slow_links`: additional delay of all messages between two nodes, in ms.
     * `losses`: the fraction of messages to and from a node that are lost.
-    * `disk_delays_ms`: additional delay of each save on a node.
-    """
+    * `disk_delays_ms`: additional delay of each save on a node."""
 
     groups: list[list[ServerId]] = []
     cuts: list[tuple[ServerId, ServerId]] = []
@@ -99,9 +103,12 @@ class Network(msgspec.Struct):
 
 @inspected
 class Step(msgspec.Struct, omit_defaults=True):
-    """An event at `t` seconds, on `node` or in the whole cluster. `action` is the name of the transition in raft.tla.
+    """An event at `t` seconds, on `node` or in the whole cluster.
 
-    `state` and `log` contain what has changed since the last step of the node that had them."""
+    `action` is the kind of event. Most actions are named as in Ongaro's TLA+ specification of Raft (raft.tla).
+
+    `state` and `log` contain only the changes since they were last reported for this node. `text` explains the step,
+    and `section` is the section of the dissertation that the explanation refers to."""
 
     t: float
     action: str
@@ -114,7 +121,8 @@ class Step(msgspec.Struct, omit_defaults=True):
     network: Network | None = None
     """The current faults, if a fault has started or ended."""
     dropped: int = 0
-    """The number of routine steps that were omitted since the last one."""
+    """How many routine steps, such as saves and commits, the rate limit has omitted before this step (see
+    `rate_limit.py`)."""
 
 
 def line_of(value: Header | Step) -> bytes:

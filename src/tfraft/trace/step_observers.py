@@ -9,8 +9,8 @@ from tfraft.trace.traced_raft import OnStep
 class StepObservers:
     """Passes each step to all observers.
 
-    `watch` is called with the callback for steps when an observer is added, and with None when the last one has
-    left."""
+    `watch` turns the source of the steps on and off. It is called with the callback for steps whenever an observer is
+    added, and with None when the last observer has left."""
 
     def __init__(self, watch: Callable[[OnStep | None], None]) -> None:
         self._watch = watch

@@ -1,4 +1,5 @@
-"""A `Raft` that reports each of its steps, with the names from raft.tla."""
+"""A `Raft` that reports each of its steps. Actions are named as in Ongaro's TLA+ specification (raft.tla), where
+possible."""
 
 from collections.abc import Callable, Sequence
 from typing import Final
@@ -31,7 +32,8 @@ from tfraft.trace.step import Step
 OnStep = Callable[[Step], None]
 
 _REQUESTS: Final = (RequestVote, PreVote, AppendEntries, InstallSnapshot, TimeoutNow, ReadIndex)
-_OF_ROLE: Final = {
+# The action of the step in which a server takes on each role.
+_ACTION_OF_ROLE: Final = {
     Role.PRE_CANDIDATE: "BecomePreCandidate",
     Role.CANDIDATE: "Timeout",
     Role.LEADER: "BecomeLeader",
@@ -40,11 +42,13 @@ _OF_ROLE: Final = {
 
 
 class TracedRaft(Raft):
-    """Replaces `raft` and shares its state, and reports what the server does to `report`.
+    """Takes the place of `raft`, shares its state, and passes a `Step` to `report` for everything that the server does.
 
-    It accepts the same inputs and returns the same effects. `time` returns the time of a step; the server's clock runs
-    at `rate`, relative to that time. Routine steps are limited by `rate_limit`. Even so, the reported state and log are
-    always correct after a step, because each step contains all changes since the previous one."""
+    It accepts the same inputs and returns the same effects. `time` returns the time of a step. `rate` returns the speed
+    of the server's clock: 1 is real time, and less is slow motion.
+
+    `rate_limit` may omit routine steps. Even so, the reported state and log are always correct after a step, because
+    each step contains all changes since the previous one."""
 
     def __init__(
         self,
@@ -58,7 +62,7 @@ class TracedRaft(Raft):
         self._time = time
         self._report = report
         self._rate_limit = rate_limit
-        self._rate = rate
+        self._clock_speed = rate
         self._reported = ReportedState()
         self._held_replies: list[Envelope] = []
         """Messages that will be sent after the save in progress."""
@@ -78,8 +82,9 @@ class TracedRaft(Raft):
 
     def receive(self, message: Message, now: float) -> None:
         raft = self.state
-        # Notices are not among the effects of their sender, so the trace would show only their arrival.
-        is_reported = type(message) is not Busy and self._allows(message, now)
+        # `Busy` notices are omitted: they are not among the effects of their sender, so the trace would show only their
+        # arrival.
+        is_reported = type(message) is not Busy and self._rate_limit_allows(message, now)
         if is_reported:
             self._report_appended()
         role = raft.role
@@ -175,7 +180,7 @@ class TracedRaft(Raft):
     def _report_role(self, role_before: Role, term_before: int) -> None:
         raft = self.state
         if (raft.role, raft.current_term) != (role_before, term_before):
-            self._step(_OF_ROLE[raft.role], sentences.on_role(raft, role_before, term_before))
+            self._step(_ACTION_OF_ROLE[raft.role], sentences.on_role(raft, role_before, term_before))
 
     def _on_commit(self, before: int) -> Sentence:
         raft = self.state
@@ -191,7 +196,7 @@ class TracedRaft(Raft):
         for target, message in envelopes:
             if isinstance(message, TimeoutNow):
                 self._step("TimeoutNow", sentences.on_transfer(self.state, target), message, name, target)
-            elif not isinstance(message, AppendEntries | Reply) or self._allows(message, self.state.now):
+            elif not isinstance(message, AppendEntries | Reply) or self._rate_limit_allows(message, self.state.now):
                 action = type(message).__name__ if isinstance(message, _REQUESTS) else "Reply"
                 self._step(action, NOTHING, message, name, target)
 
@@ -213,11 +218,11 @@ class TracedRaft(Raft):
         if message is not None:
             step.message = traced_message(message, source, target)
         if with_state:
-            step.state = self._reported.take_state_changes(raft, t, self._rate())
+            step.state = self._reported.take_state_changes(raft, t, self._clock_speed())
             step.log = self._reported.take_log_changes(raft)
         self._report(step)
 
-    def _allows(self, message: Message, now: float) -> bool:
+    def _rate_limit_allows(self, message: Message, now: float) -> bool:
         """Whether a routine message may be reported."""
         return self._rate_limit.allows(now, is_heartbeat=is_heartbeat(message))
 

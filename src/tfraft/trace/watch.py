@@ -1,4 +1,7 @@
-"""watch: attaches observers to a running node. When the last one leaves, the node runs exactly as before."""
+"""Attaches observers to a running node, to trace its steps. When the last one leaves, the node runs exactly as before.
+
+This is unrelated to watches on keys, and to the WATCH command of Redis.
+"""
 
 import time
 from collections.abc import Callable
@@ -11,37 +14,41 @@ from tfraft.trace.traced_raft import OnStep, TracedRaft
 
 
 class HasRaft(Protocol):
-    """A node that uses a `Raft`, and accesses it only through `raft`, so that it can be replaced."""
+    """A node that reaches its `Raft` only through the attribute `raft`, so that `watch` can swap in a tracing
+    wrapper."""
 
     raft: Raft
 
 
-def watch(node: HasRaft, on_step: OnStep, rate: Callable[[], float] = lambda: 1.0) -> Callable[[], None]:
+def watch(node: HasRaft, on_step: OnStep, clock_speed: Callable[[], float] = lambda: 1.0) -> Callable[[], None]:
     """Pass all steps of `node` to `on_step`, starting with its complete state. Returns a function that stops this.
 
-    The time of a step is in seconds since 1970. The clock of the node runs at `rate`, relative to that time. Existing
-    observers also receive the complete state again."""
+    The time of a step is in seconds since 1970. `clock_speed` returns the speed of the node's clock: 1 is real time,
+    and less is slow motion, as in a cluster in memory that is slowed down for display. Existing observers also receive
+    the complete state again."""
     if not isinstance(node.raft, WatchedRaft):
-        node.raft = WatchedRaft(node.raft, rate)
+        node.raft = WatchedRaft(node.raft, clock_speed)
     watched = node.raft
     watched.observers.append(on_step)
+    # "Look" is the action of a step that only shows the state.
     watched.report_state("Look")
 
     def stop() -> None:
         if on_step in watched.observers:
             watched.observers.remove(on_step)
             if not watched.observers:
-                node.raft = watched.plain
+                node.raft = watched.untraced
 
     return stop
 
 
 class WatchedRaft(TracedRaft):
-    """A `TracedRaft` of `plain` for several observers, with a rate limit that suits a busy node."""
+    """Wraps the `Raft` `untraced`, and reports its steps to several observers, with a rate limit that suits a busy
+    node."""
 
-    def __init__(self, plain: Raft, rate: Callable[[], float]) -> None:
-        super().__init__(plain, time.time, self._report_to_all, StepRateLimit(LIVE_STEPS_PER_S), rate)
-        self.plain = plain
+    def __init__(self, untraced: Raft, clock_speed: Callable[[], float]) -> None:
+        super().__init__(untraced, time.time, self._report_to_all, StepRateLimit(LIVE_STEPS_PER_S), clock_speed)
+        self.untraced = untraced
         self.observers: list[OnStep] = []
 
     def _report_to_all(self, step: Step) -> None:

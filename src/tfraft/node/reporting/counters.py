@@ -1,4 +1,4 @@
-"""The metrics of a node. They are updated in every turn as plain numbers, and formatted only on request."""
+"""The metrics of a node. They are plain numbers that are updated in every turn, and formatted only on request."""
 
 from bisect import bisect_left
 from collections import defaultdict
@@ -85,7 +85,8 @@ class Counters:
         for server, message in effects.replies:
             self._messages[type(message), server] += 1
         if effects.committed is not None:
-            # If some entries in a turn have a waiting client, all are counted: the others are too few to check each.
+            # If some entries in a turn have a waiting client, all are counted: those without a client are too rare to
+            # be worth checking each one.
             self._proposals["committed"] += len(effects.committed.tokens)
         for settled in effects.settled:
             outcome = _OUTCOMES.get(settled.answer.status, "rejected")
@@ -112,7 +113,7 @@ class Counters:
             yield from part.samples()
 
     def _time_commits(self, raft: RaftState) -> None:
-        """Measure one entry at a time, not all: from the turn that sends it to the turn that commits it."""
+        """Time the commit of one entry at a time, from the turn that sends it to the turn that commits it."""
         if raft.role is not Role.LEADER:
             self._timed_index = 0
         elif not self._timed_index:

@@ -1,7 +1,7 @@
 """Reports the important events of a node as sentences for people, since the core itself does not log.
 
-The events are derived from the changes of the state in a turn, and from the messages sent. To get every step, use
-`tfraft.trace`, which has the same sentences.
+The events are derived from the changes of the state in a turn, and from the messages that it sends. To get every step,
+use `tfraft.trace`, which has the same sentences.
 """
 
 from collections.abc import Callable

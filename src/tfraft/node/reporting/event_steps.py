@@ -1,10 +1,14 @@
-"""Converts events of nodes to steps of a trace, for events outside Raft and for times without a recorded trace."""
+"""Converts the events of nodes to steps of a trace (see `trace/step.py`).
+
+This is needed for events outside Raft, and for periods in which no trace was recorded.
+"""
 
 from typing import Final
 
 from tfraft.node.reporting.status import Event, EventKind
 from tfraft.trace.step import DOWN, Changes, Step
 
+# The action in a trace for each kind of event.
 _ACTIONS: Final = {
     EventKind.STARTED: "Restart",
     EventKind.CANDIDATE: "Timeout",
@@ -22,6 +26,7 @@ _ACTIONS: Final = {
     EventKind.STOPPED: "Stop",
     EventKind.RETURNED: "Resume",
 }
+# The role of a node after an event, if the kind of event determines it.
 _ROLES: Final = {
     EventKind.STARTED: "follower",
     EventKind.RETURNED: "follower",

@@ -15,6 +15,7 @@ _PROGRAM: Final = program_symbols()
 _trim: Final = getattr(_PROGRAM, "malloc_trim", None)
 """Only available in glibc."""
 _M_ARENA_MAX: Final = -8
+"""The option of `mallopt` that limits the number of heaps."""
 _MIN_HEAP_BYTES: Final = 1 << 20
 """If the heap of glibc is smaller, another allocator has replaced it."""
 _IN_SMALL_OBJECTS: Final = re.compile(rb"# bytes in allocated blocks *= *([0-9,]+)")
@@ -32,7 +33,7 @@ class _HeapInfo(ctypes.Structure):
 def trim_heap() -> None:
     """Return free memory between allocated blocks to the operating system.
 
-    Otherwise, the C library keeps it: after a log of 60 MB was dropped, all of it."""
+    Otherwise, the C library keeps that memory. After a log of 60 MB was dropped, it kept all 60 MB."""
     if _trim is not None:
         _trim(0)
 
@@ -46,8 +47,8 @@ def use_one_heap() -> None:
 def return_free_memory() -> None:
     """Run `trim_heap` in a thread: with a million keys it takes 25 ms."""
     if _trim is not None:
-        with suppress(RuntimeError):  # The system has no room for another thread.
-            start_new_thread(trim_heap, ())  # `Thread.start` would wait for it, even if it has no memory to begin.
+        with suppress(RuntimeError):  # The system cannot start another thread.
+            start_new_thread(trim_heap, ())  # `Thread.start` would hang if the thread lacks memory to start.
 
 
 def mapped_bytes() -> int:
@@ -63,8 +64,8 @@ def resident_bytes() -> int:
 def used_bytes() -> int:
     """The resident memory without the free blocks in the heaps of C and Python, if both report them.
 
-    A page can only be returned when all of it is free. So after every other key was deleted, the process is as large as
-    before, but has room for as many new ones."""
+    A page can only be returned when all of it is free. So after every other key was deleted, the resident memory is
+    unchanged, although as many new keys would fit into it."""
     _, resident, code = memory_sizes()
     in_c = _used_in_c_heap()
     in_python = _used_in_python_heap() if in_c >= _MIN_HEAP_BYTES else 0
@@ -81,7 +82,10 @@ def _used_in_c_heap() -> int:
 
 
 def _used_in_python_heap() -> int:
-    """Python only prints this number. `sys._debugmallocstats` would print it to the standard error."""
+    """The bytes in Python's small objects; 0 if unknown.
+
+    Python can only print this number, so it is printed to a buffer. `sys._debugmallocstats` would use the standard
+    error."""
     if not hasattr(ctypes.pythonapi, "_PyObject_DebugMallocStats"):
         return 0
     text = ctypes.create_string_buffer(16 * 1024)

@@ -1,4 +1,4 @@
-"""What the server around a node adds to its status."""
+"""The fields of a node's status that come from the server program around the node (`tfraft.server`)."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -8,7 +8,7 @@ from tfraft.node.reporting.status import NodeStatus, SetupProblem
 
 
 class ServerReports:
-    """The sources of these fields of `NodeStatus`. A node that runs without `tfraft.server` has none."""
+    """The sources of these fields of `NodeStatus`. For a node that runs without `tfraft.server`, they stay empty."""
 
     def __init__(self, started_at: float) -> None:
         self._started_at = started_at
@@ -16,7 +16,7 @@ class ServerReports:
         self.shared_settings: Callable[[], dict[str, str]] = dict
         self.why_not_ready: Callable[[], str] = lambda: ""
         self.unreached_at: dict[ServerId, float] = {}
-        """When the last attempt to connect began, for each voter at which it has failed."""
+        """For each voter to which the last attempt to connect has failed: when that attempt began."""
 
     def added_to(self, status: NodeStatus, now: float) -> NodeStatus:
         """The status with these fields."""

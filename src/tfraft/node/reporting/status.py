@@ -259,7 +259,7 @@ def status_of(
 
 def peer_status(server: ServerId, progress: Progress, now: float) -> PeerStatus:
     """The leader's view of this server at loop time `now`."""
-    sending = progress.outgoing_snapshot
+    outgoing = progress.outgoing_snapshot
     answered_s = progress.heard_at - progress.acked_sent_at if progress.acked_sent_at > 0 else None
     return PeerStatus(
         server_id=server,
@@ -268,9 +268,9 @@ def peer_status(server: ServerId, progress: Progress, now: float) -> PeerStatus:
         inflight=len(progress.inflight),
         heard_s=now - progress.heard_at,
         answered_s=answered_s,
-        snapshot_sent=sending.acked if sending else 0,
-        snapshot_bytes=sending.snapshot.size_bytes if sending else 0,
-        snapshots_overtaken=sending.restarts if sending else 0,
+        snapshot_sent=outgoing.acked if outgoing else 0,
+        snapshot_bytes=outgoing.snapshot.size_bytes if outgoing else 0,
+        snapshots_overtaken=outgoing.restarts if outgoing else 0,
     )
 
 

@@ -1,8 +1,8 @@
 """Decides what a leader does with a write: it proposes it, refuses it, or lets it wait.
 
-1. All servers must understand it (`cluster_version`). While that is unknown, it waits, and so do all later writes.
-2. If it adds data, all voters must have room for them (`limits`, `shortage`).
-3. If it has a script, or a transaction with large replies, the leader runs that first (`drafts`). Later writes wait
+1. All servers must understand it (`cluster_version.py`). While that is unknown, it and all later writes wait.
+2. If it adds data, all voters must have enough memory and disk space (`limits.py`, `shortage.py`).
+3. If it has a script, or a transaction with large replies, the leader runs that first (`drafts.py`). Later writes wait
    behind it.
 4. If the followers are far behind, it waits in the same way.
 """
@@ -30,11 +30,11 @@ from tfraft.store.transactions import may_have_transaction
 from tfraft.version import IN_ORDER_SINCE, SCRIPT_EFFECTS_SINCE, TIME_SLICES_SINCE
 
 MAX_SEARCHED_ENTRIES: Final = 1024
-"""During a shortage, few entries wait to be applied: most writes are refused."""
+"""How many unapplied entries `_is_duplicate` searches. During a shortage there are few, as most writes are refused."""
 
 
 class Admission:
-    """Applies these rules to the writes of one node."""
+    """Applies the rules above to the writes of one node."""
 
     def __init__(
         self,
@@ -51,8 +51,8 @@ class Admission:
         self._limits = limits
         self._drafts = drafts
         self._scripts = scripts
-        self._shared = SharedTime()
-        self._effect_bytes = 0
+        self._shared_time = SharedTime()
+        self._last_effects_bytes = 0
         self.undecided: list[Write] = []
         """Writes that wait until the cluster version is known, and all that arrived after them."""
 
@@ -97,20 +97,21 @@ class Admission:
 
     def _preparer_of(self, request: ClientRequest) -> Preparer:
         arrival = request.client_id, self._node.raft.state.now
-        is_same_pipeline = arrival == self._shared.arrival and request.client_id and self._drafts.held
+        is_same_pipeline = arrival == self._shared_time.arrival and request.client_id and self._drafts.held
         if not is_same_pipeline:
-            self._shared = SharedTime(arrival, may_cut=self._version.logged >= TIME_SLICES_SINCE)
-        prepare = partial(self._prepare, self._shared)
+            self._shared_time = SharedTime(arrival, may_cut=self._version.logged >= TIME_SLICES_SINCE)
+        prepare = partial(self._prepare, self._shared_time)
         return partial(prepare_or_refuse, prepare)
 
     def _prepare(self, shared: SharedTime, draft: Draft, entry: CommandEnvelope) -> Prepared:
-        self._limits.shortage_for(self._effect_bytes)  # A short script may have added a large entry.
+        self._limits.shortage_for(self._last_effects_bytes)  # A short script may have added a large entry.
         prepared = self._scripts.prepare(draft, entry, shared)
-        self._effect_bytes = len(prepared.command)
+        self._last_effects_bytes = len(prepared.command)
         return prepared
 
     def _is_duplicate(self, request: ClientRequest) -> bool:
-        """Whether the log already has this write. It then adds no data, and a refusal would deny its execution."""
+        """Whether the log already has this write. If so, it adds no data, and a refusal would wrongly say "not
+        executed"."""
         raft = self._node.raft.state
         numbers = (request.client_id, request.sequence_num)
         if not request.client_id:

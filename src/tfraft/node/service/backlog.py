@@ -1,13 +1,13 @@
 """A queue of requests that wait for slow work, such as scripts. It is bounded by time, and no client can monopolize it.
 
-**Timeouts.** A request may state how long its caller still waits. If it can no longer be answered in that time, it is
-refused before it begins. So above its capacity, a server works only for callers that still wait, and the others
-get an error that says that nothing was executed. The decision is made as late as possible, since the duration of the
-requests ahead is unknown: a request is late when its remaining time is less than a recent request took, plus a margin
-for the commit.
+**Timeouts.** A request may state how long its caller still waits. If the request can no longer be answered in that
+time, it is refused before it begins. So above its capacity, a server works only for callers that still wait, and the
+other callers get an error that says that nothing was executed. The decision is made as late as possible, since the
+duration of the requests ahead is unknown: a request is late when its remaining time is less than a recent request took,
+plus a margin for the commit.
 
-**Turns.** Requests begin in the order of their arrival. But a client whose requests have used up a time slice goes to
-the back of the queue, so a long pipeline delays the others by only one slice.
+**Fairness.** Requests begin in the order of their arrival. But a client whose requests have used up a time slice, one
+uninterrupted period of work, goes to the back of the queue, so a long pipeline delays the others by only one slice.
 """
 
 from collections import deque
@@ -21,16 +21,18 @@ from tfraft.errors import TOO_LATE_TO_BEGIN
 from tfraft.ports import OnAnswer
 
 MARGIN_S: Final = 0.25
-"""The time for a commit, and for the way to the client and back."""
+"""The time that is reserved for a commit, and for the network delay to the client and back."""
 SHARE_OF_TIMEOUT: Final = 0.25
-"""Neither the margin nor the estimated time in a socket takes more than this share of a short timeout."""
+"""Neither the margin nor the estimated time in a socket takes more than this fraction of a short timeout."""
 DECAY: Final = 0.9
-"""The duration of a slow request counts less by this factor after each time slice."""
+"""After each time slice, the remembered duration of slow slices (`Backlog.recent_s`) is multiplied by this factor."""
 SAME_BATCH_S: Final = 0.02
-"""The timeouts of two neighbours in a batch end within this time, since they are read one after the other."""
+"""The timeouts of two consecutive requests of a batch end at most this far apart, since they are read one after the
+other."""
 LONG_WAIT_S: Final = 2.0
 REMEMBERED_S: Final = 60.0
-"""See `Backlog.is_overloaded`. A refusal counts long enough for the next scrape of the metrics."""
+"""`Backlog.is_overloaded` is true after a wait of `LONG_WAIT_S`, and for `REMEMBERED_S` after a refusal. That is long
+enough for the next scrape of the metrics."""
 
 
 @dataclass(slots=True, eq=False)
@@ -53,7 +55,7 @@ class QueuedRequest:
         return min(MARGIN_S, SHARE_OF_TIMEOUT * self.timeout_s)
 
     def refusal(self, now: float) -> str:
-        """The reason for refusing it as late."""
+        """The reason that the client gets if this request is refused as late."""
         return f"{TOO_LATE_TO_BEGIN}: it has waited {now - self.arrived_at:.1f} s behind other requests"
 
 
@@ -70,11 +72,11 @@ class Backlog(Generic[Q]):
         self.late_count = 0
         self._late_at = -inf
         self.recent_s = 0.0
-        """How long a slice has recently taken at most."""
+        """The longest duration of a recent time slice (see `DECAY`)."""
         self._slice_s = 0.0
         self._slice_ended_at = -inf
         self._first_late_at = inf
-        """No request is late earlier than `recent_s` before this time. It saves searching the queue."""
+        """No request becomes late before `_first_late_at - recent_s`. Until then, the queue need not be searched."""
 
     @property
     def wait_s(self) -> float:
@@ -90,7 +92,7 @@ class Backlog(Generic[Q]):
     def add(self, request: Q) -> None:
         """Add a request that has just been read."""
         if request.timeout_s:
-            # If it was read just after a slice, it may have waited in its socket for all of that.
+            # If it was read just after a slice, it may have waited in its socket during that whole slice.
             if 0 <= request.arrived_at - self._slice_ended_at < self._slice_s:
                 request.timeout_s -= min(self._slice_s, SHARE_OF_TIMEOUT * request.timeout_s)
             late_at = request.arrived_at + request.timeout_s - request.margin_s
@@ -122,10 +124,11 @@ class Backlog(Generic[Q]):
         self.requests.extendleft(reversed(first))
 
     def end_turn_of(self, client: object) -> None:
-        """Move the requests of `client` to the back, except those that go first."""
+        """Move the requests of `client` to the back, except those with `is_first`."""
         first = self.remove(lambda request: request.is_first)
         self._replace(with_client_last(self.requests, {client}, lambda request: request.client))
-        # Those of unknown clients go to the back with every client, so later requests would overtake them forever.
+        # Requests of unknown clients move to the back each time, so later requests would overtake them forever. Move
+        # them to the front once they are older than all requests of known clients.
         oldest_known_at = min((request.arrived_at for request in self.requests if request.client), default=-inf)
         if older := {request for request in self.requests if request.arrived_at < oldest_known_at}:
             self.move_to_front(older)
@@ -164,7 +167,7 @@ class Backlog(Generic[Q]):
         if not request.timeout_s:
             return False
         waited_s = now - request.arrived_at
-        # One slow request must not get the quick ones refused that arrive after it.
+        # One slow request must not cause the refusal of quick requests that arrive after it.
         duration_s = min(self.recent_s, waited_s)
         # With twice the margin, a long queue is searched a few times per second, not after each slice.
         return waited_s + duration_s + 2 * request.margin_s >= request.timeout_s
@@ -196,7 +199,8 @@ def with_client_last(requests: Iterable[T], served: Collection[object], client_o
 def sender_of(on_answer: object) -> object:
     """The connection or batch that waits for an answer; None if it is unknown.
 
-    It is the attribute `sender` of the object whose method is the callback. That costs a request nothing."""
+    A callback is usually a bound method, and the sender is the attribute `sender` of its object. So requests need no
+    extra field for the sender."""
     while (wrapped := getattr(on_answer, "func", None)) is not None:  # As in `functools.partial`.
         on_answer = wrapped
     owner = getattr(on_answer, "__self__", None)

@@ -1,11 +1,12 @@
 """The breaks between slow scripts, in which a node does its other work.
 
 A commit, a new connection or a request for the status needs many iterations of the event loop. Without breaks, it would
-wait for a slow script in each of them. So after a slow slice, whether of writes or of reads:
+wait for a slow script in each iteration. A *slice* is one uninterrupted period of running the scripts of writes or of
+reads. After a slow slice, there is a break:
 
 1. No script begins during a short pause.
-2. For a longer time, none begins while writes are being committed. So the renewal of a lease waits for only one script.
-3. Within that time, the scripts of the other kind go first, if any are waiting.
+2. For the whole break, no script begins while writes are being committed. So a lease renewal waits for only one script.
+3. During the break, scripts of the other kind (reads after writes, and vice versa) go first, if any are waiting.
 """
 
 from collections.abc import Callable
@@ -21,10 +22,11 @@ SLOW_S: Final = 0.1
 """Shorter slices need no break."""
 PAUSE_SHARE: Final = 0.05
 BREAK_SHARE: Final = 0.25
-"""The pause and the longest break, as shares of the duration of the slice."""
+"""The pause and the longest break, as fractions of the duration of the slice."""
 COUNTED_S: Final = 2.0
 """A longer slice is followed by the same break as one of this duration."""
 SATURATED_S: Final = 5.0
+"""After this much time with nothing but slow slices and their breaks, the node reports that it is overloaded."""
 
 
 class SliceKind(Enum):
@@ -46,11 +48,11 @@ class Breaks:
         self.is_waiting: dict[SliceKind, Callable[[], bool]] = {}
         """For each kind, whether any of its requests wait."""
         self.backlogs: list[Backlog[Any]] = []
-        """Each slice is reported to all of them, since it delays the requests of both kinds."""
+        """Each slice is reported to all of them, since a slice delays the requests of both kinds."""
         self.on_break: Callable[[], None] = lambda: None
         self._last_kind = SliceKind.WRITE
         self._is_pausing = False
-        self._count = 0
+        self._break_number = 0
         self._series_began_at = -inf
         self._series_ends_at = -inf
 
@@ -73,9 +75,9 @@ class Breaks:
         self._last_kind = kind
         self.is_on = True
         self._is_pausing = True
-        self._count += 1
-        self._node.loop.call_at(now + PAUSE_SHARE * took_s, self._end_pause, self._count)
-        self._node.loop.call_at(now + BREAK_SHARE * took_s, self._end_break, self._count)
+        self._break_number += 1
+        self._node.loop.call_at(now + PAUSE_SHARE * took_s, self._end_pause, self._break_number)
+        self._node.loop.call_at(now + BREAK_SHARE * took_s, self._end_break, self._break_number)
         self.on_break()
 
     def allows(self, kind: SliceKind) -> bool:
@@ -89,13 +91,13 @@ class Breaks:
         other = SliceKind.READ if kind is SliceKind.WRITE else SliceKind.WRITE
         return kind is not self._last_kind or not self.is_waiting[other]()
 
-    def _end_pause(self, count: int) -> None:
-        if count == self._count:
+    def _end_pause(self, break_number: int) -> None:
+        if break_number == self._break_number:
             self._is_pausing = False
             self._node.schedule_turn()
 
-    def _end_break(self, count: int) -> None:
-        if count == self._count:
+    def _end_break(self, break_number: int) -> None:
+        if break_number == self._break_number:
             self.is_on = False
             self._is_pausing = False
             self._node.schedule_turn()

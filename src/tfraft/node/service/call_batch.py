@@ -1,12 +1,14 @@
-"""Runs a TF.EACH that has only calls of methods, and logs their writes together.
+"""Runs a batch of method calls on replicated objects, and logs their writes together.
 
-Each call sees the writes of those before it, and has the same limits, reply and result as if it came alone. But the
-writes are collected (see `objects/fields/pending.py`), and the log gets one TF.EFFECTS with the net changes, whose
-reply is that of the TF.EACH. On the draft, one TF.EVAL stands for the whole request. A call that raises or is stopped
-has no writes, so the draft needs no rewind.
+The batch is a TF.EACH, the command that wraps several independent commands. It runs on a draft (see `drafts.py`).
 
-Some calls keep their writes apart, such as large ones, which may have to be compressed to fit. The log then gets a
-TF.EACH with a TF.EFFECTS for each call, most of them without writes.
+Each call sees the writes of the calls before it, and has the same limits, reply and result as if it came alone. But the
+writes are collected (see `objects/fields/pending.py`), and the log gets one TF.EFFECTS with the net changes and the
+reply to the whole TF.EACH. On the draft, one TF.EVAL is the placeholder for the whole request. A call that raises or is
+stopped has no writes, so the draft needs no rewind.
+
+The writes of some calls cannot be merged, such as large ones, which may have to be compressed to fit. The log then gets
+a TF.EACH with a TF.EFFECTS for each call, most of them without writes.
 
 Calls of different requests cannot share their writes: one entry may be committed, and the next one not.
 """
@@ -35,11 +37,12 @@ TOGETHER_BYTES: Final = 256 * 1024
 
 _CALL: Final = b"EVALMETHOD"
 _HEADER: Final = bytes(FRAME_BYTES // 2)
-"""As long as the other words of a TF.EFFECTS may be: the name of a method is cut off at 100 bytes."""
+"""Stands in for the other words of a TF.EFFECTS when its size is checked. The name of a method is cut off at 100
+bytes."""
 
 
 def calls_in(command: bytes) -> list[list[bytes]]:
-    """The words of each part, if an encoded command is a TF.EACH of several calls and nothing else; otherwise none."""
+    """The words of each call, if an encoded command is a TF.EACH of several calls and nothing else; otherwise empty."""
     parts = apart(command)
     if len(parts) < 2 or _CALL not in parts[0]:
         return []
@@ -63,7 +66,7 @@ class BatchRules:
     """No further call begins after this time of the `clock`."""
     shared: SharedTime
     may_cut: bool
-    """Whether the batch is that of Redis clients, whose server sends the rest again."""
+    """Whether the batch may be cut short. It then comes from Redis clients, whose server sends the rest again."""
     shortage: Callable[[], bytes]
     slow_log: SlowLog
     warn: Callable[[str], None]
@@ -86,15 +89,16 @@ class CallBatch:
         self._methods = methods
         self._rules = rules
         self.command = codec.encode([b"TF.EVAL", b"0"])
-        """The command for the draft, and afterwards for the log. It stays if the session does not execute it."""
+        """The command for the draft, which `run` replaces with the command for the log. It stays unchanged if the
+        session does not execute the request."""
         self.needs_rewind = False
         """Whether the draft has writes that `command` lacks."""
         self._replies: list[bytes] = []
         self._effects: dict[int, ScriptEffects] = {}
-        """The writes that the draft has, by the place of the last call that has made them."""
-        self._room_bytes = MAX_ENTRY_BYTES - FRAME_BYTES * len(calls)
+        """The writes that were executed on the draft, by the position of the last call that contributed to them."""
+        self._free_entry_bytes = MAX_ENTRY_BYTES - FRAME_BYTES * len(calls)
         if rules.may_cut:
-            self._room_bytes -= session.MAX_STORED_BYTES
+            self._free_entry_bytes -= session.MAX_STORED_BYTES
 
     def run(self, database: Database, number: bytes) -> bytes:
         """Execute the TF.EVAL."""
@@ -107,20 +111,20 @@ class CallBatch:
             self.needs_rewind = True
         reply = codec.encode(self._replies)
         name = self._methods.sha
-        nothing = ScriptEffects()
+        no_effects = ScriptEffects()
         last = len(self._replies) - 1
         if list(self._effects) == [last]:  # All calls share their writes.
             self.command = codec.encode(self._effects[last].as_command(name, reply))
         else:
             parts = []
-            for place, call_reply in enumerate(self._replies):
-                effects = self._effects.get(place, nothing)
+            for position, call_reply in enumerate(self._replies):
+                effects = self._effects.get(position, no_effects)
                 parts.append(codec.encode(effects.as_command(name, call_reply)))
             self.command = together(parts)
         return reply
 
     def _run_some(self, database: Database) -> None:
-        """Run the next calls, as long as they can share their writes, and execute these."""
+        """Run the next calls, as long as they can share their writes, and execute those writes on the draft."""
         pending = PendingWrites(database)
         states: dict[bytes, ObjectState] = {}
         rules = self._rules
@@ -155,7 +159,7 @@ class CallBatch:
             reply, writes, commands = self._methods.call(pending, args, rules.shortage(), states)
             size_bytes = sum(map(len, commands))
             logged = [compressed.compress(commands)] if size_bytes >= COMPRESSED_FROM_BYTES else commands
-            self._room_bytes = room_after([_HEADER, reply, *logged], self._room_bytes)
+            self._free_entry_bytes = room_after([_HEADER, reply, *logged], self._free_entry_bytes)
         except Exception as error:
             states.clear()
             rules.shared.stopped_s += rules.clock() - began

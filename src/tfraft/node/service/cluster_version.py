@@ -1,20 +1,21 @@
 """The cluster version, which lets servers of different releases compute the same state from the same log.
 
-The log holds commands, so a new command or a fix changes what a server computes from it. Such a change belongs to a
-cluster version, and the store behaves as the version in its state says. An entry of kind VERSION raises it, so that
-behaviour changes at one index on all servers, and older entries replay with their old outcomes (as in RabbitMQ's Ra).
+The log holds commands, so a new command or a fix changes what a server computes from the log. Such a change belongs to
+a cluster version, and the store behaves as the version in its state says. An entry of kind VERSION raises the version,
+so that behaviour changes at one index on all servers, and older entries replay with their old outcomes (as in
+RabbitMQ's Ra).
 
 A new cluster has the newest version from its first entry on. In an existing one, the leader asks all members which
 version they accept, and appends the lowest answer once all have answered. The setting `max_cluster_version` lowers a
 server's answer, and so holds the cluster back.
 
 Like a configuration (§4.1), a version counts for admission as soon as it is in a server's log: every later command is
-applied after it. From then on the server refuses older ones at the handshake, and they cannot open its data. A server
-that receives a newer version than it supports stops before it stores the entry.
+applied after it. From then on the server refuses servers of older releases at the handshake, and those releases cannot
+open its data. A server that receives a newer version than it supports stops before it stores the entry.
 
 Versions 1 and 2 are not in the log, because their servers could not read the entry, and any of them may be the leader.
-So every server asks the members itself, and checks the writes that it forwards. It assumes version 2 if the state
-already needs it, or if that is the lowest answer of all members.
+So every server asks the members itself, and checks the writes that it forwards. A server assumes version 2 if the state
+already needs that version, or if that is the lowest answer of all members.
 """
 
 import asyncio
@@ -38,13 +39,14 @@ from tfraft.version import LAST_UNLOGGED_VERSION
 logger = logging.getLogger(__name__)
 
 QUESTION: Final = ClientQuery(codec.encode([b"TF.IN", b"0", b"TF.VERSION"]), Consistency.STALE, max_staleness_s=1e9)
-"""Asks a server for its versions. Servers of version 1 reply that they do not know the outer command, and those of
-version 2 that they do not know the inner one."""
+"""Asks a server for its versions. Servers of version 1 reply that TF.IN is unknown, and servers of version 2 that
+TF.VERSION is unknown."""
 
 INTERVAL_S: Final = 0.5
-"""The pause between two rounds of questions; a fifth of it while writes may be waiting for the result."""
+"""The pause between two rounds of asking the members. It is a fifth of this while writes may be waiting for the
+result."""
 ANSWER_TIMEOUT_S: Final = 1.0
-PATIENCE_S: Final = 3.0
+MAX_WRITE_WAIT_S: Final = 3.0
 """How long a write waits instead of being refused while members start, or while the leader raises the version."""
 
 
@@ -92,12 +94,13 @@ class ClusterVersion:
         """Whether the state machine has the newest version, so that nothing has to be checked any more."""
         self.observers: list[Callable[[], None]] = []
         """Called when `logged` or `is_newest` has changed."""
-        self._unlogged = 1
+        self._assumed_version = 1
+        """The version (1 or 2) that follows from the answers of the members while the log has no version."""
         self._too_old: set[ServerId] = set()
-        self._patience_ends_at = inf
+        self._writes_wait_until = inf
         self.update()
         node.sessions.check_version(self.logged)
-        self._reported = self.logged
+        self._reported_version = self.logged
         self.observers.append(self._report)
         if self.own.accepted > LAST_UNLOGGED_VERSION:
             node.raft.state.first_version = self.own.accepted
@@ -107,7 +110,7 @@ class ClusterVersion:
         """The cluster version, as far as this server knows."""
         if self.logged:
             return self.logged
-        return LAST_UNLOGGED_VERSION if self._store.is_extended else self._unlogged
+        return LAST_UNLOGGED_VERSION if self._store.is_extended else self._assumed_version
 
     @property
     def allowed(self) -> int:
@@ -122,7 +125,7 @@ class ClusterVersion:
         for support in [self.own, *self._answered.values()]:
             if support.accepted <= self.allowed:
                 return False
-        return self._time() < self._patience_ends_at
+        return self._time() < self._writes_wait_until
 
     @property
     def _answered(self) -> dict[ServerId, Support]:
@@ -145,8 +148,8 @@ class ClusterVersion:
     def _report(self) -> None:
         raft = self._raft.state
         is_raised = raft.log.last_index_with(EntryKind.VERSION) > 1  # A new cluster has nothing to report.
-        if is_raised and self.logged != self._reported:
-            self._reported = self.logged
+        if is_raised and self.logged != self._reported_version:
+            self._reported_version = self.logged
             self._events.report(EventKind.CONFIGURATION, f"{raft.server_id} has cluster version {self.logged}")
 
     def added_to(self, status: NodeStatus) -> NodeStatus:
@@ -206,7 +209,7 @@ class ClusterVersion:
         """Run one round of questions. Earlier answers never count: the server may have been rolled back since."""
         raft = self._raft.state
         servers = raft.configuration.members
-        self._patience_ends_at = min(self._patience_ends_at, self._time() + PATIENCE_S)
+        self._writes_wait_until = min(self._writes_wait_until, self._time() + MAX_WRITE_WAIT_S)
         answers = await asyncio.gather(*map(self._ask, servers))
         self.members = dict(zip(servers, answers, strict=True))
         answered = self._answered
@@ -215,9 +218,9 @@ class ClusterVersion:
             return
         agreed = min(support.accepted for support in [self.own, *answered.values()])
         if agreed <= LAST_UNLOGGED_VERSION:
-            self._unlogged = agreed
+            self._assumed_version = agreed
             return
-        self._patience_ends_at = self._time() + PATIENCE_S
+        self._writes_wait_until = self._time() + MAX_WRITE_WAIT_S
         self.update()
         # A server that is catching up to become a member has not been asked.
         if agreed > self.logged and raft.role is Role.LEADER and raft.change is None and raft.transfer is None:
@@ -240,4 +243,4 @@ class ClusterVersion:
         silent = {server for server, support in self.members.items() if support is None}
         self._too_old = too_old | (self._too_old & silent)
         if too_old:
-            self._unlogged = 1
+            self._assumed_version = 1

@@ -1,8 +1,11 @@
 """Lets the leader execute requests on a draft of the state, and log their effects instead of the requests themselves.
 
+A *draft* is a temporary view of the store: it can be changed without changing the real state. The *effects* of a
+request, such as a script, are the plain writes that it has made there.
+
 The effects are right only if the draft has the state in which they will be applied. So:
 
-1. When such a request arrives, the leader holds it and all later writes (`held_writes`), until it has applied its log.
+1. When such a request arrives, the leader holds it and all later writes (`held_writes.py`), until its log is applied.
 2. In one *round*, it executes the held requests in order on one draft, and appends an entry for each of them. Nothing
    else is appended in between, and all entries of the round have the same timestamp.
 3. While these entries are being committed, further rounds continue on the same draft, so that the leader is not idle.
@@ -10,7 +13,8 @@ The effects are right only if the draft has the state in which they will be appl
 4. It drops the draft. Every server, including the leader, applies the entries after they are committed.
 
 By Log Matching (§3.5), an entry is committed only after exactly the entries that its draft has seen. Reads and
-snapshots never see a draft, and a change of leaders needs no rollback. What needs a draft is up to a `Preparer`.
+snapshots never see a draft, and a change of leaders needs no rollback. `admission.py` decides which requests need a
+draft, and a `Preparer` turns them into their effects.
 """
 
 from collections.abc import Callable
@@ -32,14 +36,18 @@ from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
 
 ROUND_S: Final = 0.05
-"""The time for all rounds on one draft. The remaining requests wait for the next, so the node can do other work."""
+"""The time for all rounds on one draft. The remaining requests wait for the next draft, so the node can do other
+work."""
 HALVED_FROM_S: Final = 0.002
-"""A first round that takes this long leaves half of its requests to the second, which runs while it is committed."""
+"""A first round that takes this long leaves half of its requests to a second round, which runs while the entries of the
+first are being committed."""
 MAX_ROUND_TRIPS: Final = 32
-"""Writes are also held while the followers need this many round trips for the log. There, no timeout could end them."""
+"""Writes are also held while the followers would need this many round trips to catch up. Once a write is in the log, it
+can no longer be refused for its timeout."""
 KEPT_BYTES: Final = 1024 * 1024
 """A larger draft is dropped after its round. Its values would count against the memory limit of later scripts."""
 _NEXT_TURN_MS: Final = 2
+"""The expected delay until the next turn."""
 
 
 class Draft:
@@ -58,7 +66,7 @@ class Draft:
         self._build()
 
     def add(self, entry: CommandEnvelope, *, is_executed: bool) -> None:
-        """Note an entry that is appended to the log. Unless it `is_executed`, that is left to `catch_up`."""
+        """Record an entry that is appended to the log. Without `is_executed`, `catch_up` executes it later."""
         self._entries.append(entry)
         if is_executed:
             self._executed += 1
@@ -76,7 +84,7 @@ class Draft:
         return all(deadline_ms is None or deadline_ms > max(time_ms, self._time_ms) for deadline_ms in deadlines_ms)
 
     def is_small(self) -> bool:
-        """Whether the values that were stored in it have at most `KEPT_BYTES`."""
+        """Whether the values that were stored in this draft have at most `KEPT_BYTES`."""
         return self.store.first_database.shared.held_bytes <= KEPT_BYTES
 
     def rewind(self) -> None:
@@ -117,7 +125,8 @@ class Prepared:
     command: bytes
     on_commit: Callable[[], None] | None = None
     refusal: str = ""
-    """Why there is no room for the request. It then gets no entry, and has not changed the draft."""
+    """Why the request is refused for lack of memory; empty if it is not. A refused request gets no entry, and has not
+    changed the draft."""
 
 
 class Preparer(Protocol):
@@ -140,21 +149,23 @@ class DraftStage:
         self._breaks = breaks
         self._writes: HeldWrites[Preparer] = HeldWrites(node.raft.state, node.sessions, node.loop.time)
         self.hold = self._writes.add
-        """Proposes a write after all that are held; with a preparer, its effects instead."""
+        """Holds a write, and proposes it after all earlier held ones. If it has a preparer, its effects are proposed
+        instead."""
         self.backlog = self._writes.backlog
         self.held = self.backlog.requests
-        """While there are any, all writes must be passed to `hold`."""
+        """The held writes. While there are any, all further writes must be passed to `hold`."""
         config = node.raft.state.config
         self._max_bytes = MAX_ROUND_TRIPS * config.max_inflight_bytes
         self._max_entries = MAX_ROUND_TRIPS * config.max_inflight * config.max_batch_entries
-        self._others: list[tuple[bytes, OnAnswer, EntryKind]] = []
+        self._delayed_entries: list[tuple[bytes, OnAnswer, EntryKind]] = []
+        """The entries from `propose` that wait for the end of a round."""
         self._draft: Draft | None = None
         """The draft of the last round, if another one may continue on it."""
         self._draft_position = (0, 0, 0)
         """The `_position` after that round."""
         self._left_s = 0.0
         """What is left of `ROUND_S`."""
-        self._served: HeldWrite[Preparer] | None = None
+        self._slow_write: HeldWrite[Preparer] | None = None
         """The write that has used up the time of the last round."""
         breaks.is_waiting[SliceKind.WRITE] = lambda: bool(self.held)
         breaks.backlogs.append(self.backlog)
@@ -165,17 +176,17 @@ class DraftStage:
         return self._writes.size_bytes
 
     def is_log_backed_up(self) -> bool:
-        """See `MAX_ROUND_TRIPS`."""
+        """Whether the followers are so far behind that writes must be held (see `MAX_ROUND_TRIPS`)."""
         raft = self._raft.state
         return raft.uncommitted_bytes > self._max_bytes or raft.log.last_index - raft.commit_index > self._max_entries
 
     def propose(self, data: bytes, on_answer: OnAnswer, kind: EntryKind) -> None:
         """Propose an entry that writes may overtake. It waits for the end of a round, so that the log stops growing."""
         if self._raft.state.role is Role.LEADER and self.is_log_backed_up():
-            # Clients repeat it after this status. If it waited here, it would outlive its caller.
+            # Clients retry after this status. If the request waited here, its caller would time out first.
             self._raft.state.settle(on_answer, AnswerStatus.NOT_LEADER, "the followers are far behind")
         elif self.held:
-            self._others.append((data, on_answer, kind))
+            self._delayed_entries.append((data, on_answer, kind))
         else:
             self._raft.propose(data, on_answer, kind)
 
@@ -203,8 +214,9 @@ class DraftStage:
         self.backlog.note_sockets_read()
 
     def advance(self, *, is_stopping: bool = False) -> None:
-        """Run a round if that is possible, or refuse all requests if it never will be. Call this before each turn while
-        there are `held` ones."""
+        """Run a round if that is possible, or refuse all held requests if this server is stopping or no longer leads.
+
+        Call this before each turn while `held` is not empty."""
         raft = self._raft.state
         if raft.role is Role.LEADER:
             self._writes.refuse_late()
@@ -214,25 +226,26 @@ class DraftStage:
             self.drop_draft()
             while self.held:
                 raft.settle(self._writes.take().on_answer, AnswerStatus.NOT_LEADER)
-            while self._others:
-                _, on_answer, _ = self._others.pop()
+            while self._delayed_entries:
+                _, on_answer, _ = self._delayed_entries.pop()
                 raft.settle(on_answer, AnswerStatus.NOT_LEADER)
         elif self.held and not self._run_round():
             return
-        for data, on_answer, kind in self._others:
+        for data, on_answer, kind in self._delayed_entries:
             self._raft.propose(data, on_answer, kind)
-        self._others.clear()
+        self._delayed_entries.clear()
 
     def _is_applied(self) -> bool:
         return self._raft.state.last_applied == self._raft.state.log.last_index and not self._raft.state.installing
 
     def _position(self) -> tuple[int, int, int]:
-        """While this stays the same, so do the state and the log."""
+        """The term, the last applied index and the last index. While they stay the same, so do the state and the
+        log."""
         raft = self._raft.state
         return raft.current_term, raft.last_applied, raft.log.last_index
 
     def _run_round(self) -> bool:
-        """Returns False if the requests have to wait for a new draft after all."""
+        """Run one round. Returns False if the requests have to wait for a new draft after all."""
         time_ms = self._now_ms()
         began = self._clock()
         began_at = self._time()
@@ -242,67 +255,69 @@ class DraftStage:
             self._draft = Draft(self._sessions, self._store, time_ms)
             self._left_s = ROUND_S
             left_for_later = len(self.held) // 2
-            self._end_turn()
+            self._move_slow_client_back()
             self._writes.promote_copies()
         elif self._draft is None or not self._draft.can_reach(time_ms):
             self.drop_draft()
             return False
         draft = self._draft
-        is_open = self._append_some(draft, time_ms, began, left_for_later)
+        may_continue = self._append_some(draft, time_ms, began, left_for_later)
         self._draft_position = self._position()
         self._left_s -= self._clock() - began
         self._breaks.note_slice(SliceKind.WRITE, began_at)
-        if not (is_open and draft.is_small()):
+        if not (may_continue and draft.is_small()):
             self.drop_draft()
         return True
 
-    def _end_turn(self) -> None:
+    def _move_slow_client_back(self) -> None:
         """Move the client that used up the last round to the back of the queue.
 
         This is done only when the next round begins, so that writes that arrived during the last one go first, too."""
-        if self._served is not None:
-            self.backlog.end_turn_of(self._served.client)
-            self._served = None
+        if self._slow_write is not None:
+            self.backlog.end_turn_of(self._slow_write.client)
+            self._slow_write = None
 
     def _append_some(self, draft: Draft, time_ms: int, began: float, left_for_later: int) -> bool:
-        """Propose the writes of one round. Returns whether another round may continue on the draft."""
+        """Propose the writes of one round. Returns whether another round may continue on the draft.
+
+        A long round ends early when only `left_for_later` writes remain (see `HALVED_FROM_S`)."""
         writes = self._writes
         has_begun = False
-        is_open = True
-        while self.held and (is_open or not writes.unprepared):
+        may_continue = True
+        while self.held and (may_continue or not writes.unprepared):
             if self.is_log_backed_up() or not (has_begun or self._may_begin()):
                 return False
             write = writes.take()
             has_begun = has_begun or write.prepare is not None
             # Writes behind the end of a round need no draft. Their deadlines must not count from before a slow script.
-            entry_time_ms = time_ms if is_open else self._now_ms()
+            entry_time_ms = time_ms if may_continue else self._now_ms()
             if not self._append(draft, write, entry_time_ms):
-                is_open = False
+                may_continue = False
             took_s = self._clock() - began
-            if is_open and took_s > self._left_s:
-                self._served = write
+            if may_continue and took_s > self._left_s:
+                self._slow_write = write
             if took_s > self._left_s or overload_reason(self._raft.state):
-                is_open = False
+                may_continue = False
             if writes.unprepared and len(self.held) <= left_for_later and took_s >= HALVED_FROM_S:
-                if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._others:
+                if draft.is_small() and draft.can_reach(self._now_ms() + _NEXT_TURN_MS) and not self._delayed_entries:
                     break
                 left_for_later = 0  # The rest would have to wait for the commit.
-        return is_open
+        return may_continue
 
     def _append(self, draft: Draft, write: HeldWrite[Preparer], time_ms: int) -> bool:
-        """Propose a write. Returns False if that is refused: the draft then has what the log lacks."""
+        """Propose a write. Returns False if that is refused: the draft may then have a write that the log lacks."""
         request = write.request
         on_answer = write.on_answer
         prepare = write.prepare
-        numbers = request.client_id, request.sequence_num, request.lowest_unanswered, request.in_order
-        entry = CommandEnvelope(time_ms, request.command, *numbers)
+        session_fields = request.client_id, request.sequence_num, request.lowest_unanswered, request.in_order
+        entry = CommandEnvelope(time_ms, request.command, *session_fields)
         if prepare is not None:
             draft.catch_up()
             prepared = prepare(draft, entry)
             if prepared.refusal:
                 self._raft.state.settle(on_answer, AnswerStatus.OVERLOADED, prepared.refusal)
                 return False
-            entry = CommandEnvelope(time_ms, prepared.command, *numbers)
+            entry = CommandEnvelope(time_ms, prepared.command, *session_fields)
             if prepared.on_commit is not None:
                 on_answer = partial(_answer, on_answer, prepared.on_commit)
         draft.add(entry, is_executed=prepare is not None)

@@ -1,4 +1,5 @@
-"""What the program around a node contributes to the service of its store. `server/builder.py` passes it in."""
+"""The options with which the surrounding program sets up the service of a node's store. `server/builder.py` sets
+them."""
 
 from collections.abc import Callable, Sequence
 
@@ -14,7 +15,7 @@ class Equipment:
     """The defaults give a node that has no replicated objects and no limits."""
 
     cluster_id: str = ""
-    """The cursors of watches count only in this cluster."""
+    """The cursors of watches are valid only in the cluster with this id."""
     objects: Sequence[type[ReplicatedBase]] = ()
     """The classes of the replicated objects."""
     classes_may_differ: bool = False

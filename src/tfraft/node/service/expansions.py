@@ -1,11 +1,12 @@
-"""Keeps commands that add far more than their size, such as COPY or SETBIT, within the memory limit.
+"""Keeps *expanding* commands within the memory limit: those that add far more data than their own size, such as COPY.
 
 Redis checks its limit before each command. Here that would be too late: what is in the log must be executed, by every
 server, and again after a restart. So a leader with a memory limit first executes such commands on a draft (see
-`drafts.py`), and measures its memory before each. If there is none left, the draft is rewound, and the request is executed
-again without that *part*: the command or the transaction of one client. The other parts enter the log unchanged.
+`drafts.py`), and measures its memory before each. If no memory is left, the draft is rewound, and the request is
+executed again without that *part*: the command or the transaction of one client. The other parts enter the log
+unchanged.
 
-On the draft, a TF.EVAL stands for each of these commands, as for a script.
+On the draft, each expanding command is replaced by the placeholder TF.EVAL, as a script is (see `scripts.py`).
 """
 
 from collections.abc import Callable
@@ -38,8 +39,8 @@ class Expansions:
         """The command of the request, with a TF.EVAL in place of each expanding one."""
         self._parts = apart(command)
         parts = [
-            replace_parts(part, partial(self._numbered, place), contains_expanding)
-            for place, part in enumerate(self._parts)
+            replace_parts(part, partial(self._placeholder_for, part_index), contains_expanding)
+            for part_index, part in enumerate(self._parts)
         ]
         if not self.commands:
             return command
@@ -47,16 +48,16 @@ class Expansions:
             return parts[0]
         return together(parts)
 
-    def _numbered(self, place: int, args: list[bytes]) -> list[bytes]:
+    def _placeholder_for(self, part_index: int, args: list[bytes]) -> list[bytes]:
         if not is_expanding(args):
             return args
         number = b"x%d" % len(self.commands)
-        self.commands[number] = place, args
+        self.commands[number] = part_index, args
         return [b"TF.EVAL", number]
 
     def run(self, database: Database, number: bytes) -> bytes | None:
         """Execute a TF.EVAL. Returns None if its part is refused; the draft must then be rewound."""
-        place, args = self.commands[number]
+        part_index, args = self.commands[number]
         # The decision stands after a rewind, because the recorded effects of later scripts depend on it.
         if number in self._admitted:
             return registry.run(database, args)
@@ -65,17 +66,20 @@ class Expansions:
                 reply = registry.run(database, args)
                 self._admitted.add(number)
                 return reply
-        if self._refused:  # It was not just one large transaction. This avoids a rewind for each of the others.
-            self._refused.update(later for later, _ in self.commands.values() if later > place)
-        self._refused.add(place)
+        if self._refused:
+            # A second refusal: the cause is not one large transaction. Refuse the rest, to avoid a rewind for each.
+            self._refused.update(later for later, _ in self.commands.values() if later > part_index)
+        self._refused.add(part_index)
         return None
 
     @property
     def refuses_all(self) -> bool:
         """Whether nothing is left for the log."""
-        are_refused = [place in self._refused for place in range(len(self._parts))]
+        are_refused = [part_index in self._refused for part_index in range(len(self._parts))]
         return bool(self._refused) and is_refused_as_a_whole(self._parts, are_refused)
 
     def without_refused(self, command: bytes) -> bytes:
-        """`command`, which has the same parts as the request, with a refusal in place of each refused one."""
-        return together([_REFUSAL if place in self._refused else part for place, part in enumerate(apart(command))])
+        """`command`, which has the same parts as the request, with each refused part replaced by a TF.REFUSE."""
+        return together(
+            [_REFUSAL if part_index in self._refused else part for part_index, part in enumerate(apart(command))]
+        )

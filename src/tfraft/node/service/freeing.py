@@ -4,7 +4,8 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 MAX_PENDING: Final = 4
-"""Further values are freed at once. One entry may create and replace a thousand, and no step runs in between."""
+"""While this many values are being freed in steps, further ones are freed at once. A single entry may create and
+replace a thousand values, and no step runs in between."""
 
 
 class LazyFreeing:

@@ -1,8 +1,9 @@
-"""Queries that a node holds until the store changes or their time is over: those of watches, locks and waiters.
+"""Queries that a node holds until the store changes or they time out (long polls): for watches, locks and blocking
+pops.
 
-A query leaves no state behind for a slow or lost client, and works over every transport. It is first confirmed like any
-read (§6.4): otherwise, a server that is cut off would merely look quiet. Then it is answered, or held with a timer.
-While any query is held, the node listens to the change feed of the store.
+A query leaves no state behind for a slow or lost client, and works over every transport. The query is first confirmed
+like any read (§6.4): otherwise, a server that is cut off would look like one without changes. Then it is answered, or
+held with a timer. While any query is held, the node listens to the change feed of the store.
 """
 
 from abc import ABC, abstractmethod

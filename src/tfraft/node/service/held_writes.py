@@ -4,7 +4,7 @@ Three kinds of writes go first, because they take no time and do not depend on t
 
 * the renewals of leases, which would otherwise expire;
 * entries that only advance log time, for which reads wait;
-* copies of writes that have been executed. So a client that sends a write again keeps its place in the queue.
+* copies of writes that have been executed. So a client that sends a write again does not have to queue again.
 """
 
 from collections.abc import Callable
@@ -22,6 +22,7 @@ from tfraft.store.transactions import commands_in, is_transaction
 _RENEW: Final = codec.encode([b"TF.RENEW", b"", b"", b""])[:11]
 """How an encoded TF.RENEW begins."""
 _FIRST_RENEWAL_WITHIN: Final = 32
+"""In a transaction that starts with a TF.RENEW, `_RENEW` is found within this many bytes."""
 
 P = TypeVar("P")
 Numbers = tuple[int, int]
@@ -46,7 +47,7 @@ class HeldWrites(Generic[P]):
         self.backlog: Backlog[HeldWrite[P]] = Backlog(time)
         self.size_bytes = 0
         self.unprepared = 0
-        """How many of them need a draft."""
+        """How many of the held writes need a draft."""
         self._latest: dict[Numbers, HeldWrite[P]] = {}
         """The latest copy of each write in a session."""
         self._taken: list[Numbers] = []
@@ -87,7 +88,8 @@ class HeldWrites(Generic[P]):
         return write
 
     def promote_copies(self) -> None:
-        """Let the copies of the writes that have been executed meanwhile go first. Call this after applying entries."""
+        """Move resent copies of writes that have meanwhile been executed to the front. Call this after applying
+        entries."""
         copies: set[HeldWrite[P]] = set()
         for numbers in self._taken:
             if numbers in self._latest and self._sessions.has_outcome(*numbers):
@@ -125,5 +127,8 @@ def is_independent(command: bytes) -> bool:
 
 
 def _acknowledging_nothing(copy: ClientRequest) -> ClientRequest:
-    """A full session refuses all later writes, which keeps them in order. A copy that overtakes must not end that."""
+    """`copy` without its acknowledgement of earlier responses.
+
+    A full session refuses all later writes, which keeps them in order. A copy that overtakes them must not free space
+    in the session."""
     return replace(copy, lowest_unanswered=0)

@@ -1,7 +1,8 @@
-"""Refuses a transaction whose replies would be too large, so that it removes no data that its client never gets.
+"""Refuses a transaction whose replies would be too large, so that it cannot remove data that its client never receives.
 
-The store would execute it, and replace some replies with errors (see `store/reply_sizes.py`). So the leader first
-executes a transaction on a draft if it may return many values, and its keys may be large.
+The store would execute such a transaction, and replace some replies with errors (see `store/reply_sizes.py`). So the
+leader first executes a transaction on a draft (see `drafts.py`) if it may return many values, and its keys may be
+large.
 """
 
 from collections.abc import Iterator
@@ -19,7 +20,8 @@ from tfraft.store.transactions import DISCARDED, apart, is_transaction, replies_
 
 TRIED_FROM_VALUES: Final = IN_TRANSACTION
 TRIED_FROM_BYTES: Final = 1024 * 1024
-"""Far below the limit, since a transaction may read the same data many times."""
+"""A transaction needs a draft if it may return `TRIED_FROM_VALUES` values and its keys may have `TRIED_FROM_BYTES`.
+That size is far below the limit for replies, since a transaction may read the same data many times."""
 _REFUSAL: Final = codec.encode([b"TF.REFUSE", DISCARDED])
 
 
@@ -41,24 +43,25 @@ def prepare_or_refuse(prepare: Preparer, draft: Draft, entry: CommandEnvelope) -
         prepared = prepare(draft, entry)
         if prepared.refusal:
             return prepared
-        place = next(_with_lost_replies(entry.command, draft.take_response()), None)
-        if place is None:
+        part_index = next(_with_lost_replies(entry.command, draft.take_response()), None)
+        if part_index is None:
             return prepared
         draft.rewind()
         parts = apart(entry.command)
-        parts[place] = _REFUSAL
+        parts[part_index] = _REFUSAL
         entry = replace(entry, command=_REFUSAL if is_transaction(entry.command) else together(parts))
 
 
 def _with_lost_replies(command: bytes, response: bytes) -> Iterator[int]:
-    """The places of such transactions among the parts of a request."""
+    """The indexes of those parts of a request that are transactions, and have lost a reply in `response`."""
     if replies.TOO_LARGE not in response:
         return
-    # A session may have stored the response to another command with the same number, so only it can tell its format.
+    # A session may have stored the response to another command with the same number, so the format must be recognized
+    # from the response itself.
     part_replies = [response] if response[:1].isascii() else replies_in(response)
-    for place, (part, reply) in enumerate(zip(apart(command), part_replies, strict=False)):
+    for part_index, (part, reply) in enumerate(zip(apart(command), part_replies, strict=False)):
         if is_transaction(part) and replies.with_lines(reply, _without_error) != reply:
-            yield place
+            yield part_index
 
 
 def _without_error(line: bytes) -> bytes:

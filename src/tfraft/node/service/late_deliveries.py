@@ -1,6 +1,9 @@
 """Decides when to give up an unconfirmed delivery, so that its items are put back (see `store/commands/serving.py`).
 
-Time alone cannot decide that: a reply or its confirmation may wait behind slow scripts or large values, and a healthy
+A *delivery* is the set of items that a blocking command, such as BLPOP, has taken for a waiting client. A *ticket*
+identifies the delivery, and ends with `@` and the id of the client's server; a Python client has no server.
+
+Time alone cannot decide: a reply or its confirmation may wait behind slow scripts or large values, and a healthy
 cluster would then deliver jobs twice. So a delivery is given up only in these cases:
 
 * by its own server, if that does not know the ticket, as after a restart;
@@ -23,12 +26,15 @@ from tfraft.store.store import Store
 from tfraft.version import ABANDONED_DELIVERIES_SINCE
 
 UNKNOWN_S: Final = 2.0
-"""A server waits this long with a ticket that it does not know: it may be about to apply the confirmation."""
+"""A server waits this long before it gives up a ticket that it does not know: it may be about to apply the
+confirmation."""
 LATE_S: Final = 10.0
 SILENT_S: Final = 5.0
 LATEST_S: Final = 300.0
-"""After this time, the leader gives up any delivery. Its server may answer heartbeats, but be unable to send writes."""
+"""After this time, the leader gives up any delivery. The delivery's server may answer heartbeats, but be unable to send
+writes."""
 SWEEP_S: Final = 0.2
+"""The interval between two searches for abandoned deliveries."""
 MAX_STEP_S: Final = 1.0
 """A longer pause of this node counts only as this much: the confirmation may be waiting in its socket."""
 
@@ -40,10 +46,11 @@ class LateDeliveries:
         self._raft = node.raft.state
         self._store = store
         self.request: Callable[[ClientRequest, OnAnswer], None] = node.request
-        """A gateway replaces this, as it also reaches a leader on another server."""
+        """Submits a write. A gateway replaces this with its own function, which also reaches a leader on another
+        server."""
         self._ages_s: dict[bytes, float] = {}
         self._swept_at = 0.0
-        self._is_sent = False
+        self._is_request_pending = False
 
     def sweep(self, now: float) -> None:
         """Give up the deliveries whose server or client has failed. Call this often."""
@@ -56,8 +63,8 @@ class LateDeliveries:
         for ticket in self._store.served_tickets:
             self._ages_s[ticket] = previous_s[ticket] + step_s if ticket in previous_s else 0.0
         late = [ticket for ticket, age_s in self._ages_s.items() if self._is_abandoned(ticket, age_s)]
-        if late and not self._is_sent:
-            self._is_sent = True
+        if late and not self._is_request_pending:
+            self._is_request_pending = True
             self.request(ClientRequest(codec.encode([ABANDON, *late])), self._on_answer)
 
     def _is_abandoned(self, ticket: bytes, age_s: float) -> bool:
@@ -73,4 +80,4 @@ class LateDeliveries:
         return progress is None or raft.now - alive_until(progress) >= SILENT_S or age_s >= LATEST_S
 
     def _on_answer(self, answer: Answer) -> None:
-        self._is_sent = False
+        self._is_request_pending = False

@@ -1,13 +1,15 @@
 """Decides when memory or disk space is short, and takes the snapshots that free it again.
 
 Every server measures its *room*: what is left below its limits. On disk, the next snapshot must fit beside the current
-one. It is assumed to be larger by all commands since, so a command costs twice its size: in the log and in the
-snapshot. The leader asks the other voters for their room, subtracts the entries that they had not applied by then, and
-refuses to add data while any voter has none (see `Shortage`). A server that does not answer is not counted, nor is
-one that acknowledges no messages, as with a disk that hangs: it gets no more entries, and cannot make room.
+one. The next snapshot is assumed to be larger by the size of all commands since the current one, so a command costs
+twice its size: in the log and in the snapshot. The leader asks the other voters for their room, subtracts the entries
+that they had not applied by then, and refuses to add data while any voter has no room (see `Shortage`). A server that
+does not answer is not counted, nor is a server that acknowledges no messages, for example because its disk hangs: that
+server gets no more entries, and cannot make room.
 
-Deleting data frees nothing on disk, and the log stays in memory, until a snapshot replaces them. So a server takes one
-early when its log has grown large compared with its room, and whenever the data have changed during a shortage.
+Deleting data frees nothing on disk, and the log stays in memory, until a snapshot replaces them. So a server takes a
+snapshot early when its log has grown large compared with its room, and whenever the data have changed during a
+shortage.
 """
 
 import asyncio
@@ -37,6 +39,7 @@ ROOM_QUESTION: Final = ClientQuery(codec.encode([b"TF.ROOM"]), Consistency.STALE
 
 UNLIMITED: Final = 1 << 60
 INTERVAL_S: Final = 0.2
+"""The interval between two measurements, and between two requests to the other voters."""
 CHECK_EVERY_BYTES: Final = 1 << 20
 """A leader also measures after this many bytes of commands: large values can fill a disk within an interval."""
 ANSWER_TIMEOUT_S: Final = 1.0
@@ -49,11 +52,13 @@ TRANSFER_FACTOR: Final = 2
 PAUSE_FACTOR: Final = 4
 """The pause before an early snapshot is this many times as long as the last snapshot took."""
 MAX_PAUSE_S: Final = 60.0
-"""The last snapshot may have taken long only because the disk hung, or the process was suspended."""
+"""The limit for that pause. The last snapshot may have been slow only because the disk hung, or the process was
+suspended."""
 SHORT_PAUSE_S: Final = 1.0
 """The minimum of that pause during a shortage, when any change is a reason for a snapshot."""
 RETRY_S: Final = 5.0
-"""The pause before a failed snapshot is tried again. One that did not fit is also tried after changes of the data."""
+"""The pause before a failed snapshot is tried again. A snapshot that did not fit is also tried again after changes of
+the data."""
 
 
 class Gauge(Protocol):
@@ -123,11 +128,11 @@ class Limits:
         self._unchecked_bytes = 0
         self._capacity_bytes = UNLIMITED
         """The disk space for the data in the log and in snapshots, used or not."""
-        self._changes = -1
+        self._changes_at_snapshot = -1
         """The number of changes of the store when the last early snapshot began."""
         self._idle_at = self._time()
         """When no snapshot was last seen in progress."""
-        self._snapshot_at = -inf
+        self._next_snapshot_at = -inf
         self._retry_at = -inf
         self._trimmed_at = -inf
 
@@ -137,7 +142,7 @@ class Limits:
         self.check()
 
     def shortage_for(self, size_bytes: int) -> Shortage | None:
-        """The shortage that applies to a new command of this size, if any."""
+        """Count a new command of this size, and measure again if that is due. Returns the current shortage, if any."""
         self._unchecked_bytes += size_bytes
         if self._unchecked_bytes >= CHECK_EVERY_BYTES:
             self.check()
@@ -177,7 +182,7 @@ class Limits:
         if self.gauge is None:
             return
         raft = self._raft
-        before = self.shortage
+        previous_shortage = self.shortage
         memory_bytes = self.gauge.spare_memory_bytes(self.max_memory_bytes)
         self._room = Room(memory_bytes, self._disk_room(self.gauge), raft.last_applied)
         if self._taker is not None:
@@ -191,9 +196,9 @@ class Limits:
             if self._time() < min(answered_at, heard_at) + FORGET_AFTER_S:
                 self.shortage = self.shortage or self._shortage_of(server, room)
                 self.is_reserve_used |= self._lacks_reserve(room)
-        if self.shortage is not None and self.shortage != before:
+        if self.shortage is not None and self.shortage != previous_shortage:
             logger.error("writes are now refused: %s", self.shortage.reason)
-        elif self.shortage is None and before is not None:
+        elif self.shortage is None and previous_shortage is not None:
             logger.info("there is enough space again: writes are accepted")
 
     def measure_room(self) -> Room:
@@ -221,21 +226,23 @@ class Limits:
             self._capacity_bytes = spare_bytes + data_bytes
         room = self._capacity_bytes - 2 * data_bytes
         # Commands such as COPY add far more than their size. Then only the failure shows that the disk is too small.
+        # A room of -1 means a shortage.
         return min(room, spare_bytes, -1 if taker.did_not_fit else UNLIMITED)
 
     def _shortage_of(self, server: ServerId, room: Room) -> Shortage | None:
         """What `server` will lack when it has applied our whole log, and the writes that wait behind a script."""
-        coming_bytes = self._coming_bytes(room)
-        if room.disk_bytes < 2 * (coming_bytes + self._drafts.held_bytes):
+        unapplied_bytes = self._unapplied_bytes(room)
+        if room.disk_bytes < 2 * (unapplied_bytes + self._drafts.held_bytes):
             return Shortage("disk", f"the disk of {server} has no room for more data and the next snapshot")
-        return NO_MEMORY if room.memory_bytes < coming_bytes else None
+        return NO_MEMORY if room.memory_bytes < unapplied_bytes else None
 
     def _lacks_reserve(self, room: Room) -> bool:
         if self.shortage is None:
             return False
-        return room.disk_bytes + self._reserve_bytes < 2 * (self._coming_bytes(room) + self._drafts.held_bytes)
+        return room.disk_bytes + self._reserve_bytes < 2 * (self._unapplied_bytes(room) + self._drafts.held_bytes)
 
-    def _coming_bytes(self, room: Room) -> int:
+    def _unapplied_bytes(self, room: Room) -> int:
+        """The size of the entries in our log that the server had not applied when it measured `room`."""
         log = self._raft.log
         return log.size_bytes(max(room.index, log.base_index) + 1, log.last_index)
 
@@ -268,18 +275,22 @@ class Limits:
         """Start a snapshot if it helps, unless the last one has only just ended."""
         now = self._time()
         if taker.is_busy:
-            self._snapshot_at = max(self._snapshot_at, now + min(PAUSE_FACTOR * (now - self._idle_at), MAX_PAUSE_S))
+            self._next_snapshot_at = max(
+                self._next_snapshot_at, now + min(PAUSE_FACTOR * (now - self._idle_at), MAX_PAUSE_S)
+            )
             self._retry_at = now + RETRY_S
             return
         self._idle_at = now
         changes = self._store.changes
         is_retry = taker.failure is not None and now >= self._retry_at and self._has_spare_disk
-        is_due = now >= self._snapshot_at or (is_retry and taker.did_not_fit)  # All writes are refused until it fits.
+        is_due = now >= self._next_snapshot_at or (
+            is_retry and taker.did_not_fit
+        )  # All writes are refused until it fits.
         should_take = is_due and (is_retry or self._may_help(taker, changes))
         if should_take and taker.take_early():
-            self._changes = changes
+            self._changes_at_snapshot = changes
             self._retry_at = now + RETRY_S
-            self._snapshot_at = now if self.shortage is None else now + SHORT_PAUSE_S
+            self._next_snapshot_at = now if self.shortage is None else now + SHORT_PAUSE_S
 
     @property
     def _has_spare_disk(self) -> bool:
@@ -297,7 +308,7 @@ class Limits:
             if active_transfers(raft):
                 room_bytes *= TRANSFER_FACTOR
             return taker.unsaved_bytes >= max(room_bytes, MIN_LOG_BYTES)
-        if changes == self._changes and (taker.did_not_fit or taker.unsaved_bytes < MIN_LOG_BYTES):
+        if changes == self._changes_at_snapshot and (taker.did_not_fit or taker.unsaved_bytes < MIN_LOG_BYTES):
             return False
         log_bytes = log.size_bytes(log.base_index + 1, log.last_index)
         return self.shortage.resource == "disk" or log_bytes >= raft.config.keep_bytes + MIN_LOG_BYTES

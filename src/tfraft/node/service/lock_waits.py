@@ -2,9 +2,9 @@
 
     TF.OWNER lock lowest highest wait-ms
 
-The reply has the token and the value of the owner; the token is 0 if there is none. It is held while the token is from
-`lowest` to `highest`, for at most this time. A contender waits while the tokens are below its own, so a release wakes
-only the next one. Holders and observers wait while the token stays the same.
+The reply has the token and the value of the owner; the token is 0 if there is none. The query is held while the token
+is between `lowest` and `highest`, for at most `wait-ms`. A client that wants the lock waits while the owner's token is
+below its own, so a release wakes only the next client. Holders and observers wait while the token stays the same.
 """
 
 from dataclasses import dataclass
@@ -52,7 +52,7 @@ class LockWaits(HeldQueries[_OwnerQuery]):
         return _OwnerQuery(on_answer, key, range(to_integer(lowest), to_integer(highest) + 1), parse_wait_s(wait_ms))
 
     def _begin(self, query: _OwnerQuery) -> None:
-        self._check(query.key)
+        self._answer_if_owner_changed(query.key)
         owner = owner_of(self._store.first_database, query.key)
         if owner.token in query.tokens:
             lock = self.locks.setdefault(query.key, _WatchedLock(owner.token, {}))
@@ -74,9 +74,10 @@ class LockWaits(HeldQueries[_OwnerQuery]):
         affects_all = not all(keys)  # The empty key stands for all keys.
         changed = self.locks if affects_all else self.locks.keys() & keys
         for key in sorted(changed):
-            self._check(key)
+            self._answer_if_owner_changed(key)
 
-    def _check(self, key: bytes) -> None:
+    def _answer_if_owner_changed(self, key: bytes) -> None:
+        """If the lock has a new owner, answer the queries that have waited for that change."""
         lock = self.locks.get(key)
         if lock is None:
             return

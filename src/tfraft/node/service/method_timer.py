@@ -1,7 +1,7 @@
 """Stops methods of replicated objects that run for too long.
 
 A second thread raises `Overdue` in the thread of the node, as Ctrl+C would raise KeyboardInterrupt. A trace function
-could do without the thread, but would slow down every method and, since Python 3.12, the whole process. A call in C,
+would need no second thread, but would slow down every method and, since Python 3.12, the whole process. A call in C,
 such as `time.sleep`, is not interrupted: the method is stopped when it returns.
 """
 
@@ -17,6 +17,7 @@ from tfraft.objects.user_code import Overdue
 from tfraft.store.scripting.runner import ScriptStopped
 
 TICK_S: Final = 0.05
+"""How often the second thread checks the running method."""
 
 
 class Interruptible:
@@ -48,8 +49,9 @@ class Interruptible:
 class MethodTimer:
     """Limits work to `limit_s`, until the node of `busy` stops.
 
-    A long tick counts only in part, so that a pause of the whole process stops no method. Time in which methods wait
-    counts as work for `busy` and `clock`, so that it causes no election, and rounds of drafts end in time."""
+    Each check counts at most 4 × `TICK_S` of running time, so that a pause of the whole process stops no method. Time
+    in which methods wait counts as work for `busy` and `clock`, so that it causes no election, and rounds of drafts end
+    in time."""
 
     def __init__(self, limit_s: float, busy: BusyWatch, clock: WorkClock) -> None:
         self._limit_s = limit_s
@@ -60,7 +62,8 @@ class MethodTimer:
         threading.Thread(target=self._watch, name="method timer", daemon=True).start()
 
     def run(self, work: Callable[[], Any]) -> Any:
-        """The result of `work`. Raises ScriptStopped if it takes too long, whatever it does with the interruption."""
+        """The result of `work`. Raises ScriptStopped if the work takes too long, even if it catches the
+        interruption."""
         call = object()
         began = monotonic()
         try:
@@ -83,17 +86,17 @@ class MethodTimer:
         self._busy.waited_s = waited_s
 
     def _watch(self) -> None:
-        seen = None
-        seen_at = monotonic()
+        previous_call = None
+        checked_at = monotonic()
         running_s = 0.0
         while not self._busy.is_stopped:
             sleep(TICK_S)
-            tick_s = min(monotonic() - seen_at, 4 * TICK_S)
-            seen_at = monotonic()
+            tick_s = min(monotonic() - checked_at, 4 * TICK_S)
+            checked_at = monotonic()
             with self._work.lock:
                 call = self._work.current
-                if call is None or call is not seen:
-                    seen = call
+                if call is None or call is not previous_call:
+                    previous_call = call
                     running_s = 0.0
                     continue
                 running_s += tick_s
@@ -104,4 +107,5 @@ class MethodTimer:
 
 
 def _receive_interruption() -> None:
-    """The interpreter looks for a pending exception whenever a function begins."""
+    """Does nothing, but calling it delivers a pending Overdue: the interpreter checks for one whenever a function
+    begins."""

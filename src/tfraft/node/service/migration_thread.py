@@ -18,14 +18,16 @@ from tfraft.system.own_process import is_own_process
 logger = logging.getLogger(__name__)
 
 AWAITED_S: Final = 0.1
-"""The node waits this long for a migration that it starts. A short one then delays no call."""
+"""The node waits this long for a migration that it starts. A short migration then delays no call."""
 SWITCH_INTERVAL_S: Final = 0.0002
-"""After each system call, the node waits this long for the global interpreter lock. With Python's default of 5 ms,
-a hundred clients would hold it up for a second."""
+"""The interpreter's switch interval during a migration. After each system call, the node waits this long for the global
+interpreter lock. With Python's default of 5 ms, a hundred clients would hold it up for a second."""
 NO_FULL_COLLECTIONS: Final = 1 << 30
-"""While a migration has 100,000 records in memory, a full collection stops all threads for 0.7 s."""
+"""A threshold that disables full garbage collections. While a migration has 100,000 records in memory, a full
+collection stops all threads for 0.7 s."""
 
 _adjustment: Final = threading.Lock()
+"""Held by the migration that has changed the settings of the interpreter."""
 
 
 def start_migration(limit_s: float, busy: BusyWatch, migration: Migration) -> None:
@@ -36,7 +38,9 @@ def start_migration(limit_s: float, busy: BusyWatch, migration: Migration) -> No
 
 
 def _watch(migration: Migration, limit_s: float, busy: BusyWatch) -> None:
-    """A long tick counts only in part, so that a pause of the whole process stops no migration."""
+    """Run `migration` in a worker thread, and stop it after `limit_s`.
+
+    Each check counts at most 4 × `TICK_S` of running time, so that a pause of the whole process stops no migration."""
     work = Interruptible()
     worker = threading.Thread(target=_run, args=(work, migration), name="migration", daemon=True)
     began = monotonic()
@@ -54,7 +58,8 @@ def _watch(migration: Migration, limit_s: float, busy: BusyWatch) -> None:
         logger.error("%s", migration.reason)
     elif migration.writes:
         logger.info("%s has taken %.1f s; the next command stores its result", migration.title, monotonic() - began)
-    for _ in range(round(limit_s / TICK_S) + 1):  # It may catch the exception, or be in a call in C.
+    # Interrupt repeatedly: the worker may catch the exception, or be in a call in C.
+    for _ in range(round(limit_s / TICK_S) + 1):
         if not worker.is_alive():
             break
         with work.lock:
@@ -70,7 +75,9 @@ def _run(work: Interruptible, migration: Migration) -> None:
 
 @contextmanager
 def _short_pauses() -> Iterator[None]:
-    """Adjust the interpreter within the block, unless it is a user's, or another migration has done so."""
+    """Tune thread switching and garbage collection within the block.
+
+    Does nothing if the process belongs to a user's application, or if another migration has already tuned it."""
     if not is_own_process() or not _adjustment.acquire(blocking=False):
         yield
         return

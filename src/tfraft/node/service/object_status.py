@@ -1,4 +1,4 @@
-"""Says whether a node could serve each of its replicated objects, judging by its own copy of the data."""
+"""Determines whether a node could serve each of its replicated objects, judging by its own copy of the data."""
 
 from tfraft.errors import TypeMismatch
 from tfraft.node.reporting.status import ObjectCondition, ObjectStatus

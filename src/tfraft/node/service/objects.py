@@ -1,11 +1,11 @@
 """Lets a node run the methods of replicated objects.
 
-Only the leader needs the code of a method. If it lacks a part of it, as during a rolling upgrade of the application, it
-asks the other servers, and transfers leadership to one that has it (see `objects/deploys/needs.py`). Meanwhile
-callers are told to try again.
+Only the leader needs the code of a method. If the leader lacks some of that code, as during a rolling upgrade of the
+application, it asks the other servers, and transfers leadership to a server that has the code (see
+`objects/deploys/needs.py`). Meanwhile callers are told to try again.
 
-When no server has an attribute any longer, the leader notes that in the data, also if nothing is called. Otherwise the
-next failure of a server would stop the object, since that server might be the one that has the attribute.
+When no server has an attribute any longer, the leader records that in the data, even if no method is called. Otherwise
+the next failure of a server would stop the object, since that server might be the one that has the attribute.
 """
 
 import asyncio
@@ -30,9 +30,10 @@ logger = logging.getLogger(__name__)
 
 ANSWER_TIMEOUT_S: Final = 1.0
 SEARCH_PAUSE_S: Final = 0.5
-"""The result of a search for a server counts for this long."""
+"""The result of a search for a server is valid for this long."""
 STORE_SHAPES_S: Final = 0.1
 """How often the leader checks whether a deploy has ended."""
+# Limits for the searches that run at once, and for the results that are remembered.
 MAX_SEARCHES: Final = 64
 MAX_FINDINGS: Final = 1024
 FOUNDING_S: Final = 5.0
@@ -41,7 +42,8 @@ FOUNDING_S: Final = 5.0
 
 @dataclass(slots=True)
 class _Finding:
-    """The latest search for one need, which began in `term`. It is repeated when it is no longer fresh."""
+    """The latest search for a server that has the code for one `Need`. The search began in `term`, and is repeated when
+    it is no longer fresh."""
 
     term: int
     search: Search
@@ -50,18 +52,19 @@ class _Finding:
 
 
 class ServedObjects:
-    """Gives the classes of `equipment` to `methods`. Raises SettingError if they are invalid."""
+    """Registers the classes of `equipment` with `methods`. Raises SettingError if they are invalid."""
 
     def __init__(self, node: NodeParts, methods: MethodRunner, equipment: Equipment) -> None:
         self._node = node
         self._methods = methods
         self._equipment = equipment
-        self._founded_at = node.loop.time() + FOUNDING_S
+        self._founding_ends_at = node.loop.time() + FOUNDING_S
         self.searches: set[asyncio.Task[None]] = set()
         """The searches for a server that are running, or whose result still counts."""
         self._findings: dict[Need, _Finding] = {}
-        self._common = b""
-        """A probe that the servers with a higher priority have answered with OK."""
+        self._probe_passed_by_preferred = b""
+        """A probe (a query whether a server has some code) that all servers with a higher priority have answered with
+        OK."""
         self._store_shapes_at = 0.0
         self._unanswered_writes = 0
         for cls in equipment.objects:
@@ -107,25 +110,25 @@ class ServedObjects:
         self._unanswered_writes -= 1
 
     def _keep_leadership(self, now: float) -> None:
-        """Do not yield to a server with a higher priority that would pass leadership back."""
+        """Do not yield to a server with a higher priority that lacks the code, and would pass leadership back."""
         raft = self._node.raft.state
         probe = self._methods.needs.found_for
-        if probe and probe != self._common:
+        if probe and probe != self._probe_passed_by_preferred:
             preferred = [server for server, progress in raft.intact_peers() if progress.priority > raft.config.priority]
             if preferred:
                 raft.priority_check_at = max(raft.priority_check_at, now + ANSWER_TIMEOUT_S)
                 if not self.searches:
-                    self._run(self._ask_preferred(probe, preferred))
+                    self._start_search(self._ask_preferred(probe, preferred))
 
     async def _ask_preferred(self, probe: bytes, preferred: list[ServerId]) -> None:
         answers = await self._ask(probe, preferred)
         if all(answer.response == replies.OK for answer in answers):
-            self._common = probe
+            self._probe_passed_by_preferred = probe
         await asyncio.sleep(SEARCH_PAUSE_S)
 
     def _is_founding(self) -> bool:
         voters = self._node.raft.state.configuration.voters
-        return len(voters) < self._equipment.founders and self._node.loop.time() < self._founded_at
+        return len(voters) < self._equipment.founders and self._node.loop.time() < self._founding_ends_at
 
     def _find(self, need: Need) -> tuple[Search, bytes]:
         """See `needs.Find`."""
@@ -146,7 +149,7 @@ class ServedObjects:
             if len(self._findings) >= MAX_FINDINGS:
                 self._findings.clear()
             self._findings[need] = finding
-            self._run(self._search(need, others, finding))
+            self._start_search(self._search(need, others, finding))
         return finding.search, finding.declined
 
     async def _search(self, need: Need, others: list[ServerId], finding: _Finding) -> None:
@@ -171,7 +174,7 @@ class ServedObjects:
         connection_to = self._node.peers.connection_to
         return await asyncio.gather(*(connection_to(server).request(question, ANSWER_TIMEOUT_S) for server in servers))
 
-    def _run(self, search: Coroutine[Any, Any, None]) -> None:
+    def _start_search(self, search: Coroutine[Any, Any, None]) -> None:
         task = asyncio.create_task(search)
         self.searches.add(task)
         task.add_done_callback(self.searches.discard)

@@ -1,4 +1,4 @@
-"""The seam between a node and what it replicates: the points at which `RaftNode` calls its service.
+"""The interface between a node and what it replicates: the points at which `RaftNode` calls its service.
 
 For most state machines, the service has nothing to do. The key-value store has a subclass (see `store_service.py`).
 """
@@ -62,7 +62,8 @@ class Service:
     # --- Input ---
 
     def admit(self, request: ClientRequest, on_answer: OnAnswer) -> Write | None:
-        """What the leader proposes now for a write; None if the service has answered it, or will propose it later."""
+        """The write that the leader should propose now; None if the service has answered the request, or will propose
+        it later."""
         if (objection := self._order.objection(request)) is not None:
             self.node.raft.state.settle(on_answer, objection.status, objection.reason)
             return None
@@ -81,7 +82,8 @@ class Service:
         """Raise ForeignData if this server could not apply these entries of the leader."""
 
     def tick(self, now: float, *, is_behind: bool) -> None:
-        """Time has passed. If the node `is_behind`, its clients are better served by another one."""
+        """Do periodic work. `is_behind` means that the node lags, so that its clients are better served by another
+        node."""
 
     # --- The turn ---
 

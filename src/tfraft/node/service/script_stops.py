@@ -1,4 +1,4 @@
-"""The errors for scripts and methods that exceed a limit of their request, or do not end by themselves."""
+"""The limits that the scripts and methods of one request share, and the errors for those that are stopped."""
 
 import logging
 from collections.abc import Callable
@@ -13,20 +13,24 @@ from tfraft.store.scripting.runner import ScriptRunner, ScriptStopped
 logger = logging.getLogger(__name__)
 
 LIMITS_PER_REQUEST: Final = 3
-"""No further script of a request starts after this many time limits: it may have a thousand endless ones."""
+"""No further script of a request starts after this multiple of the time limit: a request may have a thousand endless
+scripts."""
 COMBINED_S: Final = 0.1
-"""Of the calls that the Python client has combined, no further method starts after this time. They would share one
-timeout, and block the leader for all of it. The client sends the others again, one by one."""
+"""When the Python client has combined calls into one request, no further method starts after this time. Otherwise the
+calls would share one timeout, and block the leader until it ends. The client sends the remaining calls again, one by
+one."""
 SLICE_S: Final = 0.5
 """A batch of Redis clients is cut short when its scripts have taken this long. Their server then sends the rest again,
 behind the writes of other clients. Each cut adds 1 MiB to the log."""
 TOO_LATE: Final = b"-BUSY the script was not executed, because the scripts before it took too long\r\n"
 
 FRAME_BYTES: Final = 256
-"""The room in an entry that is reserved for each script. It is enough for the error of one that is stopped."""
+"""The bytes of an entry that are reserved for each script. They are enough for the error of a script that is
+stopped."""
 _WORD_BYTES: Final = 5
 """Maximum size of the header of an encoded word."""
 _SHOWN_BYTES: Final = 100
+"""How much of the text of a stopped script is shown in the warning."""
 
 
 @dataclass(slots=True)
@@ -38,8 +42,10 @@ class SharedTime:
     may_cut: bool = False
     """Whether the servers can continue a batch that was cut short after `SLICE_S`."""
     finished_s: float = 0.0
+    """The time of the scripts that have finished."""
     stopped_s: float = 0.0
-    """The time of the scripts that were stopped. It causes no cut, so a pipeline of endless ones meets its limit."""
+    """The time of the scripts that were stopped. It causes no cut, so that a pipeline of endless scripts reaches
+    `LIMITS_PER_REQUEST`."""
 
     @property
     def is_slice_over(self) -> bool:
@@ -48,7 +54,9 @@ class SharedTime:
 
 
 def room_after(effects: list[bytes], room_bytes: int) -> int:
-    """What a TF.EFFECTS leaves of the room in an entry that is not reserved. Raises ScriptStopped if it is too long."""
+    """How many of the `room_bytes` unreserved bytes of an entry remain after the TF.EFFECTS `effects`.
+
+    Raises ScriptStopped if the effects do not fit."""
     size_bytes = _WORD_BYTES * len(effects) + sum(map(len, effects)) - FRAME_BYTES
     if size_bytes > max(room_bytes, 0):
         raise ScriptStopped(f"its writes and its reply do not fit into an entry of {MAX_ENTRY_BYTES:,} bytes")
@@ -56,7 +64,7 @@ def room_after(effects: list[bytes], room_bytes: int) -> int:
 
 
 def report_stop(runner: ScriptRunner | MethodRunner, error: Exception, warn: Callable[[str], None]) -> bytes:
-    """Report that the last script of `runner` has ended with `error`. Returns its reply."""
+    """Report that the last script of `runner` has ended with `error`. Returns the error reply for the script."""
     reason = str(error)
     if not isinstance(error, ScriptStopped):
         logger.error("exception in the state machine while executing a script", exc_info=error)

@@ -1,9 +1,13 @@
-"""Runs the scripts of clients on drafts: those in writes as the leader (see `drafts.py`), and those in queries anywhere.
+"""Runs the scripts of clients on drafts (see `drafts.py`). The leader runs the scripts of writes; any server runs those
+of queries.
+
+On the draft, each script is replaced by a numbered placeholder, TF.EVAL. In the log, the placeholder is replaced by a
+TF.EFFECTS, which has the writes and the reply of the script. A TF.EACH wraps independent commands, its *parts*.
 
 `store/scripting/effects.py` explains what enters the log. A script that is stopped leaves only its error: the draft is
-rewound, and the request is executed again, with the recorded effects in place of the scripts that have already run.
-A batch of Redis clients is cut short if its scripts take long, or do not fit into one entry (see `write_session`).
-A request that has only calls of methods takes a shorter way (see `call_batch.py`).
+rewound, and the request is executed again, with the recorded effects in place of the scripts that have already run. A
+batch of Redis clients is cut short if its scripts take long, or do not fit into one entry (see `write_session.py`). A
+request that has only calls of methods takes a shorter way (see `call_batch.py`).
 """
 
 import logging
@@ -49,7 +53,7 @@ from tfraft.store.transactions import apart, cut_short, is_marked_command
 logger = logging.getLogger(__name__)
 
 SHARED_BYTES: Final = 4 * 1024 * 1024
-"""The room in an entry for the scripts of several requests. All other clients wait for a large entry."""
+"""The bytes of an entry that the scripts of a batch may use together. All other clients wait for a large entry."""
 _MISPLACED: Final = [b"TF.REFUSE", b"ERR a script cannot be part of this command"]
 
 
@@ -75,8 +79,10 @@ class Scripts:
     def __init__(
         self, store: Store, settings: NodeSettings, limits: Limits, clock: Callable[[], float], slow_log: SlowLog
     ) -> None:
-        own = ScriptLimits(settings.script_time_limit_s, settings.script_memory_bytes, settings.script_effect_bytes)
-        self.runner = ScriptRunner(own, clock)
+        script_limits = ScriptLimits(
+            settings.script_time_limit_s, settings.script_memory_bytes, settings.script_effect_bytes
+        )
+        self.runner = ScriptRunner(script_limits, clock)
         self.runner.may_add = lambda: not limits.is_reserve_used
         self.methods = MethodRunner(settings.script_effect_bytes)
         """Runs the methods of replicated objects, which are scripts in Python."""
@@ -158,16 +164,18 @@ class Scripts:
         return reply
 
     def _answer(self, store: Store, query: bytes, now_ms: int) -> bytes | None:
-        """The reply to a query with scripts, which run at log time. None if that must advance to `now_ms` first, as it
-        would for one of their commands alone."""
+        """The reply to a query with scripts, which run at log time.
+
+        Returns None if log time must first advance to `now_ms`, because one of the commands in the scripts depends on
+        it."""
         request = _Request(query, self, shortage=lambda: b"", is_query=True)
         draft = store.draft(0)
-        is_early = False
+        needs_later_time = False
 
         def on_read(database: Database, words: list[bytes]) -> None:
-            nonlocal is_early
+            nonlocal needs_later_time
             command = codec.encode(in_database(database.number, words))
-            is_early = is_early or words[0].upper() == b"TIME" or store.needs_time(command, now_ms)
+            needs_later_time = needs_later_time or words[0].upper() == b"TIME" or store.needs_time(command, now_ms)
 
         def run(database: Database, number: bytes) -> bytes | None:
             database.shared.first.draws = next(self._first_draws)
@@ -181,7 +189,7 @@ class Scripts:
             self.runner.on_read = None
             draft.drop_draft()
         self.after_read(self.runner.clock() - request.began)
-        return None if is_early and not request.has_stopped_script else reply
+        return None if needs_later_time and not request.has_stopped_script else reply
 
     def _publish(self, messages: list[list[bytes]]) -> None:
         for words in messages:
@@ -189,7 +197,10 @@ class Scripts:
 
 
 def _time_for_methods_s(entry: CommandEnvelope) -> float:
-    """Only the Python client combines calls in a session, and not `in_order`, as the port for Redis clients does."""
+    """How long further methods of a request may start. The limit applies only to calls that the Python client has
+    combined.
+
+    Those have a session, and are not `in_order`, unlike the batches from the port for Redis clients."""
     return COMBINED_S if entry.client_id and not entry.in_order else inf
 
 
@@ -216,17 +227,18 @@ class _Request:
         self._effects: dict[bytes, list[bytes]] = {}
         """The TF.EFFECTS of the scripts that have run, by number."""
         self._messages: dict[bytes, list[list[bytes]]] = {}
-        self.command = replace_scripts(command, self._numbered)
+        self.command = replace_scripts(command, self._placeholder_for)
         self.messages: list[list[bytes]] = []
         """What the scripts in the result of `with_effects` have published."""
         self.needs_rewind = False
         """Whether the draft may have writes of a script that was stopped, or of a part that was refused."""
         self.has_stopped_script = False
-        self._room_bytes = MAX_ENTRY_BYTES - len(self.command) - FRAME_BYTES * len(self.scripts)
+        self._free_entry_bytes = MAX_ENTRY_BYTES - len(self.command) - FRAME_BYTES * len(self.scripts)
         self._shared_bytes = inf
         """What is left of `SHARED_BYTES`."""
         self._in_first_part: set[bytes] = set()
-        """The scripts that are known to allow no cut. A transaction may have thousands."""
+        """The scripts that are known to be in the first part with scripts, which is never cut off. A transaction may
+        have thousands."""
         self._shared_time = SharedTime()
         self._may_cut = False
         self._uncuttable: set[bytes] = set()
@@ -247,9 +259,9 @@ class _Request:
         self._may_cut = True
         if len(self.scripts) > 1:
             self._shared_bytes = SHARED_BYTES
-            self._room_bytes -= session.MAX_STORED_BYTES
+            self._free_entry_bytes -= session.MAX_STORED_BYTES
 
-    def _numbered(self, args: list[bytes]) -> list[bytes]:
+    def _placeholder_for(self, args: list[bytes]) -> list[bytes]:
         if is_script(args):
             number = b"%d" % len(self.scripts)
             self.scripts[number] = args
@@ -282,7 +294,7 @@ class _Request:
             return apply_effects(database, self._effects[number])
         runner = self._methods if self._is_method(number) else self._runner
         shared = self._shared_time
-        if self._may_cut and shared.is_slice_over and self._end_slice_before(number):
+        if self._may_cut and shared.is_slice_over and self._try_end_slice_before(number):
             return None
         now = self._runner.clock()
         is_late_method = now > self._methods_end_at and runner is self._methods
@@ -322,52 +334,53 @@ class _Request:
         if not self._is_query:
             effects = result.effects.as_command(result.sha, result.reply)
             self._shared_bytes -= sum(map(len, effects))
-            if self._shared_bytes < 0 and self._cut_before(number):
+            if self._shared_bytes < 0 and self._try_cut_before(number):
                 return result.reply
-            self._room_bytes = room_after(effects, self._room_bytes)
+            self._free_entry_bytes = room_after(effects, self._free_entry_bytes)
             self._effects[number] = effects
             self._messages[number] = result.effects.messages
         return result.reply
 
-    def _end_slice_before(self, number: bytes) -> bool:
-        """Cut a TF.EACH short before this script, if it is the first one of its part."""
+    def _try_end_slice_before(self, number: bytes) -> bool:
+        """Cut a TF.EACH short before this script, if it is the first script of its part. Returns whether it was cut."""
         if number in self._uncuttable:
             return False
         parts = apart(self.command)
         if parts == [self.command] or is_marked_command(parts):
             self._may_cut = False
             return False
-        place = _place_of(number, parts)
-        numbers = _numbers_in(parts[place])
+        part_index = _part_index_of(number, parts)
+        numbers = _numbers_in(parts[part_index])
         if number != numbers[0]:
             self._uncuttable = set(numbers)
             return False
-        self._cut(parts, place)
+        self._cut(parts, part_index)
         return True
 
-    def _cut_before(self, number: bytes) -> bool:
-        """Cut the request short before the part with this script, unless that is the first part with scripts."""
-        if self._is_method(number):  # Servers up to 0.3.0 send runs of them.
+    def _try_cut_before(self, number: bytes) -> bool:
+        """Cut the request short before the part with this script, unless that is the first part with scripts. Returns
+        whether it was cut."""
+        if self._is_method(number):  # Servers up to 0.3.0 send sequences of method calls.
             return False
         if number in self._in_first_part:
             return False
         parts = apart(self.command)
-        place = _place_of(number, parts)
-        numbers = _numbers_in(parts[place])
+        part_index = _part_index_of(number, parts)
+        numbers = _numbers_in(parts[part_index])
         if b"0" in numbers:
             self._in_first_part = set(numbers)
             return False
-        self._cut(parts, place)
+        self._cut(parts, part_index)
         return True
 
-    def _cut(self, parts: list[bytes], place: int) -> None:
-        self.command = cut_short(parts, place, session.MAX_STORED_BYTES)
+    def _cut(self, parts: list[bytes], part_index: int) -> None:
+        self.command = cut_short(parts, part_index, session.MAX_STORED_BYTES)
         self.needs_rewind = True
 
 
-def _place_of(number: bytes, parts: list[bytes]) -> int:
-    """Which of the parts has this TF.EVAL."""
-    return next(place for place, part in enumerate(parts) if number in _numbers_in(part))
+def _part_index_of(number: bytes, parts: list[bytes]) -> int:
+    """The index of the part that contains the TF.EVAL with this number."""
+    return next(part_index for part_index, part in enumerate(parts) if number in _numbers_in(part))
 
 
 def _numbers_in(command: bytes) -> list[bytes]:

@@ -27,7 +27,8 @@ class Shortage:
     def admit(self, request: ClientRequest, on_answer: OnAnswer, version: int) -> tuple[ClientRequest, OnAnswer] | None:
         """What to propose for `request` in a cluster of this version; None if it has been answered with a refusal.
 
-        The parts of a TF.EACH belong to different clients. Those that add data are replaced by commands that fail."""
+        A TF.EACH wraps commands of different clients, its parts. The parts that add data are replaced by commands that
+        fail."""
         parts = apart(request.command)
         are_refused = [adds_data(part, version) for part in parts]
         if is_refused_as_a_whole(parts, are_refused):
@@ -57,5 +58,5 @@ NO_MEMORY: Final = Shortage("memory", OUT_OF_MEMORY)
 def is_refused_as_a_whole(parts: list[bytes], are_refused: list[bool]) -> bool:
     """Whether a request of these parts gets a refusal instead of an entry.
 
-    That includes a lone command with its TF.CLIENT, or its session would store the refusal."""
+    That includes a single command that only a TF.CLIENT precedes; otherwise its session would store the refusal."""
     return all(are_refused) or (are_refused == [False, True] and is_marked_command(parts))

@@ -45,10 +45,12 @@ class SlowCommand:
 
 
 class SlowLog(DurationLog):
-    """`commands` has the newest first. Callers measure the time, and call `add` if it has reached `threshold_s`.
+    """The slow log of a node. `commands` has the newest first.
 
-    `spikes` is the history of the latency monitor: the longest command of each second, in milliseconds, if it has
-    reached the monitor's own threshold. `longest_ms` also covers those that the history has dropped."""
+    Callers measure the time, and call `add` if it has reached `threshold_s`.
+
+    `spikes` is the history of the latency monitor: the duration of the longest command of each second, in milliseconds,
+    if it has reached the monitor's own threshold. `longest_ms` also covers the spikes that the history has dropped."""
 
     def __init__(self, wall_clock: Callable[[], float]) -> None:
         self.commands: deque[SlowCommand] = deque(maxlen=MAX_COMMANDS)
@@ -61,7 +63,8 @@ class SlowLog(DurationLog):
         self._count = 0
 
     def configure(self, threshold_us: int, max_length: int, spike_ms: int = 0) -> None:
-        """Change the settings. With a negative threshold, nothing is logged, and with a `spike_ms` of 0, no spikes."""
+        """Change the settings. A negative threshold disables the slow log, and a `spike_ms` of 0 disables the latency
+        monitor."""
         self._slow_s = threshold_us / 1e6 if threshold_us >= 0 else inf
         self._spike_s = spike_ms / 1000 if spike_ms else inf
         self.threshold_s = min(self._slow_s, self._spike_s)
@@ -69,9 +72,9 @@ class SlowLog(DurationLog):
 
     def add(self, command: bytes, duration_s: float) -> None:
         """Log an encoded command, if it is one that a client has sent to the store."""
-        thresholds = duration_s / self.threshold_s if self.threshold_s else inf
+        threshold_multiple = duration_s / self.threshold_s if self.threshold_s else inf
         try:
-            name, words = _describe(codec.decode(command), thresholds)
+            name, words = _describe(codec.decode(command), threshold_multiple)
         except CommandError:
             return
         if name:
@@ -107,11 +110,11 @@ class SlowLog(DurationLog):
             yield "slow_command_seconds", {"command": name}, duration_s
 
 
-def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[str, list[bytes]]:
-    """The name and the words of what the client has sent. The command took `thresholds` times the threshold.
+def _describe(words: list[bytes], threshold_multiple: float, depth: int = 0) -> tuple[str, list[bytes]]:
+    """The name and the words of what the client has sent. The command took `threshold_multiple` times the threshold.
 
-    Writes that share an entry are timed together, since timing each would slow down SET. The time is attributed to
-    those whose duration can depend on the size of the data."""
+    Writes that share an entry are timed together, since timing each would slow down SET. The time is attributed to the
+    writes whose duration can depend on the size of the data."""
     command = registry.find(words)
     if command is None or not command.takes(len(words) - 1) or depth > _MAX_DEPTH:
         return "", []
@@ -125,11 +128,11 @@ def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[st
         if command.internal:
             words = [name, *words[1:]]
         return name.decode(), words
-    if command.name.encode() == EACH and thresholds < len(words) - 1:
+    if command.name.encode() == EACH and threshold_multiple < len(words) - 1:
         words = [EACH, *filterfalse(_is_fast, words[1:])]
     described = []
     for part in command.wraps(words):
-        part_name, part_words = _describe(part, thresholds, depth + 1)
+        part_name, part_words = _describe(part, threshold_multiple, depth + 1)
         if part_name:
             described.append((part_name, part_words))
     if not described:
@@ -144,7 +147,7 @@ def _describe(words: list[bytes], thresholds: float, depth: int = 0) -> tuple[st
 def _is_fast(encoded: bytes) -> bool:
     """Whether a command has few arguments, and a duration that does not depend on the data.
 
-    It is not decoded, which would add half to the time of a large batch of SETs."""
+    The command is not decoded, as that would add half to the time of a large batch of SETs."""
     if encoded[:1] not in _FEW_WORDS:
         return False
     name_length = int.from_bytes(encoded[2:3])

@@ -1,8 +1,9 @@
-"""Reads with scripts take turns with all other work of a node.
+"""Keeps reads with slow scripts from blocking the other work of a node.
 
-When scripts of reads have used up a time slice in one turn of the node, further ones wait in a `Backlog`. They have
-been confirmed (§6.4), so any later state is good for them. The node works them off one slice at a time, with `breaks`
-for everything else. Reads without a script do not wait, except behind a script of the same connection or batch.
+When scripts of reads have used up a time slice in one turn of the node, further reads with scripts wait in a `Backlog`.
+They have been confirmed (§6.4), so they may be answered from any later state. The node executes them one slice at a
+time, with breaks for other work in between (see `breaks.py`). Reads without a script do not wait, except behind a
+script of the same connection or batch.
 """
 
 from collections import Counter
@@ -41,12 +42,13 @@ class SlowReads(ReadHolder):
         self._raft = node.raft.state
         self._time = node.loop.time
         self.backlog: Backlog[HeldRead] = Backlog(self._time)
-        self._counts: Counter[object] = Counter()
+        self._reads_by_sender: Counter[object] = Counter()
         """How many reads each sender has in the backlog."""
-        self._stops: Counter[object] = Counter()
-        """How many of their scripts were stopped at the time limit. A pipeline may have a thousand endless ones."""
+        self._stops_by_sender: Counter[object] = Counter()
+        """How many scripts of each sender were stopped at the time limit. A pipeline may have a thousand endless
+        scripts."""
         self._spent_s = 0.0
-        self._served: HeldRead | None = None
+        self._slow_read: HeldRead | None = None
         """The read that has used up the last slice."""
         breaks.is_waiting[SliceKind.READ] = lambda: bool(self.backlog.requests)
         breaks.backlogs.append(self.backlog)
@@ -69,7 +71,7 @@ class SlowReads(ReadHolder):
         """See `ReadHolder`."""
         sender = sender_of(on_answer)
         has_script = contains_script(query)
-        follows_held_read = sender and sender in self._counts
+        follows_held_read = sender and sender in self._reads_by_sender
         if not has_script and not follows_held_read:
             return False
         count = len(self.backlog.requests)
@@ -79,7 +81,7 @@ class SlowReads(ReadHolder):
         arrived_at, timeout_s = timeout or (self._time(), 0.0)
         read = HeldRead(on_answer, sender, arrived_at, timeout_s, in_order=True, execute=execute, has_script=has_script)
         self.backlog.add(read)
-        self._counts[sender] += 1
+        self._reads_by_sender[sender] += 1
         return True
 
     def advance(self, *, is_plain_write_next: bool) -> None:
@@ -90,9 +92,9 @@ class SlowReads(ReadHolder):
             return
         if not self._breaks.allows(SliceKind.READ) or (self._breaks.is_on and is_plain_write_next):
             return
-        if self._served is not None:  # Only now, so that the reads that have arrived during its slice go first.
-            self.backlog.end_turn_of(self._served.client)
-            self._served = None
+        if self._slow_read is not None:  # Only now, so that the reads that have arrived during its slice go first.
+            self.backlog.end_turn_of(self._slow_read.client)
+            self._slow_read = None
         self.is_active = False
         self._spent_s = 0.0
         while self.backlog.requests and self._spent_s < SLICE_S:
@@ -100,15 +102,17 @@ class SlowReads(ReadHolder):
             self._forget(read)
             read.execute(self._raft.last_applied)
             if self._spent_s >= SLICE_S:
-                self._served = read
+                self._slow_read = read
                 self._count_stop(read.client)
         self.is_active = self._breaks.is_on
 
     def _count_stop(self, client: object) -> None:
-        if self._spent_s < self._node.settings.script_time_limit_s or client not in self._counts:
+        """If the last script of `client` reached the time limit, count that. After too many, refuse its other
+        scripts."""
+        if self._spent_s < self._node.settings.script_time_limit_s or client not in self._reads_by_sender:
             return
-        self._stops[client] += 1
-        if self._stops[client] >= LIMITS_PER_REQUEST:
+        self._stops_by_sender[client] += 1
+        if self._stops_by_sender[client] >= LIMITS_PER_REQUEST:
             for read in self.backlog.remove(lambda read: read.has_script and read.client == client):
                 self._refuse(read, Answer(AnswerStatus.OK, TOO_LATE, index=self._raft.last_applied))
 
@@ -122,7 +126,7 @@ class SlowReads(ReadHolder):
         read.on_answer(answer)
 
     def _forget(self, read: HeldRead) -> None:
-        self._counts[read.client] -= 1
-        if not self._counts[read.client]:
-            del self._counts[read.client]
-            self._stops.pop(read.client, None)
+        self._reads_by_sender[read.client] -= 1
+        if not self._reads_by_sender[read.client]:
+            del self._reads_by_sender[read.client]
+            self._stops_by_sender.pop(read.client, None)

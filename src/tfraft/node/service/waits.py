@@ -1,12 +1,14 @@
-"""Holds the requests of Python clients that wait for their turn, as with BLPOP; for locks, see `lock_waits.py`.
+"""Holds the requests of Python clients that wait in a blocking command, such as BLPOP; for locks, see `lock_waits.py`.
 
-The client puts its command among the waiters of the store with TF.BLOCK (see `store/commands/serving.py`), under a ticket
-that ends with `@`, as it belongs to no server. It then sends this query to the leader:
+The client puts its command among the waiters of the store with TF.BLOCK (see `store/commands/serving.py`), under a
+*ticket*, the id of the waiter. The ticket ends with `@` and no server id, as it belongs to no server. The client then
+sends this query to the leader:
 
     TF.AWAIT ticket wait-ms
 
-The reply is 0 as soon as the ticket has been served or dismissed, and 1 if it still waits after this time. The leader
-dismisses the waiters of clients that have disconnected or do not ask, before an item is taken for them.
+The reply is 0 as soon as the ticket has been served or dismissed, and 1 if the ticket still waits after `wait-ms`. The
+leader dismisses the waiters of clients that have disconnected or have stopped sending this query, before an item is
+taken for them.
 """
 
 from collections.abc import Callable
@@ -29,6 +31,7 @@ from tfraft.store.store import Store
 AWAIT: Final = codec.encode([b"TF.AWAIT", b"", b""])[:-4]
 """The start of an encoded query: its two empty arguments, of two bytes each, are cut off."""
 SWEEP_S: Final = 0.2
+"""The minimum interval between two searches for lost clients."""
 SWEPT_PER_S: Final = 20_000
 """With many waiters, the interval of the search for lost clients grows: checking this many takes about 5 ms."""
 GRACE_S: Final = 2.0
@@ -43,7 +46,7 @@ def may_wait(request: NodeRequest) -> bool:
 
 
 class WaitingAnswer:
-    """The callback of such a request, from a network server that can tell whether the client `is_gone`."""
+    """The callback of a request that `may_wait`, from a network server that can detect whether the client `is_gone`."""
 
     def __init__(self, on_answer: OnAnswer, is_gone: Callable[[], bool]) -> None:
         self._on_answer = on_answer
@@ -60,7 +63,7 @@ class _TicketQuery(HeldQuery):
 
 
 class Waits(HeldQueries[_TicketQuery]):
-    """The queries for tickets on one node. Only a leader holds them, and the `lock_waits`, which end with them."""
+    """The TF.AWAIT queries on one node. Only a leader holds them, and ending all of them also ends the `lock_waits`."""
 
     feature = LockWaits.feature
 

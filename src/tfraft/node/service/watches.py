@@ -4,9 +4,9 @@ A poll is a held query (see `held_queries.py`), and needs only the permission to
 
     TF.CHANGES pattern cluster revision wait-ms position
 
-`revision` is -1 for the current one, and -2 for the oldest in the history. It counts only in the `cluster` with this
-id, unless that is empty: restoring a backup turns revisions back. `position` asks for a page of the current contents,
-starting with 0; otherwise it is -1. The reply is an array:
+`revision` is -1 for the current one, and -2 for the oldest in the history. A revision is valid only in the cluster with
+the id `cluster`, unless that id is empty: restoring a backup turns revisions back. `position` asks for a page of the
+current contents, starting with 0; otherwise it is -1. The reply is an array:
 
     cluster    the id of this cluster
     revision   for the next poll
@@ -35,11 +35,12 @@ POLL: Final = codec.encode([b"TF.CHANGES", *[b""] * 5])[:-10]
 """The start of an encoded poll: its five empty arguments, of two bytes each, are cut off."""
 MAX_WAITING: Final = 100_000
 _CHANGES_PER_POLL: Final = 1_000
-"""While other keys change, a poll ends after this many changes for each waiting one. This keeps the cursors of clients
-within the history, in case this server fails, and costs a small share of the time for the writes."""
+"""While only unwatched keys change, the oldest poll ends after this many changes per waiting poll. This keeps the
+cursors of clients within the history, in case this server fails, and adds little to the time of the writes."""
 _WORK_PER_ANSWER: Final = 100
 """An answer takes about as long as searching this many records."""
 _WORK_AT_ONCE: Final = 4 * SEARCHED_AT_ONCE
+"""How much work `_answer_woken` does before it lets other work run, measured in searched records."""
 
 
 @dataclass(slots=True, eq=False)
@@ -108,7 +109,7 @@ class Watches(HeldQueries[_Poll]):
         self.cluster_id = cluster_id.encode()
         self.resets = 0
         self._waiting = _WaitingPolls()
-        self._checked = 0
+        self._checked_revision = 0
         """Up to this revision, there are no changes for the waiting polls."""
         self._woken: deque[_Poll] = deque()
         self._last_search: tuple[bytes, int, int] | None = None
@@ -121,7 +122,7 @@ class Watches(HeldQueries[_Poll]):
         store.feed.keep(node.settings.watch_history_bytes, database.revision, database.changes)
 
     def after_turn(self) -> None:
-        """Publish the changes of this turn. If the leader has changed, this server may be cut off: its polls end."""
+        """Publish the changes of this turn. If the leader has changed, end all polls, as this server may be cut off."""
         self._feed.publish()
         if self._feed.is_replaying:
             self._check_replay()
@@ -130,7 +131,8 @@ class Watches(HeldQueries[_Poll]):
             self.end_all()
 
     def _check_replay(self) -> None:
-        """The replay ends with the last entry from before the start, or earlier if a leader has replaced some."""
+        """Update whether the node is still replaying the log that it had at its start. A leader may have truncated that
+        log."""
         raft = self._raft.state
         self._replay_ends_at = min(self._replay_ends_at, raft.log.last_index)
         self._feed.is_replaying = raft.last_applied < self._replay_ends_at
@@ -144,6 +146,7 @@ class Watches(HeldQueries[_Poll]):
         if len(self.held) >= MAX_WAITING:
             poll.on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{MAX_WAITING:,} watches are already waiting"))
         else:
+            # The two special revisions: the current one, and the oldest in the history.
             special = {-1: self._store.first_database.revision, -2: self._feed.oldest_revision}
             poll.revision = special.get(poll.revision, poll.revision)
             self._answer_or_wait(poll)
@@ -193,9 +196,9 @@ class Watches(HeldQueries[_Poll]):
         polls = list(self.held) if affects_all else self._waiting.matching(keys)
         for poll in polls:
             self._wake(poll)
-        self._checked = self._store.first_database.revision
+        self._checked_revision = self._store.first_database.revision
         oldest = next(iter(self.held), None)
-        if oldest and self._checked - oldest.revision > _CHANGES_PER_POLL * (len(self.held) + 10):
+        if oldest and self._checked_revision - oldest.revision > _CHANGES_PER_POLL * (len(self.held) + 10):
             self._end(oldest)
 
     def _end(self, poll: _Poll) -> None:
@@ -204,7 +207,7 @@ class Watches(HeldQueries[_Poll]):
 
     def _wake(self, poll: _Poll) -> None:
         self._release(poll)
-        poll.revision = max(poll.revision, self._checked)
+        poll.revision = max(poll.revision, self._checked_revision)
         self._waiting.remove(poll)
         if not self._woken:
             self._loop.call_soon(self._answer_woken)

@@ -1,12 +1,13 @@
 """Keeps the log from growing faster than the snapshot that will shorten it.
 
-A snapshot is generated in short steps between turns, but a turn can add megabytes to the log. So the log may grow only
-in proportion to the part of the snapshot that has been written. Beyond that, the node *holds* its input: the writes of
-clients at a leader, and AppendEntries at a follower. They wait in order, before the core has seen them, which for Raft
-is the same as a slow network. Reads continue, and the snapshot gets the time that the writes would have taken.
+A snapshot is generated in short steps between turns, but a turn can add megabytes to the log. So the log may use its
+*room*, the bytes by which it may grow during the snapshot, only in proportion to the part of the snapshot that has been
+written. Beyond that, the node *holds* its input: the writes of clients at a leader, and AppendEntries at a follower.
+They wait in order, before the core has seen them, which for Raft is the same as a slow network. Reads continue, and the
+snapshot gets the time that the writes would have taken.
 
-A snapshot that is very slow must not stop the service. So after a short wait, more input is let in anyway,
-until it is clear that it hangs (`Compaction.is_stuck`).
+A snapshot that is very slow must not stop the service. So after a short wait, more input is accepted anyway, until it
+is clear that the snapshot hangs (`Compaction.is_stuck`).
 """
 
 from collections import deque
@@ -21,17 +22,18 @@ from tfraft.core.state import RaftState, Role
 from tfraft.ports import ScheduledCall, Scheduler
 
 FREE_SHARE: Final = 0.25
-"""The share of its room that the log may take before the snapshot has advanced at all."""
+"""The fraction of its room that the log may use before any of the snapshot has been written."""
 EARNED_SHARE: Final = 0.5
-"""The share that it gets as the snapshot advances. The rest is for the last write, and for wrong estimates."""
+"""The fraction that is added gradually as the snapshot is written. The rest is for the last write, and for wrong
+estimates."""
 OVERDUE_BYTES: Final = 1 << 20
-"""How much input is let in after the longest wait."""
+"""How much more input is accepted each time that input has waited for `MAX_WAIT_S`."""
 MAX_WAIT_S: Final = 0.125
 """The longest wait, or a quarter of the election timeout if that is less."""
 
 
 class LogPace:
-    """The input of one node that waits for its snapshot."""
+    """Holds the input of one node while the log has grown too far ahead of the snapshot in progress."""
 
     def __init__(self, raft: RaftState, loop: Scheduler) -> None:
         self._raft = raft
@@ -43,9 +45,12 @@ class LogPace:
         self._timer: ScheduledCall | None = None
         self._is_releasing = False
         self._grown_bytes = 0
+        """How much the log has grown since the last entry of the snapshot."""
         self._allowed_bytes = inf
+        """How much the log may grow: `_earned_bytes`, or more after input has waited for too long."""
         self._earned_bytes = 0.0
-        self._bytes_per_written = 0.0
+        """How much growth the progress of the snapshot allows."""
+        self._growth_per_written_byte = 0.0
 
     @property
     def is_behind(self) -> bool:
@@ -59,7 +64,7 @@ class LogPace:
         self._grown_bytes = grown_bytes
         self._earned_bytes = FREE_SHARE * room_bytes
         self._allowed_bytes = self._earned_bytes
-        self._bytes_per_written = EARNED_SHARE * room_bytes / max(expected_bytes, 1)
+        self._growth_per_written_byte = EARNED_SHARE * room_bytes / max(expected_bytes, 1)
         self.is_active = not self._is_releasing
 
     def note_applied(self, size_bytes: int) -> None:
@@ -68,7 +73,7 @@ class LogPace:
 
     def note_written(self, size_bytes: int) -> None:
         """Note that the snapshot has advanced."""
-        self._earned_bytes += size_bytes * self._bytes_per_written
+        self._earned_bytes += size_bytes * self._growth_per_written_byte
         self._allow(self._earned_bytes)
 
     def end(self) -> None:
@@ -84,7 +89,8 @@ class LogPace:
         self._allow(inf)
 
     def try_hold(self, received: Message | NodeRequest, process: Callable[[], None]) -> bool:
-        """Returns True for input that adds to the log. In that case, `process` is called when it may continue."""
+        """Returns True for input that adds to the log. In that case, `process` is called when the input may
+        continue."""
         size_bytes = _size_of(received)
         if size_bytes is None:
             return False
@@ -94,7 +100,7 @@ class LogPace:
 
     @contextmanager
     def suspended(self) -> Iterator[None]:
-        """Hold nothing in this block, whose input has already had its turn."""
+        """Hold no input within this block. It is for input that has already passed through here once."""
         was_releasing = self._is_releasing
         self._is_releasing = True
         self.is_active = False
@@ -135,7 +141,9 @@ class LogPace:
 
 
 def _size_of(received: Message | NodeRequest) -> int | None:
-    """The bytes that this input adds to the log; None if it never waits. Heartbeats must not overtake entries."""
+    """The bytes that this input adds to the log; None if it never waits.
+
+    A heartbeat has the size 0, and not None: it must not overtake held entries."""
     match received:
         case AppendEntries():
             return sum(map(len, received.entries.data))

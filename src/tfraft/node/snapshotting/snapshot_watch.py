@@ -1,6 +1,7 @@
 """Notices that the disk hangs while it writes a snapshot, whether it is the server's own or one from the leader.
 
-The wait for a save does not show this: a server that receives a snapshot saves nothing, and the log may still work.
+The duration of log saves does not reveal this: a server that receives a snapshot saves nothing, and the log may still
+work.
 """
 
 from collections.abc import Callable
@@ -12,7 +13,8 @@ from tfraft.ports import OnSaved, OnSnapshot, SnapshotWriter
 T = TypeVar("T")
 
 HANGS_AFTER_S: Final = 10.0
-"""Far longer than for a save: finishing a snapshot takes several syncs, and frees the space of the previous one."""
+"""The disk counts as hanging after this time. It is far longer than the limit for a save: finishing a snapshot takes
+several syncs, and frees the space of the previous one."""
 
 
 class SnapshotWatch:
@@ -22,7 +24,8 @@ class SnapshotWatch:
         self._time = time
         self._waiting: set[SnapshotWriter] = set()
         self._since: float | None = None
-        """An abort does not reset this: a transfer may start again every few seconds."""
+        """When the wait for the disk began. An abort does not reset this: a transfer may start again every few
+        seconds."""
 
     @property
     def hanging_s(self) -> float:

@@ -3,9 +3,9 @@
 The core decides what to send and to accept, and the settings determine when a snapshot is due.
 
 Servers take snapshots at different indexes, so that a majority is never busy with them at once. All servers apply the
-same entries. If each took a snapshot after the same number of them, all would write to disk at the same time, and delay
-every write of a client. Instead, with three servers and an interval of 100,000 entries, the snapshots of different
-servers are 33,333 entries apart. The servers need no messages to agree on this.
+same entries. If each server took a snapshot after the same number of entries, all would write to disk at the same time,
+and delay every write of a client. Instead, with three servers and an interval of 100,000 entries, the snapshots of
+different servers are 33,333 entries apart. The servers need no messages to agree on this.
 """
 
 from collections import deque
@@ -38,16 +38,16 @@ MIN_SPREAD_BYTES: Final = 1 << 20
 
 EXPANSION: Final = 4
 MAX_LOG_BYTES: Final = 256 << 20
-"""By default, the log grows to this multiple of the last snapshot (§5.1.2), so that a large state is not written again
-and again. But the log is also in memory, so it stops at this size."""
+"""By default, the log grows to `EXPANSION` times the size of the last snapshot (§5.1.2), so that a large state is not
+written again and again. But the log is also in memory, so it grows to at most `MAX_LOG_BYTES`."""
 ROOM_SHARE: Final = 0.25
-"""The log grows beyond the size of the last snapshot only within this share of the room below the server's limits. The
-rest is for the data that its commands add, and for the growth of both during the next snapshot."""
+"""The log grows beyond the size of the last snapshot only within this fraction of the free memory and disk space. The
+rest is for the data that the commands add, and for the growth of log and data during the next snapshot."""
 
 LATEST_START: Final = 1.25
 LATEST_END: Final = 1.5
-"""A snapshot starts before the log has reached the first of these multiples of its size limit, and ends before the
-second (see `pacing.py`)."""
+"""A snapshot starts before the log has reached `LATEST_START` times its size limit, and ends before the log has reached
+`LATEST_END` times that limit (see `pacing.py`)."""
 MIN_ROOM_BYTES: Final = 4 << 20
 """The log may always grow this much during a snapshot, even if its limit is small."""
 
@@ -58,6 +58,7 @@ HURRIED_WRITE_BYTES: Final = 4 << 20
 """While writes wait for a snapshot, each of its steps generates pieces up to one of these limits."""
 
 FIRST_SAVE_POLL_S: Final = 0.01
+"""How often a new server checks whether its first save is durable, before it finishes a received snapshot."""
 RECEIVE_AGAIN_S: Final = 3.0
 """The pause before a snapshot that could not be written is requested again."""
 
@@ -67,8 +68,10 @@ CallSoon = Callable[..., object]
 
 @record
 class LastSave:
-    """The latest snapshot of a server, or its start. `count` is the number of snapshots since then, and `changes` that
-    of the changes of the store up to it."""
+    """The time of a server's latest snapshot, or of the server's start if it has none.
+
+    `changes` is the number of changes of the store up to that time. `count` is the number of snapshots since the
+    start."""
 
     time_s: float
     changes: int
@@ -99,8 +102,9 @@ class SnapshotTaker:
         self._on_taken = on_taken
         self._on_refused = on_refused
         self._on_error = on_error
-        self._entries = 0
-        self._bytes = 0
+        # What was applied since the last snapshot began.
+        self._new_entries = 0
+        self._new_bytes = 0
         self.unsaved_bytes = 0
         """The size of the applied commands that no durable snapshot contains."""
         self._room_bytes = inf
@@ -114,7 +118,7 @@ class SnapshotTaker:
         self._pieces: Iterator[bytes] | None = None
         self._writer: SnapshotWriter | None = None
         # Callbacks for the snapshot in progress, and for the next one.
-        self._promised: list[OnSnapshot] = []
+        self._current_callbacks: list[OnSnapshot] = []
         self._waiting: list[OnSnapshot] = []
 
     @property
@@ -137,12 +141,12 @@ class SnapshotTaker:
 
     def applied(self, committed: Committed) -> None:
         """Count the applied entries, and start a snapshot if one is due."""
-        self._entries += len(committed.entries)
+        self._new_entries += len(committed.entries)
         size_bytes = sum(map(len, committed.entries.data))
-        self._bytes += size_bytes
+        self._new_bytes += size_bytes
         self.unsaved_bytes += size_bytes
         if self._writer is not None:
-            self._pace.note_applied(self._bytes)
+            self._pace.note_applied(self._new_bytes)
         if self._writer is not None or self._machine.is_advancing:
             return
         if self._waiting:
@@ -161,16 +165,16 @@ class SnapshotTaker:
             return self._has_grown(1)
         if not self._has_grown(0.5):
             return False
-        if self._bytes >= LATEST_START * self._max_log_bytes:
+        if self._new_bytes >= LATEST_START * self._max_log_bytes:
             return True
-        interval = interval_of(settings.snapshot_log_entries, self._max_log_bytes, self._entries, self._bytes)
-        taken_at = state.last_applied - self._entries
+        interval = interval_of(settings.snapshot_log_entries, self._max_log_bytes, self._new_entries, self._new_bytes)
+        taken_at = state.last_applied - self._new_entries
         return state.last_applied >= next_snapshot_index(state.server_id, state.configuration, interval, taken_at)
 
     def _has_grown(self, times: float) -> bool:
         """Whether the log has reached this multiple of one of the configured limits since the last snapshot."""
         max_entries = self._settings.snapshot_log_entries
-        return self._entries >= times * max_entries or self._bytes >= times * self._max_log_bytes
+        return self._new_entries >= times * max_entries or self._new_bytes >= times * self._max_log_bytes
 
     @property
     def _max_log_bytes(self) -> int:
@@ -184,15 +188,15 @@ class SnapshotTaker:
     def take(self) -> None:
         """Start a snapshot of the current state, unless one is in progress.
 
-        Does nothing on a new server that has not yet received a configuration entry: the founders have the
-        configuration before their log, and a snapshot without it would remove it from its receivers (§5.1). It also
-        does nothing until the first save is durable (see `_has_log`)."""
+        Does nothing on a new server that has not yet received a configuration entry: the first servers of a cluster
+        store the configuration in the base of their log, and a snapshot without a configuration would erase that of its
+        receivers (§5.1). Also does nothing until the first save is durable (see `_has_log`)."""
         state = self._raft.state
         base = state.base_at(state.last_applied)
         if self._writer is not None or base.index == 0 or not base.configuration.members or not _has_log(self._raft):
             return
-        self._entries = 0
-        self._bytes = 0
+        self._new_entries = 0
+        self._new_bytes = 0
         self._began_at = perf_counter()
         self._changes_at_start = self._machine.changes
         self._writer = self._create(base)
@@ -202,7 +206,9 @@ class SnapshotTaker:
         self._write_next(self._writer)
 
     def _begin_pacing(self) -> None:
-        """The state is expected to have grown by at most the size of the commands since the last snapshot."""
+        """Limit the growth of the log during this snapshot (see `pacing.py`).
+
+        The state is expected to have grown by at most the size of the commands since the last snapshot."""
         state = self._raft.state
         limit = self._max_log_bytes
         room_bytes = max(LATEST_END * limit - min(self.unsaved_bytes, LATEST_START * limit), MIN_ROOM_BYTES)
@@ -210,7 +216,9 @@ class SnapshotTaker:
         self._pace.begin(room_bytes, expected_bytes, state.log.size_bytes(state.last_applied + 1, state.log.last_index))
 
     def take_early(self) -> bool:
-        """Like `take`, but between two turns, unless the state is just being changed. Returns whether it did."""
+        """Like `take`, for use between two turns. Returns whether a snapshot is now in progress.
+
+        Starts none while the state is being changed in steps."""
         if not self._machine.is_advancing and self._raft.state.installing is None:
             self.take()
         return self.is_busy
@@ -230,7 +238,7 @@ class SnapshotTaker:
         self._writer = None
         self._pieces = None
         self._pace.end()
-        self._promised += self._waiting
+        self._current_callbacks += self._waiting
         self._waiting = []
         self._answer(Unavailable(f"the snapshot was given up: {why}"))
 
@@ -245,23 +253,24 @@ class SnapshotTaker:
         if self._machine.is_advancing:
             return  # `applied` calls this again.
         state = self._raft.state
-        self._promised = self._waiting
+        self._current_callbacks = self._waiting
         self._waiting = []
         if state.snapshot is not None and state.snapshot.base.index == state.last_applied:
             self._answer(state.snapshot)
-        elif self._promised:
+        elif self._current_callbacks:
             self.take()
             if self._writer is None:
                 self._answer(Unavailable("there is nothing to take a snapshot of yet; ask again"))
 
     def _answer(self, outcome: Snapshot | TfRaftError) -> None:
-        promised = self._promised
-        self._promised = []
+        promised = self._current_callbacks
+        self._current_callbacks = []
         for on_taken in promised:
             on_taken(outcome)
 
     def _write_next(self, writer: SnapshotWriter, *collected: bytes) -> None:
-        """Generate pieces. Write them with those `collected` in earlier turns, or collect them, too."""
+        """Generate the next pieces. Write them together with those `collected` earlier, or keep them for a larger
+        write."""
         if writer is not self._writer:
             return
         pieces = list(collected)
@@ -311,7 +320,7 @@ class SnapshotTaker:
         self._pace.end()
         if isinstance(outcome, Snapshot):
             self.took_s = perf_counter() - self._began_at
-            self.unsaved_bytes = self._bytes
+            self.unsaved_bytes = self._new_bytes
             self.failure = None
             self.last_save = LastSave(time(), self._changes_at_start, self.last_save.count + 1)
             self._on_taken(outcome)
@@ -321,7 +330,10 @@ class SnapshotTaker:
             self._failed(outcome)
 
     def _failed(self, error: TfRaftError) -> None:
-        """Continue if the log and the previous snapshot are intact: after a restart, it may only fail again."""
+        """Handle a failed snapshot.
+
+        The node continues if the log and the previous snapshot are intact: after a restart, the snapshot might just
+        fail again."""
         if isinstance(error, SnapshotNotWritten):
             self.failure = error
             self.cancel(str(error))
@@ -452,8 +464,8 @@ def interval_of(max_entries: int, max_bytes: int, entries: int, size_bytes: int)
 def next_snapshot_index(server: ServerId, configuration: Configuration, interval: int, taken_at: int) -> int:
     """The index of the next snapshot of `server`, which is 0.5 to 1.5 intervals after the last one at `taken_at`."""
     members = configuration.members
-    place = members.index(server) if server in members else 0
+    position = members.index(server) if server in members else 0
     earliest = taken_at + interval // 2
-    offset = interval * place // max(len(members), 1)
+    offset = interval * position // max(len(members), 1)
     # The first index from `earliest` on that is `offset` beyond a multiple of the interval.
     return earliest + (offset - earliest) % interval

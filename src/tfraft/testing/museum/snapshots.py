@@ -198,8 +198,8 @@ def a_new_server_takes_a_snapshot_before_it_knows_its_cluster(self: SnapshotTake
     before one of them contains the configuration. A server that installs this snapshot belongs to no cluster."""
     raft = self._raft.state
     if self._writer is None and raft.last_applied:
-        self._entries = 0
-        self._bytes = 0
+        self._new_entries = 0
+        self._new_bytes = 0
         self._writer = self._create(raft.base_at(raft.last_applied))
         self._pieces = self._machine.snapshot()
         self._write_next(self._writer)
