@@ -141,7 +141,7 @@ class Follower:
         )
         loop = asyncio.get_running_loop()
         self.gateway = NodeGateway(self.node, network.connect, leader_wait_s, loop, answer_wait_s=answer_wait_s)
-        self.gateway._writes._session._opened(
+        self.gateway._writes._session._on_opened(
             Answer(AnswerStatus.OK, b"%d" % OWN_SESSION)
         )  # Like a message of a leader.
 

@@ -3,10 +3,10 @@
 Every request passes this step once, also within a transaction. The first rule that applies decides:
 
 1. The command exists, has a valid number of arguments, and is within the size limits.
-2. The client has logged in, as a user with a sufficient rank.
+2. The client has logged in, as a user with a sufficient rank (see `security/rank.py`).
 3. No CLIENT PAUSE holds the command back.
 4. The state of the connection allows it: subscribers and transactions are restricted.
-5. The cluster version has it.
+5. The cluster version supports the command (see `upgrade.py`).
 
 Whether there is enough memory and disk space is decided by the leader (see `node.RaftNode.request`).
 """
@@ -30,7 +30,7 @@ AnyCommand = Command | ConnectionCommand
 Admitted = tuple[AnyCommand, list[bytes]]
 """The command to execute, and its arguments."""
 
-_ONLY_THESE: Final = (
+_NOT_WHILE_SUBSCRIBED: Final = (
     b"Can't execute '%b': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 )
 _NO_AUTH: Final = b"-NOAUTH Authentication required.\r\n"
@@ -47,13 +47,15 @@ class RefusedRequest(TfRaftError):
 
 
 def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
-    """What to execute for the request `args`; None if it has to wait. Raises RefusedRequest if it may not run."""
+    """The command to execute for the request `args`; None if the request has to wait.
+
+    Raises RefusedRequest if the request may not run."""
     command: AnyCommand | None = _BY_FIRST_WORD.get(args[0])
     # Most requests are short, and have only the required arguments.
     is_plain = command is not None and len(args) == command.min_args + 1 and sum(map(len, args)) <= SHORT_BYTES
     if command is None or not is_plain:
         command = _resolve(args)
-    if client.authentication is not None and not _is_authorized(client, client.authentication, command, args):
+    if client.authentication is not None and not _authorize(client, client.authentication, command, args):
         return None
     pause = client.server.pause
     if pause is not None and _is_paused(client, pause, command, args):
@@ -62,16 +64,17 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
     if client.subscriptions.are_any and client.in_resp2 and "while_subscribed" not in command.flags:
         code = b"EXECABORT Transaction discarded because of: " if command.name == "EXEC" else b"ERR "
         name = command.name.lower().replace(" ", "|")
-        raise RefusedRequest(replies.error(code + _ONLY_THESE % name.encode()))
+        raise RefusedRequest(replies.error(code + _NOT_WHILE_SUBSCRIBED % name.encode()))
     if isinstance(command, ConnectionCommand):
         if client.transaction is not None and "no_multi" in command.flags:
             raise RefusedRequest(_NOT_IN_TRANSACTION)
     elif (upgrade := client.server.gateway.upgrade) is not None:
-        return _during_upgrade(upgrade, command, args)
+        return _admit_during_upgrade(upgrade, command, args)
     return command, args
 
 
-def _during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[bytes]) -> Admitted:
+def _admit_during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[bytes]) -> Admitted:
+    """Adapt the command to the older cluster version. That version may require an error, or a constant reply."""
     checked = upgrade.checked(command, args)
     if not isinstance(checked, bytes):
         return checked
@@ -82,15 +85,17 @@ def _during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[byt
 
 
 def _resolve(args: list[bytes]) -> AnyCommand:
-    own = registry.find(args)
-    found = check(args) if own is None else registry.resolve(own, args)
+    connection_command = registry.find(args)
+    found = check(args) if connection_command is None else registry.resolve(connection_command, args)
     if isinstance(found, bytes):
         raise RefusedRequest(found)
     return found
 
 
-def _is_authorized(client: ClientState, authentication: Authentication, command: AnyCommand, args: list[bytes]) -> bool:
-    """False while a password is being checked. Raises RefusedRequest if the client may not run the command."""
+def _authorize(client: ClientState, authentication: Authentication, command: AnyCommand, args: list[bytes]) -> bool:
+    """Whether the client may run the command now. Raises RefusedRequest if its rank is too low.
+
+    For a login, this starts the password check, and returns False until that check has ended."""
     if not isinstance(command, ConnectionCommand):
         if authentication.rank >= Rank.WRITE:  # No command of the store requires more.
             return True
@@ -116,7 +121,7 @@ def required_rank(command: AnyCommand, args: list[bytes]) -> Rank:
 
 
 def _is_paused(client: ClientState, pause: ClientPause, command: AnyCommand, args: list[bytes]) -> bool:
-    """Whether `pause` holds the command back."""
+    """Whether `pause` delays the command."""
     if "during_pause" in command.flags and command.name != "CLIENT|PAUSE":
         return False
     if isinstance(command, ConnectionCommand) and command.is_write is not None:
@@ -127,7 +132,7 @@ def _is_paused(client: ClientState, pause: ClientPause, command: AnyCommand, arg
 
 
 def may_change_data(client: ClientState, command: Command, args: list[bytes]) -> bool:
-    """Whether a call is a write by the rules of Redis for CLIENT PAUSE. Scripts can declare that they are not."""
+    """Whether CLIENT PAUSE WRITE treats this call as a write, as in Redis. A script can declare that it only reads."""
     store = client.server.gateway.store
     match command.name:
         case "EVAL" | "EVALSHA":

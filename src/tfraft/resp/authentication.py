@@ -1,4 +1,6 @@
-"""Authenticates the connections of a server that has users. Before the login they may run only a few commands."""
+"""Authenticates the connections of a server that has users.
+
+Until a connection has logged in, it may run only a few commands."""
 
 import asyncio
 from collections.abc import Callable
@@ -18,9 +20,9 @@ WRONG_PASSWORD: Final = b"WRONGPASS invalid username-password pair or user is di
 
 
 class Authentication:
-    """The login state of the connection from `address`. `user` is None until it has logged in.
+    """The login state of the connection from `address`. `user` is None until the connection has logged in.
 
-    `on_checked` is called after a password was checked and `queue` was processed."""
+    When a password check ends, `queue.on_change` is called, and then `on_checked`."""
 
     __slots__ = ("_address", "_attempt", "_login", "_queue", "_users", "on_checked", "user")
 
@@ -40,22 +42,26 @@ class Authentication:
 
     @property
     def is_current(self) -> bool:
-        """Whether the user still exists, with the role and the password of the login."""
+        """Whether the user still exists, with the same role and password as at the login."""
         return self.user is None or self._users.is_current(self.user)
 
     def is_checked(self, login: Login) -> bool:
-        """Whether the result of `log_in` is available. If not, `queue.on_change` is called as soon as it is."""
+        """Start to check the password of `login`, unless that has begun. Returns whether the check has ended.
+
+        If it has not, `queue.on_change` is called when it ends."""
         if self._attempt is None or self._login != login:
             self._login = login
             self._attempt = self._users.start_login(login.name, login.password, self._address)
             if self._attempt.done():
                 self._attempt.exception()  # Marks it as retrieved, since the command may fail before it logs in.
             else:
-                self._attempt.add_done_callback(self._checked)
+                self._attempt.add_done_callback(self._on_check_done)
         return self._attempt.done()
 
     def log_in(self, login: Login) -> None:
-        """Log the connection in, or raise CommandFailed if the password is wrong. Requires `is_checked`."""
+        """Log the connection in, or raise CommandFailed if the password is wrong.
+
+        `is_checked` must have returned True for this login."""
         attempt = self._attempt
         self._attempt = None
         try:
@@ -70,7 +76,7 @@ class Authentication:
         """Log the connection out."""
         self.user = None
 
-    def _checked(self, attempt: "asyncio.Future[User | None]") -> None:
+    def _on_check_done(self, attempt: "asyncio.Future[User | None]") -> None:
         if not attempt.cancelled():
             self._queue.on_change()
             attempt.get_loop().call_soon(lambda: self.on_checked())

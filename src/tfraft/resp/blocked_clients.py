@@ -1,10 +1,11 @@
-"""Clients that wait for members of a key, as BLPOP does, without polling.
+"""Manages all clients of a server that are blocked until a key has items, as in BLPOP. No key is polled.
 
-`blocking_command` follows the command of one client, and `store.commands.serving` explains how the cluster serves it.
-This file has what concerns all waiting clients of a server: it passes on the events of the store, reports the tickets
-that have ended, and removes waiters whose clients are gone, before an item is taken for them.
+A *waiter* is such a command as the replicated store records it (see `store/commands/serving.py`). A *ticket* identifies
+a waiter. It consists of a token that changes with each start of the server, a number, and the id of the server. The
+store *calls* a ticket when it applies an entry that concerns the waiter.
 
-A ticket consists of a token that changes with each start of the server, a number, and the id of the server.
+`blocking_command.py` handles the command of one client. This file passes the store's calls on to the commands, and
+removes the waiters of clients that are gone, before an item is taken for them.
 """
 
 import asyncio
@@ -26,16 +27,18 @@ from tfraft.store.state.waiters import SERVER_BYTES
 CHECK_S: Final = 0.1
 """Interval of the search for waiters whose clients are gone, as long as there are any waiters."""
 CHECKED_PER_S: Final = 20_000
-"""With many waiters, the interval grows: checking this many takes about 5 ms."""
+"""With many waiters, the interval grows so that at most this many are checked per second, which takes about 5 ms."""
 GRACE_S: Final = 0.2
-"""Before cluster version 3: how long a server has to send the command of a client whose turn it is. Then it is
-considered to be down."""
+"""Before cluster version 3: the time in which a server must send the command of a called ticket again.
+
+After this time, the server is considered to be down."""
 
 
 class BlockedClients:
-    """The commands of all clients of a server that may wait. `server_token` identifies this run of it in the log.
+    """The blocking commands of all clients of a server.
 
-    Items of keys that match a pattern in `at_most_once_keys` are delivered at most once, and others at least once."""
+    `server_token` identifies this run of the server in the log. Items of keys that match a pattern in
+    `at_most_once_keys` are delivered at most once. Items of other keys are delivered at least once."""
 
     def __init__(
         self, gateway: Gateway, loop: asyncio.AbstractEventLoop, server_token: bytes, at_most_once_keys: Iterable[str]
@@ -49,16 +52,16 @@ class BlockedClients:
         self.holds_confirmations = False
         """Whether the confirmations of popped items are delayed (see `ticket_reports.py`)."""
         self.commands: dict[bytes, BlockingCommand] = {}
-        """The commands in progress by their tickets. Those with `is_blocked` wait."""
+        """The commands in progress, by ticket. A command that has found no item has `is_blocked` set."""
         self._server_id = gateway.status().server_id
         self._at_most_once = [compile_glob(pattern.encode()) for pattern in at_most_once_keys]
         self._last_number = 0
-        self._called: dict[bytes, None] = {}
-        """Called tickets of other servers, and of clients that have left."""
+        self._foreign_called_tickets: dict[bytes, None] = {}
+        """Called tickets that are not in `commands`: they belong to other servers, or to clients that have left."""
         self._skip_timer: asyncio.TimerHandle | None = None
         self._check_timer: asyncio.TimerHandle | None = None
-        self._leaving: set[str] = set()
-        """The servers whose waiters are being removed. Further commands for that would only delay a slow cluster."""
+        self._servers_being_cleared: set[str] = set()
+        """The servers whose waiters are being removed. A second removal command would only delay a slow cluster."""
         self._is_announcing = False
         gateway.store.wait_listener.on_called = self._on_called
         gateway.store.wait_listener.on_added = self._check_later
@@ -69,11 +72,12 @@ class BlockedClients:
     def start(self, client: WaitingClient, command: Command, args: list[bytes], name: bytes = b"") -> None:
         """Execute a command that may wait, after all earlier requests of the client.
 
-        `name` is that of a client with NOLOOP in the change feed. It starts with the token, too."""
+        `name` is the client's name in the change feed if it tracks keys with NOLOOP (see `tracking.py`). Such a name
+        begins with `server_token`, so the ticket can begin with the name."""
         self.reports.release(client)
         self._last_number += 1
-        start = name + AFTER_NAME if name else self.server_token
-        ticket = b"%b%d@%b" % (start, self._last_number, self._server_id.encode())
+        prefix = name + AFTER_NAME if name else self.server_token
+        ticket = b"%b%d@%b" % (prefix, self._last_number, self._server_id.encode())
         at_most_once = any(
             glob.matches(key) for glob in self._at_most_once for key, _ in command.keys_with_access(args)
         )
@@ -83,9 +87,9 @@ class BlockedClients:
         blocking.send()
 
     def end_all(self, cause: str = "") -> None:
-        """End all waits with an error, without waiting for a leader. What was taken for them is put back.
+        """End all waits with an error, without waiting for a leader. Items that were taken for them are put back.
 
-        If a command is on its way, it ends with its answer."""
+        A command that has been sent and is unanswered ends when its answer arrives."""
         for command in list(self.commands.values()):
             command.abandon(cause)
 
@@ -107,7 +111,7 @@ class BlockedClients:
         return sum(command.is_blocked for command in self.commands.values())
 
     def _on_called(self, tickets: Sequence[bytes] | None) -> None:
-        """See `WaitListener`."""
+        """Handle the tickets that the store has called; None stands for all of them (see `WaitListener`)."""
         if tickets is None:
             self.loop.call_soon(self._check_restored)
             tickets = list(self.commands)
@@ -115,25 +119,25 @@ class BlockedClients:
             if ticket in self.commands:
                 self.commands[ticket].call()
             else:
-                self._called[ticket] = None
-        if not self._called or self.is_stopped:
+                self._foreign_called_tickets[ticket] = None
+        if not self._foreign_called_tickets or self.is_stopped:
             return
         if self._skip_timer is None:
-            self._skip_timer = self.loop.call_later(GRACE_S, self._skip_late)
+            self._skip_timer = self.loop.call_later(GRACE_S, self._skip_late_waiters)
         if not self._is_announcing:
             self._is_announcing = True
             self.loop.call_soon(self._announce)
 
     def _announce(self) -> None:
-        """Let the servers of the other clients apply the entry at once."""
+        """Announce the commit index, so that the servers of the other waiters apply the entry without delay."""
         self._is_announcing = False
         self.gateway.announce_commits()
 
-    def _skip_late(self) -> None:
-        """Before cluster version 3: let the next clients take what others have not taken in time."""
+    def _skip_late_waiters(self) -> None:
+        """Before cluster version 3: skip the called waiters that have not taken their items within `GRACE_S`."""
         self._skip_timer = None
-        called = list(self._called)
-        self._called = {}
+        called = list(self._foreign_called_tickets)
+        self._foreign_called_tickets = {}
         waiting = self.gateway.store.waiting
         for ticket in called:
             if ticket.startswith(self.server_token) and ticket in waiting:
@@ -148,25 +152,25 @@ class BlockedClients:
 
     def _check_later(self, delay_s: float = CHECK_S) -> None:
         if self._check_timer is None and not self.is_stopped:
-            self._check_timer = self.loop.call_later(delay_s, self._check)
+            self._check_timer = self.loop.call_later(delay_s, self._remove_orphaned_waiters)
 
-    def _check(self) -> None:
+    def _remove_orphaned_waiters(self) -> None:
         """Remove the waiters of earlier runs of this server and, as the leader, those of servers that do not answer."""
         self._check_timer = None
         tickets = self.gateway.store.waiting_tickets
-        own = self._server_id
+        own_id = self._server_id
         by_server: dict[bytes, list[bytes]] = {}
         for ticket in tickets:
             if ticket not in self.commands:
                 _, _, name = ticket.partition(b"@")
                 by_server.setdefault(name, []).append(ticket)
-        if own.encode() in by_server and self.gateway.status().is_behind:
+        if own_id.encode() in by_server and self.gateway.status().is_behind:
             by_server = {}  # Our store is outdated: the leader may have removed these waiters long ago.
         for name, found in by_server.items():
             server = name.decode(errors="replace")
-            if server not in self._leaving and self._has_lost_clients(server):
-                self._leaving.add(server)
-                self.gateway.write([codec.encode([LEAVE, *found])], partial(self._on_left, server))
+            if server not in self._servers_being_cleared and self._has_lost_clients(server):
+                self._servers_being_cleared.add(server)
+                self.gateway.write([codec.encode([LEAVE, *found])], partial(self._on_waiters_removed, server))
         if tickets:
             self._check_later(max(CHECK_S, len(tickets) / CHECKED_PER_S))
 
@@ -177,5 +181,5 @@ class BlockedClients:
         # Tickets without a server belong to Python clients (see `node/service/waits.py`).
         return server != "" and self.gateway.is_absent(server)
 
-    def _on_left(self, server: str, answer: Answer) -> None:
-        self._leaving.discard(server)
+    def _on_waiters_removed(self, server: str, answer: Answer) -> None:
+        self._servers_being_cleared.discard(server)

@@ -1,13 +1,15 @@
-"""The command of a client that may wait for members of a key, as BLPOP does (see `store/commands/serving.py`).
+"""Runs one client's command that may wait for items of a key, such as BLPOP.
+
+`blocked_clients.py` defines *waiter*, *ticket* and *call*. `store/commands/serving.py` explains the store's part.
 
 The command is sent to the cluster as usual. If its reply is nil, the client waits: until it is served, or until its
-timeout, CLIENT UNBLOCK or the end of the connection. Further requests on the connection are processed afterwards,
-and never if the wait has ended without a reply (see `reply_queue.py`).
+timeout, CLIENT UNBLOCK or the end of the connection. Further requests on the connection are processed afterwards. If
+the wait has ended without a reply, they are never processed (see `reply_queue.py`).
 
-The store *calls* the command when it applies an entry that concerns it. Usually its reply is in the store then.
-Otherwise the command is sent again, which is always safe: the waiter was removed while this server did not answer, a
-snapshot has replaced the state, or the reply has to be claimed. Before cluster version 3, that is also how a client is
-served (see `store/compat/wait_queues.py`).
+When the store calls the command, the reply is usually in the store. Otherwise the command is sent again, which is
+always safe. That happens if the waiter was removed while this server did not answer, if a snapshot has replaced the
+state, or if the reply must be claimed for at-most-once delivery. Before cluster version 3, every client is served by
+sending its command again (see `store/compat/wait_queues.py`).
 """
 
 import asyncio
@@ -35,18 +37,18 @@ MAX_TIMEOUT_S: Final = 10 * 365 * 86_400.0
 TIMED_OUT: Final = replies.NIL
 UNBLOCKED: Final = b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
 
-_UNKNOWN: Final = (AnswerStatus.TIMEOUT, AnswerStatus.FAILED)
-_NO_LEADER: Final = (AnswerStatus.TIMEOUT, AnswerStatus.NOT_LEADER)
+_UNKNOWN_OUTCOMES: Final = (AnswerStatus.TIMEOUT, AnswerStatus.FAILED)
+_NO_LEADER_STATUSES: Final = (AnswerStatus.TIMEOUT, AnswerStatus.NOT_LEADER)
 
 
 class Blocker(Protocol):
     """A command in progress that the later requests of its connection wait for."""
 
     is_blocked: bool
-    """Whether it waits for something that may never happen."""
+    """Whether the command waits for something that may never happen."""
 
     def end(self, reply: bytes | None) -> None:
-        """Stop waiting, with `reply`, or else without one, which ends the connection."""
+        """Stop waiting, and send `reply`. If `reply` is None, the connection is closed instead."""
 
 
 class WaitingClient(Protocol):
@@ -59,7 +61,7 @@ class WaitingClient(Protocol):
     is_closing: bool
 
     def slot(self) -> ReplySlot:
-        """Append a slot for the reply to its last command."""
+        """Append a slot for the reply to the client's last command."""
 
 
 class BlockingHost(Protocol):
@@ -89,41 +91,42 @@ class BlockingCommand:
         self._client = client
         self._command = command
         self._args = args
-        # This class creates null arrays itself.
+        # AS_NULL_ARRAY is not needed here: `_finish` converts a nil reply for RESP2 clients.
         has_resp2_form = command.in_resp2 and command.in_resp2 != AS_NULL_ARRAY
         self._words = args_for_store(command, args, client.in_resp2, database=0) if has_resp2_form else args
         self._ticket = ticket
         self._at_most_once = at_most_once
         self._slot = client.slot()
         self.sender = self._slot.sender
+        """Identifies the connection (see `sender_of` in `node/service/backlog.py`)."""
         self._timer: asyncio.TimerHandle | None = None
         self._attempts = 0
         """How often the command was sent in a TF.BLOCK; 0 before cluster version 3."""
-        self._is_sent = False
+        self._is_in_flight = False
         self._is_called = False
         """Whether the store has called the command since it was last sent."""
         self._is_ending = False
-        """Whether the client gets `_last_reply` unless it has been served."""
-        self._last_reply: bytes | None = None
+        """Whether the wait is ending: unless the client has been served, it gets `_reply_if_unserved`."""
+        self._reply_if_unserved: bytes | None = None
         self._is_retrying = False
         self._is_finished = False
         self.is_blocked = False
         """Whether the client waits, as the first attempt has found nothing."""
         self.wait: Wait | None = None
-        """What it waits for, in the database with the number `database`."""
+        """The keys and the timeout of the wait. The keys are in the database with the number `database`."""
         self.database = client.database
 
     def send(self) -> None:
-        """Try to execute the command, unless it is on its way or has ended."""
-        if self._is_sent or self._is_finished:
+        """Send the command to the cluster, unless it is already in flight or has ended."""
+        if self._is_in_flight or self._is_finished:
             return
         gateway = self._server.gateway
         is_old_cluster = not self._attempts and gateway.cluster_version < SERVED_WAITERS_SINCE
         if is_old_cluster and gateway.upgrade is not None and gateway.upgrade.is_pending:
-            self._retry_later()  # TF.WAIT promises less, so it is only for clusters that are known to be old.
+            self._retry_later()  # TF.WAIT has weaker guarantees, so it is only for clusters that are known to be old.
             return
         values = values_returned(self._words)
-        self._is_sent = True
+        self._is_in_flight = True
         self._is_called = False
         if is_old_cluster:
             words = [WAIT, *self._words, self._ticket]
@@ -143,13 +146,14 @@ class BlockingCommand:
             self._server.loop.call_soon(self._on_called)
 
     def end(self, reply: bytes | None, *, at_once: bool = False) -> None:
-        """Stop waiting, with `reply` or none. If the command is on its way, its result takes precedence.
+        """Stop waiting, and send `reply`; None closes the connection instead.
 
-        So does a reply that the cluster has for the client already, unless the wait ends `at_once`."""
+        If the command is in flight, its result takes precedence over `reply`. Unless `at_once` is set, a reply that the
+        cluster already has for the client takes precedence, too."""
         if not self._is_ending:
             self._is_ending = True
-            self._last_reply = reply
-            if self._is_sent:
+            self._reply_if_unserved = reply
+            if self._is_in_flight:
                 return
             if at_once:
                 self._leave()
@@ -159,7 +163,8 @@ class BlockingCommand:
     def abandon(self, cause: str) -> None:
         """Stop waiting with an error that names `cause`. The other servers may have served the client meanwhile.
 
-        An item that they have popped is put back. One that they have moved may have been seen at its new place."""
+        A popped item is put back. A moved item may already have been seen in its destination key, so the outcome of a
+        move is reported as unknown."""
         may_have_effect = self._attempts and self._command.writes and not is_pop(self._command)
         self.end(UNKNOWN if may_have_effect else cluster_down(cause), at_once=True)
 
@@ -173,11 +178,12 @@ class BlockingCommand:
             self._deliver(reply, has_waited=True)
 
     def _on_answer(self, answer: Answer) -> None:
-        self._is_sent = False
+        self._is_in_flight = False
         status = answer.status
         reply = answer.response
         if self._is_finished:  # This server has applied the entry that served the client before the answer came.
             return
+        # The store has returned the words with which the command is to be sent from now on.
         if status is AnswerStatus.OK and reply.startswith(LATER):
             self._words = codec.decode(reply.removeprefix(LATER))
             reply = replies.NIL
@@ -185,7 +191,7 @@ class BlockingCommand:
             self._on_failure(answer)
         elif reply != replies.NIL:
             self._deliver(reply, has_waited=self._attempts > 1)
-        elif not self.is_blocked and not self._block():
+        elif not self.is_blocked and not self._start_waiting():
             self._finish(replies.NIL)
         elif self._is_ending or self._client.is_closing or self._server.is_stopped:
             self._is_ending = True
@@ -197,21 +203,21 @@ class BlockingCommand:
 
     def _on_failure(self, answer: Answer) -> None:
         # Only a TF.BLOCK can be repeated without taking a second item.
-        if answer.status in _UNKNOWN and not (self.is_blocked and self._attempts):
-            self._last_reply = reply_to_write(answer) if self._command.writes else cluster_down(answer.reason)
+        if answer.status in _UNKNOWN_OUTCOMES and not (self.is_blocked and self._attempts):
+            self._reply_if_unserved = reply_to_write(answer) if self._command.writes else cluster_down(answer.reason)
             self._leave(has_failed=True)
         elif not self.is_blocked:
             self._finish(reply_to_write(answer))
         elif self._is_ending:
             self._leave(has_failed=True)
-        elif answer.status in _NO_LEADER:  # This server may get heartbeats, but cannot reach the leader.
+        elif answer.status in _NO_LEADER_STATUSES:  # This server may get heartbeats, but cannot reach the leader.
             self.abandon(answer.reason)
         else:
             self._retry_later()
             self._let_pushes_pass()
 
     def _let_pushes_pass(self) -> None:
-        # A client may cache the reply to XREAD, so no invalidation may precede that.
+        # A client may cache the reply to XREAD, so an invalidation message must not overtake that reply.
         self._slot.let_pushes_pass(self._command.is_write(self._args))
 
     def _retry_later(self) -> None:
@@ -223,7 +229,7 @@ class BlockingCommand:
         self._is_retrying = False
         self.send()
 
-    def _block(self) -> bool:
+    def _start_waiting(self) -> bool:
         """Begin to wait. Returns False if the command does not wait with these arguments."""
         wait = self._command.wait(self._args) if self._command.wait is not None else None
         self.wait = wait
@@ -239,7 +245,7 @@ class BlockingCommand:
     def _unblock(self) -> None:
         """End the wait in the log first: an entry that this server has not applied yet may have served the client."""
         if self._attempts and not self._client.is_closing:
-            self._is_sent = True
+            self._is_in_flight = True
             self._server.gateway.write([codec.encode([UNBLOCK, self._ticket])], self._on_unblocked)
         else:
             self._leave()
@@ -250,12 +256,12 @@ class BlockingCommand:
         if answer.status is not AnswerStatus.OK:
             self._leave(has_failed=True)
         elif answer.response == replies.NIL:
-            self._finish(self._last_reply)
+            self._finish(self._reply_if_unserved)
         else:
             self._deliver(answer.response, has_waited=True)
 
     def _deliver(self, reply: bytes, *, has_waited: bool) -> None:
-        """Send the client its reply, if it is still there."""
+        """Send the client its reply, and confirm the delivery. If that is impossible, put the taken items back."""
         has_taken = needs_confirmation(self._command, self._args, reply) and (self._attempts or is_pop(self._command))
         is_held = self._server.holds_confirmations and is_pop(self._command) and not self._at_most_once
         cannot_deliver = self._client.is_closing or (is_held and self._server.is_stopped)
@@ -270,8 +276,8 @@ class BlockingCommand:
             self._server.reports.confirm(self._ticket)
 
     def _leave(self, *, has_failed: bool = False) -> None:
-        """Finish without a member."""
-        self._finish(self._last_reply)
+        """Finish without an item, and ask the cluster to remove the waiter."""
+        self._finish(self._reply_if_unserved)
         if has_failed and self._server.is_stopped:  # The gateway may be closed.
             return
         if self._attempts:

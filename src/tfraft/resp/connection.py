@@ -2,10 +2,11 @@
 
 All requests from one read of the socket are dispatched together, and all replies that are ready in one iteration of the
 event loop are sent with one write. A client that waits for a single reply gets it at once. The server stops reading
-from a client that does not read its replies or has too many requests waiting, and disconnects one with too much unread
-output. Large requests are read only as far as the server has memory for them (see `request_budget`).
+from a client that does not read its replies or has too many requests waiting, and disconnects a client with too much
+unread output. Large requests are read only as far as the server's memory budget allows (see
+`adapters/network/request_budget.py`).
 
-A request that ends without a reply ends the connection, and no later one is executed (see `reply_queue.py`).
+A request that ends without a reply ends the connection, and no later request is executed (see `reply_queue.py`).
 """
 
 import asyncio
@@ -34,8 +35,9 @@ _REQUEST_BYTES: Final = 160
 LINGER_S: Final = 2.0
 """How long the input of a client that is still sending is discarded before its connection is closed."""
 BURST_FACTOR: Final = 5
-"""A client that keeps reading may have this many times the limit for unread output. Replies arrive before it can read
-any: those of one log entry may have 256 MiB."""
+"""A client that keeps reading may exceed the limit for unread output by this factor.
+
+Replies can arrive in a burst, before the client can read any: the replies of one log entry may have 256 MiB."""
 
 
 class Connection(asyncio.Protocol):
@@ -60,13 +62,15 @@ class Connection(asyncio.Protocol):
         """Whether the client has closed its sending side."""
         self.is_full = False
         """Whether the client has so much unread output that the server does not read from it."""
-        self._unread_bytes = 0  # The unread output at the last check.
+        self._unread_bytes_at_last_check = 0
         self._waiting_bytes = 0
-        """The size of the requests that are incomplete or unanswered. It falls only when all others are answered."""
+        """The size of the incomplete and unanswered requests. It is reduced only when all complete ones are
+        answered."""
         self._share: Share | None = None
         """This connection's share of the server's memory for large requests, while it needs one."""
         self._incomplete_since_s: float | None = None
         self._lingers_until_s = inf
+        """When to close a connection that only discards its input (see `LINGER_S`); `inf` for any other connection."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Register the client, or refuse it if there are too many."""
@@ -77,7 +81,8 @@ class Connection(asyncio.Protocol):
             self._transport.write(_TOO_MANY_CLIENTS)
             self._transport.close()
             if transport.get_extra_info("ssl_object") is not None:
-                # Closing a TLS connection waits for the client, and no limit counts this connection meanwhile.
+                # Closing a TLS connection waits for the client. Meanwhile no limit counts the connection, so abort it
+                # soon.
                 server.loop.call_later(LINGER_S, self._abort)
             return
         server.statistics.connections += 1
@@ -160,14 +165,14 @@ class Connection(asyncio.Protocol):
         self._process_soon()
 
     def finish(self) -> None:
-        """Close the connection as soon as no request is in progress, neither unanswered nor incomplete.
+        """Close the connection as soon as no request is unanswered or incomplete.
 
         So a pipeline that is still arriving is executed completely, and each reply is sent."""
         self._is_finishing = True
         self._process_soon()
 
     def close_for_outage(self) -> None:
-        """Like `finish`, until `is_closing_for_outage` is reset."""
+        """Like `finish`, but resetting `is_closing_for_outage` cancels the closing."""
         self.is_closing_for_outage = True
         self._process_soon()
 
@@ -187,7 +192,7 @@ class Connection(asyncio.Protocol):
         return 0 if self._transport is None else self._replies.unsent_bytes + self._transport.get_write_buffer_size()
 
     def check(self, now_s: float) -> None:
-        """Close the connection if it has been idle for too long, or takes too long to send a request."""
+        """Do the periodic checks. Above all, close the connection if it is idle, or too slow to send a request."""
         client = self._client
         if client is None:
             return
@@ -215,10 +220,10 @@ class Connection(asyncio.Protocol):
         return now_s - client.last_received_s > timeout_s
 
     def _read_while_blocked(self, blocked: BlockingCommand, client: ClientState) -> None:
-        """Keep reading from a client that is blocked, as in BLPOP. If there is no room for that, end the command.
+        """Keep reading from a client that is blocked, as in BLPOP. If its requests exceed a limit, end the wait.
 
-        Otherwise, the end of the connection would go unnoticed behind its other requests, and an item would be taken
-        for a client that has left."""
+        While reading is paused, a disconnection would go unnoticed, and an item would be taken for a client that has
+        left."""
         unprocessed_bytes = sum(map(len, chain.from_iterable(client.unprocessed)))
         self._waiting_bytes = unprocessed_bytes + self._reader.incomplete_bytes
         self._pause_or_resume_reading()
@@ -226,18 +231,22 @@ class Connection(asyncio.Protocol):
             blocked.end(_TOO_MUCH_BEHIND_WAIT)
 
     def _resume_if_stuck(self) -> None:
-        """Read again from a client that reads nothing. It may send all its requests before it reads, and would
-        otherwise wait forever. Now it continues until it reaches the output limit."""
+        """Resume reading from a client that has not read any output since the last check.
+
+        Such a client may send all its requests before it reads, and would otherwise wait forever. It is disconnected
+        when it reaches the output limit."""
         unread_bytes = self._transport.get_write_buffer_size() if self._transport is not None else 0
-        if self.is_full and unread_bytes == self._unread_bytes:
+        if self.is_full and unread_bytes == self._unread_bytes_at_last_check:
             if unread_bytes + self._replies.unsent_bytes > self._max_unread_bytes(burst_factor=1):
                 self._disconnect_slow_client()
             else:
                 self.resume_writing()
-        self._unread_bytes = unread_bytes
+        self._unread_bytes_at_last_check = unread_bytes
 
     def _dispatch_unprocessed(self, client: ClientState) -> None:
-        """Dispatch waiting requests, up to the first that has to wait longer. All wait while much output is unread."""
+        """Dispatch the waiting requests, up to the first that has to wait longer.
+
+        Nothing is dispatched while the client has too much unread output."""
         unprocessed = client.unprocessed
         queue = self._replies
         try:
@@ -249,11 +258,11 @@ class Connection(asyncio.Protocol):
                     unprocessed.appendleft(args)
                     break
         except BaseException:
-            self._abort()  # The request may have no slot, and the next one would take its place.
+            self._abort()  # The request may have no slot, so the client would take the next reply for its reply.
             raise
         if not unprocessed:
             client.follows_writes = False
-            client.gateway = self._server.gateway
+            client.gateway = self._server.gateway  # Replaces a `FailFastGateway`, if there is one.
         elif queue.open_writes > 0:
             client.follows_writes = True
         if self._is_half_closed:
@@ -341,7 +350,8 @@ class Connection(asyncio.Protocol):
             self._is_send_scheduled = True
             self._server.loop.call_soon(self._process)
         elif self._replies.unsent_bytes > self._max_unread_bytes():
-            # Now, since one iteration may bring a thousand replies of several megabytes.
+            # Disconnect without waiting for `_process`: one iteration may bring a thousand replies of several
+            # megabytes.
             self._disconnect_slow_client()
 
     def _process(self) -> None:
@@ -365,7 +375,7 @@ class Connection(asyncio.Protocol):
             return
         self._send_replies(transport)
         if was_full and client.unprocessed and not queue.is_full:
-            self._process_soon()  # No open request would trigger the next iteration.
+            self._process_soon()  # No request is open whose answer would trigger the next dispatch.
         if queue.is_done and not client.unprocessed:
             self._waiting_bytes = 0 if self._reader.is_between_requests else self._reader.incomplete_bytes
             self._close_if_done(client, transport)
@@ -394,8 +404,10 @@ class Connection(asyncio.Protocol):
         return self._is_finishing
 
     def _max_unread_bytes(self, burst_factor: int = BURST_FACTOR) -> int:
-        """Maximum number of bytes that the client may leave unread. One reply may have any size: it exists already, and
-        may contain items that its command has removed."""
+        """Maximum number of bytes that the client may leave unread.
+
+        The largest reply does not count: it is in memory already, and may contain items that its command has
+        removed."""
         if self._client is not None and self._client.subscriptions.are_any:
             return self._server.limits.max_pushed_bytes
         return burst_factor * self._server.limits.max_output_bytes + self._replies.largest_bytes
@@ -438,7 +450,7 @@ class Connection(asyncio.Protocol):
         return self._share.is_waiting
 
     def _is_executing(self, client: ClientState) -> bool:
-        """Whether requests are in progress that end without the help of this or another client."""
+        """Whether the client has requests in progress that will end without any action of a client."""
         is_blocked = client.blocking is not None and client.blocking.is_blocked
         if self.is_full or client.delay is not None or is_blocked:
             return False

@@ -1,4 +1,7 @@
-"""Dispatches admitted requests: queues them for a transaction, answers them, or sends them to the cluster."""
+"""Dispatches admitted requests: queues them for a transaction, answers them, or sends them to the cluster.
+
+A request may first have to wait for the *open* (sent, but unanswered) requests of its connection. `reply_queue.py`
+explains the rules."""
 
 from functools import partial
 from time import perf_counter
@@ -23,18 +26,19 @@ from tfraft.store.reply_sizes import COUNTERS, values_returned
 from tfraft.store.selection import in_database
 
 _HTTP_WORDS = (b"POST", b"HOST:")
+"""A request that starts with one of these words is a line of an HTTP request (see `ForeignProtocol`)."""
 _GET = COMMANDS[b"GET"]
 _FEW_WRITES = 4
-_LOGGED_BYTES = 32 * 1024
-"""Behind more than `_FEW_WRITES` open writes, a read of longer strings waits instead of going through the log."""
+_MAX_LOGGED_READ_BYTES = 32 * 1024
+"""With more than `_FEW_WRITES` open writes, a read of more bytes waits instead of going through the log."""
 _SAMPLED_READ_COUNTS = frozenset((2, 8, 32, 128, 512))
-"""The numbers of open reads at which the size of the next one is checked. Checking each would slow down pipelines."""
+"""The size of a read is checked only at these numbers of open reads. Checking each read would slow down pipelines."""
 
 
 def dispatch(client: ClientState, args: list[bytes]) -> bool:
     """Execute the command `args`. Returns False, without any effect, if it has to wait, for example for open reads.
 
-    Requests that the client has sent after it are in `client.unprocessed`, and may be executed with it."""
+    Later requests of the client are in `client.unprocessed`, and may be executed together with this one."""
     try:
         admitted = admit(client, args)
     except RefusedRequest as refused:
@@ -51,7 +55,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         _queue(client, client.transaction, args, command)
         return True
     if client.tracking is not None:
-        is_sent = _track(client, client.tracking, command, args)
+        is_sent = _track_and_maybe_send(client, client.tracking, command, args)
         if is_sent is not None:
             return is_sent
     if command.wait is not None and (command.writes or command.wait(args) is not None):
@@ -70,8 +74,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         if client.unprocessed and client.tracking is None and execute_run(client, args):
             return True
     else:
-        is_checked = queue.open_writes > _FEW_WRITES or len(queue.open_reads) in _SAMPLED_READ_COUNTS
-        if is_checked and _reads_too_much(client, args):
+        must_check_size = queue.open_writes > _FEW_WRITES or len(queue.open_reads) in _SAMPLED_READ_COUNTS
+        if must_check_size and _reads_too_much(client, args):
             return False
         if command is not _GET and len(queue.open_reads) + queue.open_writes >= queue.read_window:
             return False
@@ -103,7 +107,9 @@ def _dispatch_blocking(client: ClientState, command: Command, args: list[bytes])
 
 
 def _may_follow_run(client: ClientState, command: AnyCommand) -> bool:
-    """While a SESSION RUN is open, only the next one may follow, with its transaction (see `session_order.py`)."""
+    """Whether `command` may be dispatched after a SESSION RUN. Resets `last_run` once no write is open.
+
+    While a RUN is open, only another RUN or its transaction may follow (see `session_order.py`)."""
     if not client.replies.open_writes:
         client.last_run = None
         return True
@@ -112,6 +118,7 @@ def _may_follow_run(client: ClientState, command: AnyCommand) -> bool:
 
 
 def _must_wait_for_replies(client: ClientState, command: Command, args: list[bytes]) -> bool:
+    """Whether a write must wait, because its reply and those of the open writes may be too large together."""
     values = COUNTERS[command.name](args) if command.name in COUNTERS else 0
     if (values or "runs_lua" in command.flags) and not client.replies.admits_large_write():
         return True
@@ -119,17 +126,19 @@ def _must_wait_for_replies(client: ClientState, command: Command, args: list[byt
 
 
 def _reads_too_much(client: ClientState, args: list[bytes]) -> bool:
-    """Whether a read of long strings should wait for earlier requests. Otherwise, a whole pipeline would be answered at
-    once, however fast its client reads. Behind writes, it goes through the log, and all servers keep its reply."""
+    """Whether a read of long strings should wait for earlier requests.
+
+    Without waiting, a whole pipeline would be answered at once, however slowly its client reads. And a read that
+    follows open writes goes through the log, so all servers would keep its reply."""
     size = client.server.gateway.store.string_bytes(client.database, args[1:])
     queue = client.replies
     if queue.open_writes:
-        return size > _LOGGED_BYTES
+        return size > _MAX_LOGGED_READ_BYTES
     return size * len(queue.open_reads) > OPEN_BYTES
 
 
 def _on_reply_to_read(client: ClientState, database: int, command: Command, args: list[bytes], reply: bytes) -> bytes:
-    """Record the size of a reply and the hits and misses of its command, and return it."""
+    """Record the size of `reply`, and the hits and misses of its command. Returns `reply` unchanged."""
     server = client.server
     client.replies.adjust_read_window(len(reply), is_too_small=bool(client.unprocessed))
     keys = keys_looked_up(command, args)
@@ -138,15 +147,17 @@ def _on_reply_to_read(client: ClientState, database: int, command: Command, args
         server.statistics.lookups.add(command.name, len(keys), min(nil_count, len(keys)))
         return reply
     missing = keys_missed(server.gateway.store, database, command, keys, reply)
-    if command.name in LIKE_GET:  # The slot counts these.
+    if command.name in LIKE_GET:  # The reply slot counts the misses of these commands.
         server.notifier.publish_misses(database, missing)
     else:
         server.record_lookups(command.name, database, len(keys), missing)
     return reply
 
 
-def _track(client: ClientState, tracking: Tracking, command: Command, args: list[bytes]) -> bool | None:
-    """Track the keys that a command reads. If it needs a mark, dispatch it, too; otherwise, return None."""
+def _track_and_maybe_send(client: ClientState, tracking: Tracking, command: Command, args: list[bytes]) -> bool | None:
+    """Track the keys that a command reads. Returns None if the caller still has to dispatch the command.
+
+    A command that needs a mark (see `TrackedKeys.mark`) is sent here. Then the result is that of `dispatch`."""
     tracked = client.server.tracked
     is_script = "runs_lua" in command.flags
     tracking.begin_command(client.last_command)
@@ -180,11 +191,11 @@ def _dispatch_connection_command(client: ClientState, command: ConnectionCommand
     if client.tracking is not None and transaction is None:
         client.tracking.begin_command(client.last_command)
     _record(client, command, args)
-    _answer(client, command, args)
+    _run_connection_command(client, command, args)
     return True
 
 
-def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> None:
+def _run_connection_command(client: ClientState, command: ConnectionCommand, args: list[bytes]) -> None:
     began = perf_counter()
     slow_log = client.server.gateway.slow_log
     result = command.run(client, args)
@@ -203,7 +214,7 @@ def _answer(client: ClientState, command: ConnectionCommand, args: list[bytes]) 
 
 
 class _PendingChange:
-    """The `Blocker` of a request whose answer changes how later ones are executed, as that of WATCH does."""
+    """The `Blocker` of a request whose answer affects how later requests are executed, such as WATCH."""
 
     is_blocked = False
 
@@ -220,17 +231,17 @@ class _PendingChange:
         """No effect: the request is on its way, and gets its reply."""
 
 
-def _ask_cluster(client: ClientState, order: Order, ask: ClusterReply) -> None:
-    slot = client.slot(_PendingChange(client, ask.then) if ask.changes_connection else ask.then)
-    request = ask.request
+def _ask_cluster(client: ClientState, order: Order, reply: ClusterReply) -> None:
+    slot = client.slot(_PendingChange(client, reply.then) if reply.changes_connection else reply.then)
+    request = reply.request
     if order is Order.FREE:
         client.gateway.request(request, slot.on_answer)
-    elif isinstance(request, ClientRequest) and ask.seems_to_read and not client.replies.open_writes:
+    elif isinstance(request, ClientRequest) and reply.seems_to_read and not client.replies.open_writes:
         send_as_query(client, request.command, slot)
     elif isinstance(request, ClientQuery):
         client.send_read(request.query, slot)
     else:
-        client.send_write(request, slot, ask.mark)
+        client.send_write(request, slot, reply.mark)
 
 
 def _refuse(client: ClientState, args: list[bytes], error: bytes, name: str = "") -> None:
@@ -239,9 +250,9 @@ def _refuse(client: ClientState, args: list[bytes], error: bytes, name: str = ""
         client.server.log_foreign_protocol(client.identity.address)
         client.abort()
         return
-    known = find(args) or find_in_store(args)
-    if not name and known is not None:
-        name = known.name
+    command = find(args) or find_in_store(args)
+    if not name and command is not None:
+        name = command.name
     client.refuse(name, error)
 
 
@@ -278,7 +289,9 @@ def _queue(client: ClientState, transaction: QueuedTransaction, args: list[bytes
 
 
 def _lacks_memory(client: ClientState, command: bytes) -> bool:
-    """Whether the leader would refuse a command now. A transaction in a session may have been executed already."""
+    """Whether the leader would refuse `command` for lack of memory.
+
+    Always False in a session: the transaction may be a repetition, which must get its stored reply."""
     gateway = client.server.gateway
     return gateway.is_out_of_memory and not client.session_id and adds_data(command, gateway.cluster_version)
 

@@ -1,8 +1,8 @@
 """The fast path for the usual request: an ordinary write or a GET, from a client that waits for each reply.
 
-`dispatch` checks one feature after another, and decides how a request is ordered among the unanswered ones. This
-file checks at once that none applies, and otherwise leaves the request to `dispatch`. That saves a tenth of the
-leader's instructions for a SET. A new feature that affects ordinary commands needs a condition here.
+`dispatch` checks one feature after another, and decides how a request is ordered among the unanswered requests. This
+file checks in one condition that no such feature applies, and otherwise leaves the request to `dispatch`. That saves a
+tenth of the leader's instructions for a SET. A new feature that affects ordinary commands needs a condition here.
 """
 
 from typing import Final

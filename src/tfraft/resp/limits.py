@@ -7,16 +7,17 @@ from tfraft.record import record
 from tfraft.store.registry import MAX_COMMAND_BYTES
 
 MAX_ARGUMENTS: Final = 1024 * 1024
-"""Maximum number of arguments in a request, as in Redis before 7."""
+"""Maximum number of arguments in a request, as in Redis before version 7."""
 MAX_BULK_BYTES: Final = MAX_COMMAND_BYTES
-"""Maximum length of an argument. It is above the limit of the store, so that a long value gets the store's error
-message."""
+"""Maximum length of an argument.
+
+It is above the limit of the store, so that a value that is too long gets the store's error message."""
 MAX_LINE_BYTES: Final = 64 * 1024
 """Maximum length of an inline request, or of a line that contains a length."""
 
 SHORT_REQUEST_WORDS: Final = 8
 SHORT_REQUEST_BYTES: Final = 1024
-"""Most requests are within these two limits and arrive alone: they are parsed in a faster way."""
+"""Most requests are within these two limits and arrive alone. `protocol/reading.py` has a faster parser for them."""
 
 MAX_OPEN_COMMANDS: Final = 1000
 """Maximum number of commands of a connection in progress; further ones wait for replies.
@@ -29,7 +30,7 @@ OUTPUT_HIGH_WATER_BYTES: Final = 1024 * 1024
 MAX_SUBSCRIBED_BYTES: Final = 16 * 1024 * 1024
 """Maximum size of the names of a client's subscriptions, plus 100 bytes for each."""
 MAX_PATTERNS: Final = 1000
-"""Maximum number of patterns among them: each PUBLISH has to check all patterns."""
+"""Maximum number of a client's pattern subscriptions: each PUBLISH has to check all patterns."""
 
 
 @record
@@ -45,22 +46,24 @@ class RespLimits:
     max_output_bytes: int = 64 * 1024 * 1024
     """A client with more unread output is disconnected."""
     max_pushed_bytes: int = 32 * 1024 * 1024
-    """The same for a subscriber, which may get messages faster than it can read."""
+    """Maximum unread output of a subscriber, which may get messages faster than it can read."""
     max_waiting_commands: int = 10_000
     """Maximum number of commands of a connection that wait for replies. Above it the server stops reading from the
     client until some are answered."""
     max_waiting_bytes: int = 32 * 1024 * 1024
-    """The same for the size of these commands."""
+    """Maximum total size of the commands of a connection that wait for replies."""
     max_queued_commands: int = 100_000
     """Maximum number of commands in a transaction."""
     keepalive_s: int = 15
-    """Idle time before TCP keepalive probes; 0 disables them. A worker that vanished during BLPOP would take a job."""
+    """Idle time before TCP keepalive probes; 0 disables them.
+
+    The probes detect a client that has vanished during BLPOP, and would otherwise be given an item."""
     at_most_once_keys: tuple[str, ...] = ()
     """Patterns of the keys whose items may be lost, but never delivered twice, if this server fails."""
     notify_keyspace_events: str = ""
     """The classes of keyspace notifications, until CONFIG SET stores others in the cluster."""
     max_tracked_keys: int = 1_000_000
-    """Further keys that clients have cached are invalidated at the next check of the connections."""
+    """Maximum number of keys tracked for client-side caching. The excess is invalidated at the next periodic check."""
     timeout_s: int = 0
     request_timeout_s: float = 60.0
     slow_command_us: int = THRESHOLD_US

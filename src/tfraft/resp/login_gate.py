@@ -1,7 +1,8 @@
 """Handles the clients of a server that has users until they have logged in.
 
-It passes requests to the `Connection` one at a time, since the limits for the next one depend on the result of the
-last: before the login, requests may only be small. After the login, the `Connection` takes over the transport.
+The gate passes requests to the `Connection` one at a time, because the size limits for a request depend on whether the
+previous request has logged in: before the login, requests must be small. After the login, the `Connection` takes over
+the transport.
 """
 
 import asyncio
@@ -22,8 +23,9 @@ client that does not read them would fill the memory."""
 
 
 class LoginGate(asyncio.Protocol):
-    """The protocol of the transport until the client of `connection` has logged in. `limit` limits the number of such
-    clients."""
+    """The asyncio protocol of a transport until the client of `connection` has logged in.
+
+    `limit` limits the number of clients that have not logged in."""
 
     def __init__(self, server: ServerState, limit: HandshakeLimit, connection: Connection) -> None:
         self._limit = limit
@@ -108,7 +110,7 @@ class LoginGate(asyncio.Protocol):
     def _hand_over(self, transport: asyncio.Transport) -> None:
         """Make the connection the protocol of the transport."""
         self._cancel_timeout()
-        self._transport = None  # Otherwise the next login would pass on the rest of this data again.
+        self._transport = None  # Otherwise a later login would pass on the reader's remaining data again.
         transport.set_protocol(self._connection)
         transport.resume_reading()
         if rest := self._reader.rest():

@@ -1,9 +1,12 @@
-"""Keyspace notifications: each server publishes the events of its change feed to its own subscribers.
+"""Keyspace notifications: each server publishes the changes of keys to its own subscribers.
+
+The events come from the store's *change feed*, which reports each change when its log entry is applied.
 
 A client may reach another server with each connection, or after a failure. So CONFIG SET stores the classes of events
-in the replicated state, where they replace the setting of each server.
+in the replicated state, where they override the setting of each server.
 
-Misses are not in the log. The server that counts one (see `lookups.py`) publishes it to all servers, like PUBLISH.
+Reads of missing keys are not in the log. The server that counts such a miss (see `lookups.py`) publishes it to all
+servers, like PUBLISH.
 """
 
 import re

@@ -1,10 +1,11 @@
-"""Handles consecutive writes in a pipeline together, as one run.
+"""Handles consecutive writes in a pipeline together. Such a sequence of writes is called a *run*.
 
-Processing each write separately took a leader as long as everything else it does for a pipelined write. The writes of
-a run are passed to the gateway in one call, and share one slot in the reply queue.
+Dispatching each write separately doubled the leader's time for a pipelined write. The writes of a run are passed to the
+gateway in one call, and share one slot in the reply queue.
 
-The admission of the first write also covers the others: they are valid and short, require the same rank, and nothing
-changes the state of the client in between. Only while the servers differ in their commands is each admitted by itself.
+The admission of the first write (see `admission.py`) also covers the other writes: they are valid and short, require
+the same rank, and nothing changes the state of the client in between. Only during an upgrade, while the cluster may
+lack some commands, is each write admitted separately.
 """
 
 import re
@@ -47,19 +48,22 @@ def _ordinary_writes() -> dict[_Shape, str]:
 
 
 ORDINARY_WRITES: Final = _ordinary_writes()
-"""The names of the writes that a run can contain. Those with more arguments are executed alone, and so are
-scripts: the leader may cut a batch short before each of them."""
+"""The names of the writes that a run can contain, by shape.
+
+A write with more than `_MAX_ARGS` arguments is executed alone. So is a script, because the leader may cut a batch short
+before any script (see `gateway/write_batcher.py`)."""
 RETURNING_SHAPES: Final = {
     shape: COUNTERS[name] for shape, name in ORDINARY_WRITES.items() if name in COUNTERS and shape != (b"SET", 3)
 }
 """The ordinary writes that may return stored values, each with the function that counts these values in a call."""
 
-# An error, or a type that differs between RESP2 and RESP3. A match within a value only costs time.
+# Finds an error, or a type that differs between RESP2 and RESP3. A false match inside a value only costs time.
 _find_unusual_reply: Final = re.compile(rb"\n[-*_#%~,(=]").search
 
 
 def max_open_values(client: ClientState, args: list[bytes]) -> int:
-    """How many values a client may be waiting for, if all are as large as those that this write returns."""
+    """Maximum number of values that a client may be waiting for, if all are as large as the items at this write's
+    key."""
     key = args[2] if args[0].upper() == b"LMPOP" else args[1]
     item_bytes = client.server.gateway.store.item_bytes(client.database, key)
     return OPEN_BYTES // (item_bytes or 1)
@@ -94,9 +98,10 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
 
 
 def _following_writes(client: ClientState, values: int) -> tuple[list[str], list[bytes], int]:
-    """The names of the other commands in the run, the commands, encoded, and `values` plus those that they return.
+    """Collect the writes that follow the first write of a run.
 
-    Their total size is so small that each is within all limits, and that they fit into one batch."""
+    Returns their names, their encoded commands, and `values` plus the number of values that they return. Their total
+    size is at most `SHORT_BYTES`, so each is within all limits, and they fit into one batch."""
     names: list[str] = []
     commands: list[bytes] = []
     left_bytes = SHORT_BYTES
@@ -146,7 +151,7 @@ def _is_admitted_unchanged(client: ClientState, args: list[bytes]) -> bool:
 
 
 class PipelineSlot(ReplySlot):
-    """The slot for the replies to the commands `names`. They arrive joined, and are mostly sent unchanged."""
+    """One slot for the replies to all commands in `names`. The replies arrive joined, and are mostly sent unchanged."""
 
     __slots__ = ("_names", "count")
 
@@ -162,11 +167,11 @@ class PipelineSlot(ReplySlot):
         return b"".join(self._convert_each(reply))
 
     def _convert_each(self, joined: bytes) -> Iterator[bytes]:
-        at = 0
+        offset = 0
         for name in self._names:
-            end = end_of_reply(joined, at)
-            yield super()._in_client_protocol(joined[at:end], name)
-            at = end
+            end = end_of_reply(joined, offset)
+            yield super()._in_client_protocol(joined[offset:end], name)
+            offset = end
 
     def on_write(self, answer: Answer) -> None:
         """Handle the answer to the whole run. An answer other than OK applies to each command."""

@@ -29,8 +29,8 @@ class SubscriptionKind(Enum):
     CHANNEL = b""
     PATTERN = b"p"
     SHARD_CHANNEL = b"s"
-    """Redis Cluster keeps these within a shard. Here there is only one shard, so they are a separate set of
-    channels."""
+    """Redis Cluster keeps shard channels within a shard. Here there is only one shard, so they are just a separate set
+    of channels."""
     MONITOR = b"m"
     """The commands of all clients of this server."""
 
@@ -112,7 +112,7 @@ def push(members: Sequence[bytes]) -> bytes:
     return b">%d\r\n%b" % (len(members), b"".join(members))
 
 
-_BYTES_EACH: Final = 100
+_OVERHEAD_BYTES: Final = 100
 """The size that is counted for each subscription in addition to its name."""
 
 
@@ -134,7 +134,7 @@ class Subscriptions:
         names = self._names[kind]
         if name in names:
             return True
-        size_bytes = self._size_bytes + len(name) + _BYTES_EACH
+        size_bytes = self._size_bytes + len(name) + _OVERHEAD_BYTES
         if len(name) > MAX_KEY_BYTES or size_bytes > MAX_SUBSCRIBED_BYTES:
             return False
         if kind is SubscriptionKind.PATTERN and len(names) >= MAX_PATTERNS:
@@ -149,7 +149,7 @@ class Subscriptions:
         """Unsubscribe from `name`."""
         if name in self._names[kind]:
             del self._names[kind][name]
-            self._size_bytes -= len(name) + _BYTES_EACH
+            self._size_bytes -= len(name) + _OVERHEAD_BYTES
             self._subscribers.remove(kind, name, self._client)
             self.are_any = any(self._names.values())
 

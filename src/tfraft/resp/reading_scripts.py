@@ -1,4 +1,4 @@
-"""Sends calls of scripts that cannot write as linearizable queries (see `store/reading_scripts.py`)."""
+"""Sends calls of read-only scripts as linearizable queries, without a log entry (see `store/reading_scripts.py`)."""
 
 from itertools import islice
 from typing import Final
@@ -13,13 +13,17 @@ LOOK_AHEAD: Final = 16
 
 
 def seems_to_read(client: ClientState, args: list[bytes]) -> bool:
-    """Whether a write only calls a script that cannot write, judging by this server's store. The leader decides."""
+    """Whether `args` calls a script that cannot write, judging by this server's store.
+
+    That store may be outdated, so the leader checks again."""
     gateway = client.server.gateway
     return gateway.cluster_version >= READING_SCRIPTS_SINCE and len(args) > 1 and not gateway.store.may_write(args)
 
 
 def is_between_writes(client: ClientState) -> bool:
-    """Whether the current request has writes before and after it. Waiting for each would undo the pipelining."""
+    """Whether writes come both before and after the current request.
+
+    Sending it as a query would then mean waiting for the earlier writes, which would undo the pipelining."""
     if not client.replies.open_writes:
         return False
     for args in islice(client.unprocessed, LOOK_AHEAD):
@@ -30,7 +34,9 @@ def is_between_writes(client: ClientState) -> bool:
 
 
 def send_as_query(client: ClientState, command: bytes, slot: ReplySlot) -> None:
-    """Send `command` as a query, and again as a write if the leader refuses that. No write may be open."""
+    """Send `command` as a query. If the leader finds that it writes, it is sent again as a write.
+
+    The client must have no open write."""
     slot.query = command
     client.replies.open_reads.append(slot)
     client.gateway.read(command, slot.on_script_read)

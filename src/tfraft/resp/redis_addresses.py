@@ -9,12 +9,15 @@ from tfraft.record import record
 
 CACHE_S: Final = 2.0
 """Time for which the answers are cached."""
-PATIENCE_S: Final = 0.2
-"""How long clients wait for newer answers. A frozen server takes a second, which is their timeout for a Sentinel."""
+MAX_WAIT_S: Final = 0.2
+"""How long a client waits for a refresh before it gets the old addresses.
+
+With a frozen server, a refresh takes a second, and clients give up on a Sentinel after that time."""
 
 GetAddress = Callable[[ServerId, str], Awaitable[str]]
-"""Returns the address for Redis clients of a server, given its id and its address for other servers. Empty if it has
-none or does not answer."""
+"""Returns a server's address for Redis clients, given its id and its address for other servers.
+
+The result is empty if the server has no such address, or does not answer."""
 OnAddresses = Callable[[Mapping[ServerId, str]], None]
 
 
@@ -22,8 +25,8 @@ OnAddresses = Callable[[Mapping[ServerId, str]], None]
 class Advertised:
     """What CLUSTER and SENTINEL report about this server. `host` and `port` default to where it listens.
 
-    With TLS, `host` must be in its certificate. `master` is the name of the leader for Sentinel clients. With
-    `answers_any_name`, they also get the leader if they ask for another."""
+    With TLS, `host` must be in the server's certificate. `master` is the name of the leader for Sentinel clients. With
+    `answers_any_name`, clients also get the leader if they ask for another name."""
 
     host: str = ""
     port: int = 0
@@ -38,7 +41,7 @@ async def _no_address(server_id: ServerId, address: str) -> str:
 
 
 class RedisAddresses:
-    """The addresses of the other servers. `known` has the last answers, as `host:port` by server."""
+    """Looks up and caches the Redis addresses of the other servers. `known` has them as `host:port`, by server id."""
 
     def __init__(self, get_address: GetAddress = _no_address) -> None:
         self._get_address = get_address
@@ -51,8 +54,9 @@ class RedisAddresses:
         self._waiting: list[OnAddresses] = []
 
     def look_up(self, servers: Mapping[ServerId, str], on_addresses: OnAddresses) -> None:
-        """Ask these servers, given with their addresses, unless the last answers are still cached. `on_addresses` gets
-        the result."""
+        """Ask `servers` for their Redis addresses, unless the last answers are still cached.
+
+        `servers` maps ids to the addresses for other servers. `on_addresses` gets the result."""
         loop = asyncio.get_running_loop()
         if loop.time() - self._fetched_at_s < CACHE_S:
             on_addresses(self.known)
@@ -60,8 +64,9 @@ class RedisAddresses:
         self._waiting.append(on_addresses)
         if self._task is None:
             self._task = loop.create_task(self._fetch(dict(servers)), name="where other Redis ports are")
+        # The old answers can be used as a fallback only if they cover all servers.
         if len(self._waiting) == 1 and self._asked >= servers.keys():
-            self._timer = loop.call_later(PATIENCE_S, self._answer_waiting)
+            self._timer = loop.call_later(MAX_WAIT_S, self._answer_waiting)
 
     async def _fetch(self, servers: dict[ServerId, str]) -> None:
         answers = await asyncio.gather(*(self._ask(server, address) for server, address in servers.items()))

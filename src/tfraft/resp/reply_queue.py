@@ -1,22 +1,23 @@
 """Keeps the replies of one connection in the order of its requests, in whatever order the answers arrive.
 
-Each request appends a slot to the queue; a run of pipelined writes shares one (see `pipelined_writes.py`). Replies are
-sent from the head of the queue, as far as its slots are filled.
+Each request appends a *slot*, a placeholder for its reply, to the queue. A run of pipelined writes shares one slot (see
+`pipelined_writes.py`). Replies are sent from the head of the queue, as far as the slots are filled.
 
 A client matches replies to requests only by their order. So a request that ends without a reply is the last one of its
 connection: its slot is *dropped*. It then stays empty for ever, so that nothing behind it can be sent, and no further
 request is executed. The connection is closed when the replies before it are sent.
 
-With `disconnect_on_outage`, a closed connection also replaces CLUSTERDOWN and UNKNOWN: client libraries are built for a
-Redis that restarts, and handle neither error. The same goes for a full disk, unless later requests are already on their
-way. OOM is always sent, since Redis has it, too.
+With `disconnect_on_outage`, the connection is closed instead of replying CLUSTERDOWN or UNKNOWN: client libraries are
+built for a Redis that restarts, and handle neither error. The error for a full disk is replaced in the same way, unless
+later requests are already in flight. OOM is always sent, since Redis has that error, too.
 
-The queue also counts unanswered requests, to keep reads and writes in order. A write could overtake open reads, so it
-is not sent until they are answered. A read that arrives while writes are open goes through the log after them.
+The queue also counts the *open* (sent, but unanswered) requests, to keep reads and writes in order. A write could
+overtake open reads, so it is not sent until they are answered. A read that arrives while writes are open goes through
+the log after them.
 
-Reads run concurrently, and one may be delayed: it is sent again, or goes through the log because a key has expired. So
-each answer has the log index of the state that it shows. If that is older than the state of an earlier read, this read
-and all later ones are repeated through the log, which keeps their order.
+Reads run concurrently, and a read may be delayed: it is sent again, or goes through the log because a key has expired.
+So each answer has the log index of the state that it shows. If that state is older than the state of an earlier read,
+this read and all later ones are repeated through the log, which keeps their order.
 """
 
 from collections import deque
@@ -38,7 +39,7 @@ from tfraft.resp.statistics import Statistics
 from tfraft.store.replies import NIL
 
 _OK: Final = AnswerStatus.OK
-"""Enum members are slow to look up in Python 3.11. Per request, that adds 5 % to the instructions of pipelined GETs."""
+"""An alias: looking up an enum member in Python 3.11 would add 5 % to the instructions of a pipelined GET."""
 _PLAIN_REPLY_TYPES: Final = frozenset(b"+:$")
 """First bytes of replies that are no errors and are the same in RESP2 and RESP3."""
 _ERROR: Final = ord("-")
@@ -46,26 +47,30 @@ _SCRIPT_CALLS: Final = ("EVAL", "EVALSHA", "FCALL", "EXEC")
 """These are sent as reads if their scripts cannot write (see `reading_scripts.py`), but repeated as writes."""
 
 OPEN_BYTES: Final = 4 * 1024 * 1024
-"""A request waits if the replies to the open ones are expected to be larger than this."""
+"""A request waits if the replies to the open requests are expected to be larger than this."""
 FIRST_READ_WINDOW: Final = 32
 FIRST_WRITE_WINDOW: Final = 32
 WINDOW_GROWTH: Final = 32
+"""A *window* limits the number of open requests. While the window is too small, each reply adds this much to it."""
 _SMALL_REPLY_BYTES: Final = OPEN_BYTES // MAX_OPEN_COMMANDS
 
 NO_REPLY: Final = b"-ERR this request has ended without a reply\r\n"
 """Filling a slot with this very object drops it. The text is never sent."""
 
 Then = Callable[[bytes], bytes]
+"""Converts the response of the cluster into the reply for the client."""
 
 
 class ReplyQueue:
     """The reply `slots` of one connection, oldest first.
 
-    `on_change` is called when the head may be ready to send, when the last open read is answered, and when much is
-    unsent. `pending` is the number of replies for which there are slots, `unsent_bytes` the size of the replies that
-    are ready and not yet sent. `open_reads` are the slots of the reads without a reply, and `open_writes` is the number
-    of unanswered writes. `write` is `Gateway.write`. `on_drop` is called when a slot is dropped, and must stop the
-    execution of requests."""
+    `on_change` is called when the head may be ready to send, when the last open read is answered, and when the unsent
+    replies are large. `on_drop` is called when a slot is dropped, and must stop the execution of requests. `write` is
+    `Gateway.write`.
+
+    `pending` is the number of replies for which there are slots. `unsent_bytes` is the size of the replies that are
+    ready and not yet sent. `open_reads` has the slots of the unanswered reads, and `open_writes` is the number of
+    unanswered writes."""
 
     __slots__ = (
         "_write",
@@ -105,7 +110,9 @@ class ReplyQueue:
         self.on_outage: Callable[[], None] = lambda: None
         """Called when a reply is CLUSTERDOWN or UNKNOWN."""
         self.try_postpone: Callable[[ReplySlot, int], bool] = lambda read, size_bytes: False
-        """Postpones a read if there is no memory for a reply of this size (see `reply_budget`), and returns True."""
+        """Postpones a read if there is no memory for a reply of this size (see `adapters/network/reply_budget.py`).
+
+        Returns whether the read was postponed."""
         self.dropped: set[ReplySlot] = set()
         """The first slot that was dropped, and those behind it."""
         self.waiting: ReplySlot | None = None
@@ -118,9 +125,9 @@ class ReplyQueue:
         self._write = write
         self.open_reads: deque[ReplySlot] = deque()
         self.held: dict[ReplySlot, Answer] = {}
-        """The answers to open reads that wait for those to earlier ones."""
+        """Answers to reads that have arrived early, and wait until all earlier reads are answered."""
         self.read_index = 0
-        """The index of the latest state that a read has seen since no read was open."""
+        """The highest log index that an answered read has seen. It is reset whenever no read is open."""
         self.read_window = FIRST_READ_WINDOW
         """Reads whose replies may have any size wait while this many requests are open."""
         self.open_writes = 0
@@ -128,7 +135,7 @@ class ReplyQueue:
         """A run of pipelined writes counts as one in `open_writes`. This counts the other commands of all runs."""
         self._write_window = FIRST_WRITE_WINDOW
         self.is_window_used = False
-        """Whether a write has waited for that window since no write was open."""
+        """Whether `_write_window` has delayed a write. It is reset whenever no write is open."""
         self.unsent_bytes = 0
         self.published_bytes = 0
         """The size of the messages of this client that are on their way to other nodes."""
@@ -146,15 +153,18 @@ class ReplyQueue:
         return self.pending >= MAX_OPEN_COMMANDS or self.unsent_bytes > OUTPUT_HIGH_WATER_BYTES
 
     def adjust_read_window(self, reply_bytes: int, *, is_too_small: bool) -> None:
-        """Adapt `read_window` to a reply. As in TCP, the window starts small, and grows quickly while it is used."""
+        """Adapt `read_window` to a reply. As in TCP, the window starts small, and grows quickly while it is too
+        small."""
         window = self.read_window
         if is_too_small:
             window += WINDOW_GROWTH
         self.read_window = max(2, min(window, MAX_OPEN_COMMANDS, OPEN_BYTES // reply_bytes))
 
     def admits_large_write(self) -> bool:
-        """Whether a write whose reply may have any size can be sent now. The writes of a node's other clients queue
-        behind those that are sent, and its session passes only about 1 MiB of replies per round trip."""
+        """Whether a write whose reply may have any size can be sent now. If not, sets `is_window_used`.
+
+        The window protects the node's other clients: their writes queue behind the open ones, and the node's session
+        passes only about 1 MiB of replies per round trip."""
         if self.open_writes + self.extra_writes_in_runs < self._write_window:
             return True
         self.is_window_used = True
@@ -186,7 +196,9 @@ class ReplyQueue:
         slot.fill(message)
 
     def hold(self, read: "ReplySlot", answer: Answer) -> None:
-        """Keep the answer to an open read until it is its turn. A read that has been repeated is no longer open."""
+        """Keep the answer to a read until all earlier reads are answered.
+
+        The answer is ignored if the read has meanwhile been repeated through the log."""
         if read.query and self.slots:
             self.held[read] = answer
             self.unsent_bytes += len(answer.response)
@@ -210,6 +222,7 @@ class ReplyQueue:
             self.on_change()
 
     def _repeat_reads(self) -> None:
+        """Discard the held answers, and send all open reads again through the log."""
         self.unsent_bytes -= sum(len(answer.response) for answer in self.held.values())
         self.held.clear()
         self.open_writes += len(self.open_reads)
@@ -222,18 +235,22 @@ class ReplyQueue:
 
 
 def _outdated_if_write(answer: Answer) -> Answer:
-    """If the leader has refused a query as a write, it gets an index older than any state, so that it is repeated."""
+    """If the leader has refused a query because it writes, give the answer the index -1.
+
+    That is older than any state, so `release_reads` repeats the query through the log."""
     return replace(answer, index=-1) if is_refused_write(answer.response) else answer
 
 
 class ReplySlot:
-    """The place of one reply in `queue`, to which it adds itself. `command` is the name of the command, empty if none
-    was executed. If `is_silent`, the client has turned this reply off."""
+    """The placeholder for one reply. A new slot appends itself to `queue`.
+
+    `command` is the name of the command; empty if none was executed. If `is_silent` is set, the client has turned this
+    reply off with CLIENT REPLY."""
 
     __slots__ = ("_in_resp2", "_is_silent", "_queue", "command", "query", "reply")
 
     query: bytes
-    """For an open read, the command that repeats it; empty once that is sent."""
+    """For an open read: the encoded command, in case it must be repeated. Empty once it has been repeated."""
     count = 1
     """The number of replies in this slot."""
 
@@ -266,17 +283,19 @@ class ReplySlot:
             statistics.timed = None
             statistics.times[self.command].observe(perf_counter() - statistics.timed_since_s)
         queue.unsent_bytes += len(reply)
-        # Replies behind an unanswered request must be noticed too, once they are large.
+        # Large replies must count towards the output limit even while an earlier request is unanswered.
         if queue.unsent_bytes > OUTPUT_HIGH_WATER_BYTES:
             queue.largest_bytes = max(queue.largest_bytes, len(reply))
             queue.on_change()
-            if not queue.slots:  # The callbacks of a batch keep their slots until the last one is answered.
+            # The queue was cleared. Free the reply now: a batch's callbacks keep their slots until the last one is
+            # answered.
+            if not queue.slots:
                 self.reply = b""
         elif queue.slots and queue.slots[0] is self:
             queue.on_change()
 
     def _is_outage(self, reply: bytes) -> bool:
-        """Whether to close the connection instead of sending `reply`. If so, its error is counted as usual."""
+        """Whether to close the connection instead of sending `reply`. If so, the error is counted in the statistics."""
         queue = self._queue
         is_last = self.count == 1 and bool(queue.slots) and queue.slots[-1] is self
         is_outage = type(reply) is OutageError or (is_last and is_disk_full(reply))
@@ -291,12 +310,12 @@ class ReplySlot:
 
     @property
     def sender(self) -> object:
-        """What identifies the connection (see `sender_of`)."""
+        """Identifies the connection (see `sender_of` in `node/service/backlog.py`)."""
         return self._queue
 
     @property
     def is_discarded(self) -> bool:
-        """Whether this open slot was removed with all others. A leader then skips its read (see `node/applying.py`)."""
+        """Whether the queue has been cleared. A leader then skips this slot's read (see `node/applying.py`)."""
         return not self._queue.slots
 
     def stop_timing(self) -> None:
@@ -305,7 +324,7 @@ class ReplySlot:
             self._queue.statistics.timed = None
 
     def let_pushes_pass(self, may_pass: bool) -> None:
-        """Set whether push messages are sent before this reply, including those that are queued behind it."""
+        """Set whether push messages may overtake this reply, including the messages that are already queued."""
         queue = self._queue
         slots = queue.slots
         queue.waiting = self if may_pass else None
@@ -337,7 +356,7 @@ class ReplySlot:
     def on_read(self, answer: Answer) -> None:
         """Handle the answer to a read that was counted as open."""
         queue = self._queue
-        if len(answer.response) >= LARGE_REPLY_BYTES and self._is_postponed(answer):
+        if len(answer.response) >= LARGE_REPLY_BYTES and self._try_postpone(answer):
             return
         reads = queue.open_reads
         is_next = reads and reads[0] is self
@@ -350,7 +369,7 @@ class ReplySlot:
         if queue.held or (not reads and queue.slots):
             queue.release_reads()
 
-    def _is_postponed(self, answer: Answer) -> bool:
+    def _try_postpone(self, answer: Answer) -> bool:
         return bool(self.query) and self._queue.try_postpone(self, len(answer.response))
 
     def on_repeated_read(self, answer: Answer) -> None:
@@ -380,7 +399,7 @@ class ReplySlot:
         self.fill(reply_to_read(answer))
 
     def on_answer(self, answer: Answer) -> None:
-        """Handle the answer to a request that is not counted."""
+        """Handle the answer to a request that counts neither as an open read nor as an open write."""
         self.fill(reply_to_write(answer))
 
 

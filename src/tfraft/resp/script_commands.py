@@ -1,4 +1,4 @@
-"""The commands of the scripts that this server runs: answers those about itself, and counts the others."""
+"""Connects Lua scripts to the Redis server: runs their connection commands, and records their store commands."""
 
 from functools import partial
 
@@ -16,8 +16,9 @@ from tfraft.store.state.database import Database
 
 
 def script_server(server: ServerState) -> ScriptServer:
-    """What scripts use of `server`. Their messages go to all servers. As in a transaction, only the receivers here are
-    counted."""
+    """The functions through which scripts use `server`.
+
+    Messages that a script publishes go to all servers. As in a transaction, only local receivers are counted."""
     return ScriptServer(
         publish=partial(_publish, server),
         count_receivers=lambda words: server.subscribers.count_receivers(_kind_of(words), words[1]),
@@ -37,7 +38,7 @@ def _publish(server: ServerState, words: list[bytes]) -> None:
 
 
 def answer_script(server: ServerState, words: list[bytes]) -> bytes:
-    """The reply to a connection command that every user may call. As in a transaction, it cannot wait."""
+    """Run a connection command for a script, with a temporary client. As in a transaction, the command cannot wait."""
     command = registry.resolve(registry.CONNECTION_COMMANDS[words[0].upper()], words)
     if isinstance(command, bytes):
         return FORBIDDEN if command.startswith(b"-ERR unknown") else WRONG_COUNT
@@ -50,7 +51,7 @@ def answer_script(server: ServerState, words: list[bytes]) -> bytes:
 
 def record_script_command(server: ServerState, database: Database, command: Command, words: list[bytes]) -> None:
     """Count a command that a script is about to execute on `database`, and show it to monitors."""
-    name = command.name.removeprefix("TF.")  # The form of the command for RESP2.
+    name = command.name.removeprefix("TF.")  # A command's variant for RESP2 has this prefix.
     server.statistics.calls[name] += 1
     if keys := keys_looked_up(command, words):
         missing = [key for key in keys if database.get(key) is None]

@@ -86,38 +86,38 @@ class RespServer:
         )
         state.host = self.host
         state.port = self.port
-        given = self._advertised
-        state.advertised = replace(given, host=given.host or self.host, port=given.port or self.port)
+        configured = self._advertised
+        state.advertised = replace(configured, host=configured.host or self.host, port=configured.port or self.port)
         state.redis_addresses = self._redis_addresses
         self._leader_watch = LeaderWatch(state)
         self._outage_watch = OutageWatch(state)
         self._timer = loop.call_later(CHECK_INTERVAL_S, self._check_connections, state)
 
-    async def drain(self, patience_s: float) -> None:
+    async def drain(self, timeout_s: float) -> None:
         """Accept no more clients, and close each connection once its requests are answered.
 
-        Returns when all are closed, or after `patience_s` seconds. A client that keeps sending is cut off after half of
-        that: its further requests are not executed."""
+        Returns when all connections are closed, or after `timeout_s`. If a client keeps sending, its requests are no
+        longer executed after half of that time."""
         if self._server is None:
             return
         self._server.close()
-        ends_at = self.state.loop.time() + patience_s
+        ends_at = self.state.loop.time() + timeout_s
         self.state.blocked_clients.stop()
         for connection in list(self.connections):
             connection.finish()
-        if not await self.wait_disconnected(patience_s / 2):
+        if not await self.wait_disconnected(timeout_s / 2):
             for client in list(self.state.clients.values()):
                 client.close()
-            await self.wait_disconnected(patience_s / 2)
+            await self.wait_disconnected(timeout_s / 2)
         # Without these reports, the cluster would put back items that clients have received.
         await self.state.blocked_clients.reports.wait_answered(ends_at - self.state.loop.time())
 
-    async def wait_disconnected(self, patience_s: float) -> bool:
-        """Wait at most `patience_s` seconds until no client is connected. Returns whether that is so."""
+    async def wait_disconnected(self, timeout_s: float) -> bool:
+        """Wait at most `timeout_s` until no client is connected. Returns whether all have disconnected."""
         if self.connections:
             self._all_disconnected = asyncio.get_running_loop().create_future()
             with suppress(TimeoutError):
-                async with asyncio.timeout(patience_s):
+                async with asyncio.timeout(timeout_s):
                     await self._all_disconnected
         return not self.connections
 

@@ -1,4 +1,4 @@
-"""The state that commands work on: what all connections of a server share, and what each client has for itself."""
+"""The state that commands work on: `ServerState` is shared by all connections, and `ClientState` belongs to one."""
 
 import asyncio
 import logging
@@ -40,14 +40,15 @@ logger = logging.getLogger(__name__)
 
 @record
 class ClientPause:
-    """A CLIENT PAUSE until `ends_at_s`, in the time of the event loop, when `timer` ends it. Meanwhile all commands of
-    clients wait, or with `only_writes` those that may change data."""
+    """A CLIENT PAUSE. `timer` ends it at `ends_at_s`, a time of the event loop.
+
+    Until then, all commands of clients wait; with `only_writes`, only the commands that may change data."""
 
     ends_at_s: float
     only_writes: bool
     timer: asyncio.TimerHandle
     blocked_ids: set[int] = field(default_factory=set)
-    """The ids of the connections with waiting commands; some may be closed."""
+    """The ids of the connections with waiting commands. Some of these connections may have been closed."""
 
 
 class ServerState:
@@ -129,12 +130,12 @@ class ServerState:
     def pause_clients(self, seconds: float, *, only_writes: bool) -> None:
         """Let the commands of all clients wait. A pause that is in progress is neither shortened nor relaxed."""
         ends_at_s = self.loop.time() + seconds
-        before = self.pause
-        if before is not None:
-            ends_at_s = max(ends_at_s, before.ends_at_s)
-            only_writes = only_writes and before.only_writes
-            before.timer.cancel()
-        blocked_ids = set() if before is None else before.blocked_ids
+        previous = self.pause
+        if previous is not None:
+            ends_at_s = max(ends_at_s, previous.ends_at_s)
+            only_writes = only_writes and previous.only_writes
+            previous.timer.cancel()
+        blocked_ids = set() if previous is None else previous.blocked_ids
         timer = self.loop.call_at(ends_at_s, self.resume_clients)
         self.pause = ClientPause(ends_at_s, only_writes, timer, blocked_ids)
         self.gateway.hold_log_time(True)
@@ -149,7 +150,7 @@ class ServerState:
                 client.replies.on_change()
 
     def log_foreign_protocol(self, address: str) -> None:
-        """Log that a client has spoken HTTP or TLS: a web page may have made a browser do it."""
+        """Log that a client has sent HTTP or TLS, which may be an attack by a web page (see `ForeignProtocol`)."""
         if self._log_limit.is_due(self.loop.time()):
             logger.warning("closed a connection from %s: it uses HTTP or TLS on the port for Redis clients", address)
 
@@ -183,7 +184,7 @@ class ReplyMode(Enum):
     SKIP_NEXT = "skip"
 
 
-# Needed for every request: see `_OK` in `reply_queue`.
+# Aliases, because looking up an enum member is slow, and every request needs these two.
 _ON: Final = ReplyMode.ON
 _LINEARIZABLE: Final = Consistency.LINEARIZABLE
 
@@ -222,15 +223,17 @@ class QueuedTransaction:
         self.commands: list[QueuedCommand] = []
         self.is_aborted = False
         self.only_reads = True
+        """Whether no queued command writes, apart from scripts that seem to read."""
         self.may_write = False
-        """Whether it has a script that only seems to read (see `reading_scripts.py`)."""
+        """Whether the transaction has a script that seems to read, but may turn out to write (see
+        `reading_scripts.py`)."""
         self.changes_data = False
-        """Whether CLIENT PAUSE WRITE delays it."""
+        """Whether CLIENT PAUSE WRITE delays the transaction."""
         self.lookups: list[tuple[str, int, list[bytes]]] = []
         """The name, the database and the keys of each read, for the statistics."""
         self.has_script = False
         self.read_keys: list[bytes] = []
-        """The keys that its reads use, if the client tracks them."""
+        """The keys that the transaction reads; only collected for a client with tracking."""
         self.size_bytes = 0
 
 
@@ -253,6 +256,7 @@ class ConnectionInfo:
     descriptor: int = -1
     """The file descriptor of its socket."""
     library: dict[bytes, bytes] = field(default_factory=dict)
+    """The values of CLIENT SETINFO, by option."""
 
 
 class Delay:
@@ -311,8 +315,8 @@ class ClientState:
     ) -> None:
         self.server = server
         self.gateway: ClientGateway = server.gateway
-        """Executes its commands. After an outage error, this is a `FailFastGateway` until no request is
-        `unprocessed`."""
+        """Executes the client's commands. After an outage error, this is a `FailFastGateway` until `unprocessed` is
+        empty."""
         self.identity = identity
         self.replies = queue
         self.abort = abort
@@ -336,6 +340,7 @@ class ClientState:
         self.last_run: SessionRun | None = None
         """The latest SESSION RUN, until another request finds that no write is open."""
         self.delay: Delay | None = None
+        """The timer of `has_waited`, while it runs."""
         self.subscriptions = Subscriptions(server.subscribers, self)
         self.tracking: Tracking | None = None
         """The options of CLIENT TRACKING while it is on."""
@@ -377,6 +382,7 @@ class ClientState:
         self.watched: dict[tuple[int, bytes], int] = {}
         """The versions of the watched keys, by database and key."""
         self.watch_failed = False
+        """Whether a WATCH could not read the versions, so that EXEC must discard the transaction."""
 
     def close(self) -> None:
         """Execute no further requests, and close the connection when all replies are sent."""
@@ -391,7 +397,8 @@ class ClientState:
         self.replies.on_change()  # All replies may have been sent already.
 
     def _on_drop(self) -> None:
-        """Execute nothing behind a dropped reply, including the writes that still wait for a leader."""
+        """Execute no request after one whose reply is dropped, not even a write that is already waiting for a
+        leader."""
         queue = self.replies
 
         def is_dropped(on_answer: OnAnswer) -> bool:
@@ -403,7 +410,7 @@ class ClientState:
             self.server.gateway.withdraw_writes(is_dropped)
 
     def _on_outage(self) -> None:
-        """The `unprocessed` requests have waited for a leader together with the one that has failed."""
+        """Let the `unprocessed` requests fail fast: they have waited for a leader as long as the failed request."""
         server = self.server
         if self.unprocessed:
             self.gateway = FailFastGateway(server.gateway, server.leader_contact, server.loop)
@@ -419,9 +426,10 @@ class ClientState:
             self.blocking.end(None)
 
     def has_waited(self, seconds: float) -> bool:
-        """Whether `seconds` have passed since the first call. `replies.on_change` is called when they have.
+        """Whether `seconds` have passed since the first call, which starts a timer.
 
-        Also True if the client sends nothing more: it may have disconnected."""
+        `replies.on_change` is called when the time is over. The result is also True if the client has stopped sending:
+        it may have disconnected."""
         if self.delay is None:
             self.delay = Delay(self.server.loop, seconds, self.replies.on_change)
         if not self.delay.is_over and not self.is_closing:
@@ -430,12 +438,14 @@ class ClientState:
         self.delay = None
         return True
 
-    def record_command(self, command: str, shown: list[bytes] | None) -> None:
-        """Record that `command` is executed now, or later with the queued transaction. Monitors get `shown`."""
+    def record_command(self, command: str, monitored_args: list[bytes] | None) -> None:
+        """Count `command`, which is executed now, or later with the queued transaction.
+
+        Monitors get `monitored_args`, unless that is None."""
         self.last_command = command
         self.server.statistics.calls[command] += 1
-        if self.server.subscribers.has_monitors and shown is not None:
-            self.server.show_to_monitors(self.database, self.identity.address, shown)
+        if self.server.subscribers.has_monitors and monitored_args is not None:
+            self.server.show_to_monitors(self.database, self.identity.address, monitored_args)
 
     def record_commands(self, commands: list[str]) -> None:
         """Like `record_command`, for several commands while there are no monitors."""
@@ -456,13 +466,13 @@ class ClientState:
         return ConvertingSlot(self.replies, self.last_command, self.in_resp2, is_silent, then)
 
     def push_reply(self, message: bytes) -> None:
-        """Reply with push messages. They are sent in every reply mode, but count as the reply that is skipped."""
+        """Reply with push messages. They are sent in every reply mode, but use up a CLIENT REPLY SKIP."""
         if self.reply_mode is ReplyMode.SKIP_NEXT:
             self.reply_mode = _ON
         self.replies.push(message)
 
     def refuse(self, command: str, error: bytes) -> None:
-        """Reply with an error to `command`, which is not executed; it is empty if there is no such command.
+        """Reply with an error instead of executing `command`. For an unknown command, that name is empty.
 
         A transaction that is being queued will be discarded."""
         if command:
@@ -475,6 +485,7 @@ class ClientState:
     def send_read(self, command: bytes, slot: ReplySlot) -> None:
         """Send a read to the cluster. If writes are open, it goes through the log, so that it sees them."""
         queue = self.replies
+        # A stale read could miss the client's earlier writes even after they are answered.
         if queue.open_writes or (self.follows_writes and self.read_mode.consistency is Consistency.STALE):
             queue.open_writes += 1
             self.gateway.write([command], slot.on_logged_read, values_in_reply_to(command), is_read=True)

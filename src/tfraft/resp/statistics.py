@@ -7,7 +7,7 @@ from tfraft.node.reporting.counters import Histogram, Sample
 from tfraft.resp.lookups import Lookups
 from tfraft.resp.protocol.answers import is_refusal
 
-_SHOWN_ERRORS = 128
+_MAX_ERROR_CODES = 128
 """Maximum number of error codes that are counted separately, as in Redis, so that clients cannot fill the memory with
 new ones."""
 
@@ -38,7 +38,7 @@ class Statistics:
 
     def __init__(self) -> None:
         self.refusals = 0
-        """Number of commands that have failed for lack of a leader or of room. It is never reset."""
+        """Number of commands that have failed for lack of a leader or of capacity. It is never reset."""
         self.reset()
 
     def reset(self) -> None:
@@ -59,7 +59,7 @@ class Statistics:
         self.times: defaultdict[str, Histogram] = defaultdict(Histogram)
         """The durations of the timed commands, by name."""
         self.timed: object = None
-        """The reply slot of the command that is being timed. Only one command is timed at a time, not all."""
+        """The reply slot of the command that is being timed. Durations are sampled: one command is timed at a time."""
         self.timed_since_s = 0.0
         self._reported_ok: Counter[str] = Counter()
         self._sampled_at_s = 0.0
@@ -75,8 +75,8 @@ class Statistics:
         self.failed[name] += 1
         if is_refusal(reply, name):
             self.refusals += 1
-        code = reply[1:40].split(None, 1)[0].decode(errors="replace")
-        if code not in self.errors and len(self.errors) >= _SHOWN_ERRORS:
+        code = reply[1:40].split(None, 1)[0].decode(errors="replace")  # The first word, without "-".
+        if code not in self.errors and len(self.errors) >= _MAX_ERROR_CODES:
             code = "OTHER"
         self.errors[code] += 1
 
@@ -105,8 +105,8 @@ class Statistics:
     def _by_outcome(self) -> Iterator[tuple[str, str, int]]:
         """The number of commands by name and outcome, without zeros.
 
-        Only calls and errors are counted, so that success costs nothing. So commands without a reply yet count as
-        ok."""
+        Only calls and errors are counted, so that a success costs nothing. As a result, a command that has no reply yet
+        counts as ok."""
         for name in sorted({*self.calls, *self.rejected}):
             # If a command fails after it was reported as ok, the count must not go down: Prometheus would take that for
             # a restart and count everything again.

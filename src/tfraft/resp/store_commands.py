@@ -23,11 +23,12 @@ def check(args: list[bytes]) -> Command | bytes:
 
 
 def args_for_store(command: Command, args: list[bytes], in_resp2: bool, database: int) -> list[bytes]:
-    """The arguments to send to the store for `args`, so that they refer to the database that the client has selected,
-    and that the reply can be sent in its protocol."""
+    """The arguments to send to the store for the request `args`.
+
+    They refer to the client's selected `database`, and produce a reply that suits the client's protocol."""
     if in_resp2 and command.in_resp2 and len(args) > command.in_resp2_from:
-        if command.in_resp2 == AS_NULL_ARRAY:  # This wraps the command.
+        if command.in_resp2 == AS_NULL_ARRAY:  # This internal command wraps the client's command.
             args = [command.in_resp2, *args]
-        else:  # This replaces its name.
+        else:  # This is the name of the command's variant for RESP2.
             args = [command.in_resp2, *args[1:]]
     return in_database(database, args)

@@ -1,8 +1,11 @@
-"""Reports to the cluster how the blocking commands of a server have ended (see `store/commands/serving.py`).
+"""Reports to the cluster how the blocking commands of a server have ended.
 
-Celery pops a job, then stores a copy, and loses the job if that fails. So with `disconnect_on_outage`, the confirmation
-of a popped item is *held* until its client waits again, or for `HOLD_S`. In these cases the item is put back, although
-the client may have processed it:
+Each command is identified by its *ticket* (see `blocked_clients.py`). A report confirms that the client has its reply,
+puts the items back, or just removes the waiter (see `store/commands/serving.py`).
+
+Celery pops a job, then stores a copy, and loses the job if storing fails. So with `disconnect_on_outage`, the
+confirmation of a popped item is *held* until its client waits again, or for `HOLD_S`. In the following cases the item
+is put back, although the client may have processed it:
 
 * The server fails, stops or disconnects its clients meanwhile.
 * The server finds no leader when the time is over.
@@ -40,14 +43,16 @@ class TicketReports:
         self._gateway = gateway
         self._loop = loop
         self._unsent: dict[bytes, list[bytes]] = {}
+        """The tickets to report, by the name of the internal command that reports them."""
         self.open: set[bytes] = set()
         """The tickets whose reports are held, unsent, or on their way."""
         self.count_refusals: Callable[[], int] = lambda: 0
-        """The number of requests that this server has refused for lack of a leader or of room."""
+        """Returns the number of requests that this server has refused for lack of a leader or of capacity."""
         self._held: dict[object, _HeldTicket] = {}
         """The held ticket of each client."""
-        self._doubtful: set[bytes] = set()
-        """Tickets that are being confirmed only because their time is over."""
+        self._timed_out_holds: set[bytes] = set()
+        """Tickets that are being confirmed only because `HOLD_S` has passed. If that fails, their items are put
+        back."""
         self.unanswered = 0
         """The number of commands that are on their way."""
         self._all_answered: asyncio.Future[None] | None = None
@@ -58,7 +63,7 @@ class TicketReports:
         self._add(DELIVERED, [ticket], CONFIRM_S)
 
     def hold(self, client: object, ticket: bytes) -> None:
-        """Confirm a ticket at `release`, or after a while."""
+        """Delay the confirmation of `ticket` until `release` is called, or for `HOLD_S`."""
         self.open.add(ticket)
         timer = self._loop.call_later(HOLD_S, self._end_hold, client)
         self._held[client] = _HeldTicket(ticket, timer, self.count_refusals())
@@ -86,7 +91,7 @@ class TicketReports:
             self.give_back(ticket)
 
     def _end_hold(self, client: object) -> None:
-        self._doubtful.add(self._held[client].ticket)
+        self._timed_out_holds.add(self._held[client].ticket)
         self.release(client)
 
     def give_back(self, ticket: bytes) -> None:
@@ -104,34 +109,36 @@ class TicketReports:
         for name in list(self._unsent):
             self._send(name)
 
-    async def wait_answered(self, patience_s: float) -> None:
-        """Wait at most `patience_s` seconds until all reports that were sent are answered."""
+    async def wait_answered(self, timeout_s: float) -> None:
+        """Wait at most `timeout_s` seconds until all reports that were sent are answered."""
         if self.unanswered:
             self._all_answered = asyncio.get_running_loop().create_future()
             with suppress(TimeoutError):
-                async with asyncio.timeout(patience_s):
+                async with asyncio.timeout(timeout_s):
                     await self._all_answered
 
-    def _add(self, name: bytes, tickets: list[bytes], delay_s: float) -> None:
+    def _add(self, command_name: bytes, tickets: list[bytes], delay_s: float) -> None:
         self.open.update(tickets)
-        is_first = name not in self._unsent
-        self._unsent.setdefault(name, []).extend(tickets)
+        is_first = command_name not in self._unsent
+        self._unsent.setdefault(command_name, []).extend(tickets)
         if self._is_stopped:
-            self._send(name)
+            self._send(command_name)
         elif is_first:
-            self._loop.call_later(delay_s, self._send, name)
+            self._loop.call_later(delay_s, self._send, command_name)
 
-    def _send(self, name: bytes) -> None:
-        if tickets := self._unsent.pop(name, None):
+    def _send(self, command_name: bytes) -> None:
+        if tickets := self._unsent.pop(command_name, None):
             self.unanswered += 1
-            self._gateway.write([codec.encode([name, *tickets])], partial(self._on_answer, name, tickets))
+            self._gateway.write(
+                [codec.encode([command_name, *tickets])], partial(self._on_answer, command_name, tickets)
+            )
 
-    def _on_answer(self, name: bytes, tickets: list[bytes], answer: Answer) -> None:
+    def _on_answer(self, command_name: bytes, tickets: list[bytes], answer: Answer) -> None:
         self.unanswered -= 1
         self.open.difference_update(tickets)
         if answer.status is not AnswerStatus.OK and not self._is_stopped:
             for ticket in tickets:
-                self._add(RETURN if ticket in self._doubtful else name, [ticket], RETRY_S)
-        self._doubtful.difference_update(tickets)
+                self._add(RETURN if ticket in self._timed_out_holds else command_name, [ticket], RETRY_S)
+        self._timed_out_holds.difference_update(tickets)
         if not self.unanswered and self._all_answered is not None and not self._all_answered.done():
             self._all_answered.set_result(None)

@@ -8,8 +8,9 @@ A message never overtakes an older value. The leader may answer a read with a va
 key counts as read when the request is dispatched, and a message is sent after the replies to all requests that were
 received before it.
 
-The keys that a script has read, and the author of a change for NOLOOP, come through the log (see
-`store/commands/feed.py`). So a script of a client with tracking is always sent as a write.
+The keys that a script has read, and the author of a change for NOLOOP, come through the log. For that, the server sends
+a *mark* before the command: a TF.CLIENT that names the client (see `store/commands/feed.py`). So a script of a client
+with tracking is always sent as a write.
 
 A server that has lost the leader does not notice changes, so it then invalidates all keys.
 """
@@ -36,6 +37,7 @@ MAX_TRACKED_BYTES: Final = 128 * 1024 * 1024
 """Approximate memory for the keys that clients have read. When it is exceeded, all keys are invalidated."""
 _KEY_BYTES: Final = 400
 _READER_BYTES: Final = 100
+"""The approximate memory for a tracked key, in addition to its name, and for each client that has read it."""
 
 _CHANNEL: Final = b"__redis__:invalidate"
 
@@ -51,9 +53,11 @@ class Tracking:
     prefixes: tuple[bytes, ...] = ()
     """The prefixes for BCAST. An empty one stands for all keys."""
     has_noloop: bool = False
+    """Whether the client gets no messages about its own changes."""
     is_chosen: bool = False
     """Whether CLIENT CACHING applies to the current command or transaction."""
     is_redirect_broken: bool = False
+    """Whether the client with the id `redirect` has disconnected."""
 
     @property
     def wants_reads(self) -> bool:
@@ -63,7 +67,9 @@ class Tracking:
         return self.is_chosen if self.choice == OPT_IN else not self.is_chosen
 
     def begin_command(self, last_command: str) -> None:
-        """Call this before each command outside a transaction. As in Redis, a choice outlasts only CLIENT commands."""
+        """Call this before each command outside a transaction.
+
+        As in Redis, the effect of CLIENT CACHING ends after the next command that is not a CLIENT command."""
         self.is_chosen = self.is_chosen and last_command.startswith("CLIENT|")
 
 
@@ -94,9 +100,10 @@ class TrackingSizes(NamedTuple):
 
 
 class TrackedKeys:
-    """The keys that the clients of a server may have cached. `connected` has all of its clients, by connection id.
+    """The keys that the clients of a server may have cached.
 
-    `token` distinguishes this run of the server from all others."""
+    `connected` has all clients of the server, by connection id. `token` distinguishes this run of the server from all
+    other runs and servers."""
 
     def __init__(self, gateway: Gateway, token: bytes, connected: Mapping[int, TrackingClient]) -> None:
         self._gateway = gateway
@@ -108,7 +115,7 @@ class TrackedKeys:
         """The ids of the clients that have read each key. Some may have disconnected."""
         self._size_bytes = 0
         self._prefixes: dict[bytes, set[int]] = {}
-        self._lengths: set[int] = set()
+        self._prefix_lengths: set[int] = set()
         """The lengths of all prefixes: a changed key is looked up once for each."""
         self._had_leader = True
 
@@ -121,7 +128,7 @@ class TrackedKeys:
         self.clients[client.connection_id] = client
         for prefix in tracking.prefixes:
             self._prefixes.setdefault(prefix, set()).add(client.connection_id)
-        self._lengths = {len(prefix) for prefix in self._prefixes}
+        self._prefix_lengths = {len(prefix) for prefix in self._prefixes}
 
     def stop(self, client: TrackingClient) -> None:
         """End tracking for a client."""
@@ -133,8 +140,11 @@ class TrackedKeys:
             self._clear()
 
     def mark(self, client: TrackingClient, *, writes: bool, reads: bool) -> bytes:
-        """The TF.CLIENT to send before a command that `writes`, or has scripts whose `reads` are tracked; empty if none
-        is needed, or the cluster version is known not to have it."""
+        """The encoded TF.CLIENT that must precede a command, so that the change feed names its client.
+
+        A mark is needed if the command `writes` and the client has NOLOOP, or if the command runs a script whose
+        `reads` are tracked. The result is empty if no mark is needed, or the cluster version is known to lack
+        TF.CLIENT."""
         has_noloop = client.tracking is not None and client.tracking.has_noloop
         if not (reads or (writes and has_noloop)):
             return b""
@@ -165,7 +175,7 @@ class TrackedKeys:
     def check(self, has_leader: bool, *, is_behind: bool = False) -> None:
         """Invalidate all keys if this server has lost the leader. Call this regularly.
 
-        While it is behind, that is repeated: its clients can still read through the leader."""
+        While the server is behind, each call invalidates them again: its clients can still read through the leader."""
         if is_behind or (self._had_leader and not has_leader):
             self._invalidate_all()
         self._had_leader = has_leader
@@ -186,6 +196,7 @@ class TrackedKeys:
 
     def _on_changes(self, records: ChangeRecords) -> None:
         """Send the messages for the changed keys: one for each key or, with BCAST, one for each prefix."""
+        # The records of one command form a group. A mark names the author of the group that follows it.
         marked_group = 0
         marked_id = 0
         flushed_group = 0
@@ -219,7 +230,8 @@ class TrackedKeys:
                 continue
             tracking = client.tracking
             is_own = tracking.has_noloop and client_id == author
-            # The client may cache what it has written, or a reply that arrives after a redirected message.
+            # Keep tracking the key if the client may cache what it has written, or may cache a reply that arrives after
+            # a redirected message.
             may_overtake_reply = tracking.redirect and (client.replies.open_reads or client.replies.open_writes)
             if is_own or may_overtake_reply:
                 self.add(client, [key])
@@ -228,7 +240,7 @@ class TrackedKeys:
 
     def _broadcast(self, authors: dict[bytes, int]) -> None:
         by_prefix: dict[bytes, list[bytes]] = {}
-        for length in self._lengths:
+        for length in self._prefix_lengths:
             for key in authors:
                 if len(key) >= length and key[:length] in self._prefixes:
                     by_prefix.setdefault(key[:length], []).append(key)
@@ -256,7 +268,7 @@ class TrackedKeys:
         self._invalidate(self.clients, replies.NIL)
 
     def _send_to(self, client: TrackingClient, tracking: Tracking, keys: bytes) -> None:
-        """Send the message for `client` with these keys, an array, or nil for all keys."""
+        """Send an invalidation message for `client`. `keys` is an encoded array, or nil for all keys."""
         target = self._connected.get(tracking.redirect) if tracking.redirect else client
         if target is None:
             tracking.is_redirect_broken = True
@@ -276,7 +288,7 @@ class TrackedKeys:
             clients.remove(client.connection_id)
             if not clients:
                 del self._prefixes[prefix]
-        self._lengths = {len(prefix) for prefix in self._prefixes}
+        self._prefix_lengths = {len(prefix) for prefix in self._prefixes}
 
     def _clear(self) -> None:
         self._readers.clear()

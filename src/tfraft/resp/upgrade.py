@@ -1,8 +1,10 @@
-"""What Redis clients can do while the cluster is older than this server (see `node/service/cluster_version.py`).
+"""Decides what Redis clients can do while the cluster version is older than this server's version.
 
-Newer commands are refused with an error that says what to do. Clients of a cluster of version 1 may already use one
-thing that is a script now: the locks of client libraries. Its servers recognize these scripts and execute a command for
-locks instead (see `store/compat/locks.py`), so this server does the same until the cluster has Lua.
+The *cluster version* says which commands all servers can execute (see `node/service/cluster_version.py`). Newer
+commands are refused with an error that says what to do.
+
+Version 1 has no Lua, but its servers recognize the lock scripts of client libraries, and execute TF.LOCK instead (see
+`store/compat/locks.py`). Clients may depend on that, so this server does the same until the cluster has Lua.
 """
 
 import re
@@ -15,8 +17,9 @@ from tfraft.store.numbers import parse_integer
 from tfraft.store.registry import ALL_COMMANDS
 
 MAX_LOADED: Final = 1000
-"""Maximum number of loaded scripts, which may differ in their spaces. A client whose script was removed loads it
-again, as after a restart."""
+"""Maximum number of loaded lock scripts; there can be any number of variants with different whitespace.
+
+A client whose script was removed loads it again, as after a restart."""
 
 _OPERATIONS: Final = {
     # The unlock script from the Redis documentation, and its counterpart that extends the lock.
@@ -69,6 +72,7 @@ class UpgradeInProgress:
     def __init__(self, limit: VersionLimit) -> None:
         self._limit = limit
         self._scripts: dict[bytes, bytes] = {}
+        """The lock operation of each loaded script, by the SHA-1 of its original text."""
 
     @property
     def is_pending(self) -> bool:
@@ -82,7 +86,7 @@ class UpgradeInProgress:
         return b"ERR " + self._limit.reason(name, needed).encode()
 
     def checked(self, command: Command, args: list[bytes]) -> tuple[Command, list[bytes]] | bytes:
-        """The command to execute for `args`, or the reply if there is none to execute."""
+        """The command and arguments to execute for `args`, or the reply to send instead."""
         error = self.objection(command.name, command.version_for(args))
         if not error:
             return command, args
@@ -102,6 +106,7 @@ class UpgradeInProgress:
         if operation is None:
             return replies.error(error)
         key_count = parse_integer(args[2])
+        # A lock script needs at least one key, and at least one argument after its keys.
         if key_count is None or not 0 < key_count < len(args) - 3:
             return replies.error(error)
         if operation == b"PROLONG" and args[-1] == b"1":  # redis-py: replace the remaining time.
@@ -112,8 +117,8 @@ class UpgradeInProgress:
         """Load the script of a lock, and return its SHA-1; empty if it is another script."""
         single_quoted = text.replace(b'"', b"'")
         without_spaces = b"".join(single_quoted.split())
-        plain = _COMMAND.sub(lambda name: name[0].lower(), without_spaces)
-        operation = _OPERATIONS.get(sha1(plain, usedforsecurity=False).hexdigest())
+        normalized = _COMMAND.sub(lambda name: name[0].lower(), without_spaces)
+        operation = _OPERATIONS.get(sha1(normalized, usedforsecurity=False).hexdigest())
         if operation is None:
             return b""
         if len(self._scripts) >= MAX_LOADED:

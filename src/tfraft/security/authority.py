@@ -23,7 +23,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from tfraft.errors import SettingError
 from tfraft.record import record
 
-_CLOCKS_APART: Final = timedelta(hours=1)
+_MAX_CLOCK_SKEW: Final = timedelta(hours=1)
 """Certificates become valid slightly in the past, because the clock of another machine may be behind."""
 _CA_KEY_USAGE: Final = x509.KeyUsage(
     digital_signature=True,
@@ -124,7 +124,7 @@ def _certificate_builder(
         .issuer_name(issuer)
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
-        .not_valid_before(now - _CLOCKS_APART)
+        .not_valid_before(now - _MAX_CLOCK_SKEW)
         .not_valid_after(now + timedelta(days=days))
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
     )

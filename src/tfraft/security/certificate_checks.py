@@ -1,4 +1,4 @@
-"""What the certificates of a server are good for: whether others accept them, and when they expire."""
+"""Checks the certificates of a server: whether other servers accept them, and when they expire."""
 
 import hashlib
 import ssl
@@ -69,7 +69,7 @@ def has_key_for_grpc(certificate_pem: bytes) -> bool:
 def expiries_of(certificate_pem: bytes, authority_pem: bytes) -> dict[str, datetime]:
     """When a certificate expires ("server"), and the earliest expiry in its chain of issuers ("authority").
 
-    Other authorities in the files do not count, nor does one that was renewed."""
+    Other authorities in the files do not count. If an authority was renewed, only its newest certificate counts."""
     own = _certificates_in(certificate_pem)
     chain = own[:1]
     others = own[1:] + _certificates_in(authority_pem)
@@ -91,7 +91,7 @@ def _certificates_in(pem: bytes) -> "list[x509.Certificate]":
 
     try:
         return x509.load_pem_x509_certificates(pem)
-    except ValueError:  # OpenSSL accepts more.
+    except ValueError:  # OpenSSL accepts some files that `cryptography` cannot parse.
         return []
 
 

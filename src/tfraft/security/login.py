@@ -1,4 +1,4 @@
-"""The name and password that a client sends. The password is excluded from `repr`, and so from logs."""
+"""The name and password that a client sends. The password is excluded from `repr`, so that it is never logged."""
 
 from base64 import b64decode, b64encode
 from dataclasses import field

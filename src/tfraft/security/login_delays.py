@@ -29,9 +29,9 @@ FREE_ATTEMPTS: Final = 3
 """Number of passwords that are checked without a delay, since people mistype."""
 FIRST_DELAY_S: Final = 0.1
 LONGEST_DELAY_S: Final = 5.0
-"""After that, each wrong password doubles the delay, from the first to the longest value."""
+"""After `FREE_ATTEMPTS`, each wrong password doubles the delay, from the first to the longest value."""
 LONGEST_WAIT_S: Final = 12.0
-"""A login that would wait longer is refused. This leaves time for the turn of one other login."""
+"""A login that would have to wait longer is refused. The limit leaves time for one other login's delay."""
 RESET_AFTER_S: Final = 600.0
 """After this time without a new wrong password, the count starts again."""
 MAX_WAITING: Final = 100
@@ -45,14 +45,15 @@ _TOO_MANY: Final = "too many wrong passwords from this address: try again later"
 
 
 class LoginQueue(Generic[T]):
-    """The logins from one address. Each is identified by a `fingerprint` of its name and password."""
+    """The logins from one address. Each is identified by a `fingerprint`: a keyed hash of its name and password."""
 
     def __init__(self) -> None:
         self._failures = 0
         self._next_turn_s = float("-inf")
-        self._turn = asyncio.Lock()
+        self._turn_lock = asyncio.Lock()
         self._waiting: dict[bytes, asyncio.Task[T | None]] = {}
-        self._wrong: dict[bytes, int] = {}
+        self._failed_logins: dict[bytes, int] = {}
+        """For the fingerprint of each failed login, the version of the users' file with which it failed."""
 
     @property
     def is_free(self) -> bool:
@@ -61,15 +62,16 @@ class LoginQueue(Generic[T]):
 
     def is_wrong(self, fingerprint: bytes, version: int) -> bool:
         """Whether this login has failed before, with the same `version` of the users."""
-        return self._wrong.get(fingerprint) == version
+        return self._failed_logins.get(fingerprint) == version
 
     def add(
         self, fingerprint: bytes, version: int, check: Callable[[], Awaitable[T | None]], address: str
     ) -> "asyncio.Task[T | None]":
-        """Run `check` in its turn; None means a wrong password. Equal logins share a task, so do not cancel it.
+        """Queue `check`, which returns None for a wrong password. Equal logins share a task, so do not cancel it.
 
         If too many logins are waiting, this call or the task raises `Overloaded`."""
-        # A full queue also refuses the logins that are in it. Otherwise a guesser could find out which these are.
+        # A full queue also refuses a repetition of a queued login. Otherwise a guesser could find out which logins are
+        # queued.
         if len(self._waiting) >= MAX_WAITING or len(self._waiting) * self._delay_s() > LONGEST_WAIT_S:
             raise Overloaded(_TOO_MANY)
         if fingerprint not in self._waiting:
@@ -81,21 +83,21 @@ class LoginQueue(Generic[T]):
     async def _take_turn(
         self, fingerprint: bytes, version: int, check: Callable[[], Awaitable[T | None]], address: str
     ) -> T | None:
-        now_s = asyncio.get_running_loop().time
-        deadline_s = now_s() + LONGEST_WAIT_S
+        clock = asyncio.get_running_loop().time
+        deadline_s = clock() + LONGEST_WAIT_S
         try:
-            async with self._turn:
-                if self._next_turn_s > max(deadline_s, now_s()):
+            async with self._turn_lock:
+                if self._next_turn_s > max(deadline_s, clock()):
                     raise Overloaded(_TOO_MANY)
-                await asyncio.sleep(max(0.0, self._next_turn_s - now_s()))
+                await asyncio.sleep(max(0.0, self._next_turn_s - clock()))
                 result = await check()
                 if result is None:
-                    if fingerprint not in self._wrong:
+                    if fingerprint not in self._failed_logins:
                         logger.warning("wrong user or password from %s", address)
-                        self._count_failure(now_s())
-                    self._wrong[fingerprint] = version
-                    if len(self._wrong) > MAX_WRONG:
-                        del self._wrong[next(iter(self._wrong))]
+                        self._count_failure(clock())
+                    self._failed_logins[fingerprint] = version
+                    if len(self._failed_logins) > MAX_WRONG:
+                        del self._failed_logins[next(iter(self._failed_logins))]
                 return result
         finally:
             del self._waiting[fingerprint]
@@ -107,6 +109,7 @@ class LoginQueue(Generic[T]):
     def _delay_s(self) -> float:
         if self._failures < FREE_ATTEMPTS:
             return 0.0
+        # The exponent is capped, because the power would eventually overflow.
         return min(LONGEST_DELAY_S, FIRST_DELAY_S * 2.0 ** min(self._failures - FREE_ATTEMPTS, 10))
 
 
@@ -126,7 +129,7 @@ class LoginQueues(Generic[T]):
         """The queue of this address, which has no port."""
         origin = _origin_of(address)
         queue = self._by_origin.pop(origin) if origin in self._by_origin else LoginQueue[T]()
-        self._by_origin[origin] = queue  # At the end of the order.
+        self._by_origin[origin] = queue  # Moves it to the end, as the most recently used.
         if len(self._by_origin) > MAX_ADDRESSES:
             del self._by_origin[next(iter(self._by_origin))]
         return queue
@@ -134,11 +137,12 @@ class LoginQueues(Generic[T]):
 
 @lru_cache(maxsize=1024)
 def _origin_of(address: str) -> str:
-    """One name for the addresses that a single machine can choose from: all of loopback, or a /64 of IPv6."""
+    """The key of an address's queue. Addresses that one machine can choose from share a key: loopback, or an IPv6
+    /64."""
     try:
         ip = ipaddress.ip_address(address.strip("[]"))
     except ValueError:
         return address
     if isinstance(ip, ipaddress.IPv6Address) and ip.ipv4_mapped is not None:
         ip = ip.ipv4_mapped
-    return "loopback" if ip.is_loopback else ip.packed[:8].hex()
+    return "loopback" if ip.is_loopback else ip.packed[:8].hex()  # 8 bytes: a whole IPv4 address, or the /64 of IPv6.

@@ -1,4 +1,4 @@
-"""The minimum rank for each call of raft.proto. Calls that are not listed are forbidden.
+"""The minimum rank (see `rank.py`) for each gRPC call in raft.proto. Calls that are not listed are forbidden.
 
 The same rules apply over TCP: requests are identified by type, and messages between servers count as `exchange`.
 A write that changes the settings of the cluster needs the same rank as CONFIG SET.
@@ -29,7 +29,7 @@ MINIMUM_RANKS: Final[dict[str, Rank]] = {
     "identify": Rank.READ,
     "status": Rank.READ,
     "watch": Rank.READ,
-    # Changes of the cluster, and everything that was ever in the store.
+    # Changes of the cluster, and calls that reveal everything that was ever in the store.
     "addServer": Rank.ADMIN,
     "removeServer": Rank.ADMIN,
     "updateServer": Rank.ADMIN,
@@ -44,7 +44,7 @@ MINIMUM_RANKS: Final[dict[str, Rank]] = {
 _CONFIG: Final = "TF.CONFIG"
 _find_internal: Final = re.compile(rb"TF\.", re.IGNORECASE).search
 _find_config: Final = re.compile(re.escape(_CONFIG.encode()), re.IGNORECASE).search
-_NAME_WITHIN: Final = 16
+_NAME_SEARCH_BYTES: Final = 16
 """The name of an encoded command starts within these bytes. Only internal commands wrap others."""
 
 
@@ -56,7 +56,7 @@ def call_of(request: type) -> str:
 
 def minimum_rank(request: NodeRequest) -> Rank:
     """The minimum rank for this request; for a batch, the highest of its requests."""
-    if isinstance(request, ClientRequest) and _configures(request.command):
+    if isinstance(request, ClientRequest) and _contains_config_command(request.command):
         return Rank.ADMIN
     rank = MINIMUM_RANKS[call_of(type(request))]
     if isinstance(request, ClientBatch):
@@ -64,29 +64,30 @@ def minimum_rank(request: NodeRequest) -> Rank:
     return rank
 
 
-def _configures(command: bytes) -> bool:
-    """Whether this is TF.CONFIG, or wraps it."""
-    if not (_find_internal(command, 0, _NAME_WITHIN) and _find_config(command)):
+def _contains_config_command(command: bytes) -> bool:
+    """Whether the encoded `command` is TF.CONFIG, which changes the cluster's settings, or wraps a TF.CONFIG."""
+    # A quick test that avoids decoding ordinary commands.
+    if not (_find_internal(command, 0, _NAME_SEARCH_BYTES) and _find_config(command)):
         return False
     from tfraft.store import codec, registry  # Clients import this module, but not the store.
 
     try:
-        level = [codec.decode(command)]
+        commands_at_depth = [codec.decode(command)]
     except CommandError:
         return False
     for _ in range(registry.MAX_DEPTH):
-        known = []
-        for args in level:
+        valid_commands = []
+        for args in commands_at_depth:
             found = registry.find(args)
             if found and found.takes(len(args) - 1):
-                known.append((found, args))
-        if any(found.name == _CONFIG for found, _ in known):
+                valid_commands.append((found, args))
+        if any(found.name == _CONFIG for found, _ in valid_commands):
             return True
-        level = []
-        for found, args in known:
+        commands_at_depth = []
+        for found, args in valid_commands:
             if found.wraps is not None:
-                level.extend(inner for inner in found.wraps(args) if inner)
-    return bool(level)  # Commands that are nested too deeply to be checked count as TF.CONFIG.
+                commands_at_depth.extend(inner for inner in found.wraps(args) if inner)
+    return bool(commands_at_depth)  # Commands that are nested too deeply to be checked count as TF.CONFIG.
 
 
 def why_forbidden(rank: Rank, required: Rank) -> str:

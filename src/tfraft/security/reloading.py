@@ -14,14 +14,14 @@ T = TypeVar("T")
 logger = logging.getLogger(__name__)
 
 RETRY_INTERVAL_S: Final = 1.0
-"""Refused files are tried again this often, because the cause may be elsewhere: in a directory, or in the clock."""
+"""Refused files are tried again at this interval, even if unchanged: the cause may be a directory, or the clock."""
 
 
 class Reloading(Generic[T]):
-    """The `value` that `load` makes from the files at `paths`. `what` names their contents in the log.
+    """Holds the `value` that `load` creates from the files at `paths`. `what` names their contents in the log.
 
-    `load` gets the value in use, or None at first, and raises `SettingError` to refuse the files. At first, that error
-    is passed on. Later the previous value stays in use, and `refusal` has the reason."""
+    `load` gets the value in use, or None on the first call, and raises `SettingError` to refuse the files. On the first
+    call, that error is passed on. Later, the previous value stays in use, and `refusal` has the reason."""
 
     def __init__(self, what: str, paths: Sequence[Path], load: Callable[[T | None], T]) -> None:
         self._what = what

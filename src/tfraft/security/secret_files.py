@@ -15,7 +15,7 @@ MAX_BYTES: Final = 1024 * 1024
 def read_secret(path: Path) -> bytes:
     """The contents of `path`. Raises `SettingError` if it is unreadable, or accessible to anyone but its owner.
 
-    Windows reports the same mode for all files, so there is no check."""
+    Windows reports the same mode for all files, so access is not checked there."""
     try:
         with path.open("rb") as file:
             status = os.fstat(file.fileno())
@@ -44,6 +44,6 @@ def _version_of(path: Path) -> tuple[int, ...]:
         status = path.stat()
     except OSError:
         return ()
-    # A copy may keep the size and the time of modification, but not the time of the change. That time is coarse.
+    # A copy may preserve the size and the mtime, but not the ctime. The ctime alone is too coarse to show every change.
     times = (status.st_mtime_ns, status.st_ctime_ns)
     return (status.st_ino, status.st_size, status.st_mode, status.st_uid, status.st_gid, *times)

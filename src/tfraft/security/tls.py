@@ -1,9 +1,9 @@
-"""TLS contexts from files: our certificate and key, and the authority that signs those of the others.
+"""Creates TLS contexts from three files: our certificate, our key, and the certificate of the trusted authority.
 
     tls = Tls(Path("ca.crt"), Path("n1.crt"), Path("n1.key"))
 
-Replaced files are used from the next connection on. The SAN of a server's certificate contains the id of the server and
-the addresses that clients connect to; the certificate of a client contains neither.
+Replaced files are used from the next connection on. The SAN (subject alternative name) of a server's certificate
+contains the id of the server and the addresses that clients connect to. A client's certificate contains neither.
 """
 
 import logging
@@ -34,7 +34,8 @@ logger = logging.getLogger(__name__)
 
 WARN_BEFORE: Final = timedelta(days=30)
 TRIAL_INTERVAL_S: Final = 5.0
-"""How long the result of a trial handshake is kept. It changes with the time, too, when a certificate expires."""
+"""How long the result of a trial handshake is cached. Even with the same files, it changes when a certificate
+expires."""
 _HTTP2: Final = "h2"
 """gRPC clients require that the server negotiates its protocol (RFC 7301)."""
 _HTTP1: Final = "http/1.1"
@@ -45,18 +46,19 @@ _HANDSHAKE_PROBLEMS: Final = {
     "TLSV1_ALERT_UNKNOWN_CA": "the other side does not trust the authority of our certificate",
     "UNSUPPORTED_PROTOCOL": "the other side does not support TLS 1.2 or newer",
 }
-"""By the names that OpenSSL has for them."""
+"""Explanations of failed handshakes, by OpenSSL's name for the error."""
 _NO_PAIR: Final = "are not a certificate and its key in PEM format"
 _PAIR_PROBLEMS: Final = {
     "EE_KEY_TOO_SMALL": "have a key that is too short",
     "CA_KEY_TOO_SMALL": "have an authority whose key is too short",
     "CA_MD_TOO_WEAK": "have a signature that is too weak, such as one with SHA-1",
 }
+"""Explanations of why a certificate and its key cannot be loaded, by OpenSSL's name for the error."""
 
 
 @record
 class Pem:
-    """The contents of the files."""
+    """The contents of the three files, in PEM format."""
 
     authority: bytes
     certificate: bytes | None
@@ -65,8 +67,10 @@ class Pem:
 
 @record
 class _Contexts:
-    """The contexts made from one version of the files, and the files themselves. `server` is keyed by whether clients
-    need a certificate. Without one of our own, there are no contexts for servers."""
+    """The contexts made from one version of the files, and the contents of these files.
+
+    `server` is keyed by whether clients need a certificate. If we have no certificate, `server` is empty and
+    `http_server` is None."""
 
     client: ssl.SSLContext
     server: dict[bool, ssl.SSLContext]
@@ -75,11 +79,12 @@ class _Contexts:
 
 
 class Tls:
-    """The current certificates in these files; clients may have none of their own. A server passes its `names`: its id,
-    followed by the hosts at which clients reach it.
+    """The TLS contexts for the current contents of these files. A client may have no certificate and key.
 
-    Raises `SettingError` if the files are invalid. If they become invalid later, or lose one of the names, the previous
-    ones stay in use, and this is logged."""
+    A server passes its `names`: its id, followed by the hosts at which clients reach it.
+
+    Raises `SettingError` if the files are invalid. If they become invalid later, or a new certificate lacks one of the
+    names, the previous contents stay in use, and an error is logged."""
 
     def __init__(
         self, authority: Path, certificate: Path | None = None, key: Path | None = None, names: Sequence[str] = ()
@@ -192,13 +197,13 @@ class Tls:
         if not expiries:
             return ""
         kind = min(expiries, key=lambda kind: expiries[kind])
-        left = expiries[kind] - (now or datetime.now(UTC))
-        if left > WARN_BEFORE:
+        time_left = expiries[kind] - (now or datetime.now(UTC))
+        if time_left > WARN_BEFORE:
             return ""
-        if left < timedelta():
+        if time_left < timedelta():
             when = "has ended"
-        elif left.days:
-            when = f"ends in {left.days} days"
+        elif time_left.days:
+            when = f"ends in {time_left.days} days"
         else:
             when = "ends today"
         if expiries[kind] < expiries["server"] - timedelta(days=1):
@@ -231,7 +236,7 @@ class Tls:
         if not has_key_for_grpc(contexts.pem.certificate or b""):
             return f"the key of {self._certificate} has a type that gRPC refuses: use RSA, P-256 or P-384"
         is_id = name == self._names[0]
-        # Servers also present their certificates when they connect to each other.
+        # Servers connect to each other under their ids, and then present their own certificates, too.
         reason = trial_handshake(contexts.client, contexts.server[is_id], name)
         if not reason:
             return ""
@@ -302,12 +307,14 @@ def _with_setting_error(path: Path, act: Callable[[], T]) -> T:
 
 
 def _load_pair(context: ssl.SSLContext, certificate: Path, key: Path) -> None:
-    """Raises `SettingError`. OpenSSL does not say which of the two files is wrong."""
+    """Load a certificate and its key into `context`.
+
+    Raises `SettingError`, which names both files, because OpenSSL does not say which of them is wrong."""
 
     def refuse_passphrase() -> str:
         raise SettingError(f"{key} is protected by a passphrase: remove that with openssl pkey")
 
-    _read(certificate)
+    _read(certificate)  # Gives a more precise error if this file cannot be read.
     try:
         context.load_cert_chain(certificate, key, refuse_passphrase)
     except OSError as error:

@@ -46,7 +46,7 @@ REFRESH_INTERVAL_S: Final = 1.0
 
 @record
 class User:
-    """A user, who has two passwords during a change. The hashes have the format of passwords.py."""
+    """A user. While the password is being changed, both passwords are valid. `passwords.py` describes the hashes."""
 
     name: str
     rank: Rank
@@ -77,6 +77,7 @@ def read_users(path: Path) -> dict[str, User]:
     try:
         file = msgspec.convert(tomllib.loads(text_of(text)), _File)
     except (ValueError, RecursionError) as error:  # Errors of UTF-8, TOML and msgspec.
+        # Only the location of the error is shown, which follows " - " in a message of msgspec.
         where = str(error).partition(" - ")[2] if isinstance(error, msgspec.ValidationError) else ""
         detail = f": wrong {where}" if where else ""
         raise SettingError(f"{path} is not a file of users{detail}   (tf-raft user add)") from None
@@ -119,6 +120,7 @@ class Users:
         # HMAC is stored, whose key exists only in this process.
         self._key = secrets.token_bytes(32)
         self._verified: dict[tuple[str, str], bytes] = {}
+        """The fingerprint (HMAC) of each verified login, by user name and password hash."""
 
     def names(self) -> list[str]:
         """The names of all users, sorted."""
@@ -140,14 +142,15 @@ class Users:
 
     def is_current(self, user: User) -> bool:
         """Whether a user who has logged in still exists, with the same role and the password of that login."""
-        now = self._current().get(user.name)
-        return now is not None and now.rank is user.rank and user.password_hash in now.hashes
+        current = self._current().get(user.name)
+        return current is not None and current.rank is user.rank and user.password_hash in current.hashes
 
     def start_login(self, name: str, password: bytes, address: str) -> "asyncio.Future[User | None]":
-        """The result of `login`, which is often done at once. Other clients may share it, so do not cancel it.
+        """Like `login`, but returns a future, which is often done at once. Clients may share it, so do not cancel it.
 
-        This is no coroutine, because a guess must be in its queue before the next one is compared with the cache."""
-        self._current()  # A password that was wrong may be correct in a new file.
+        This is not a coroutine, because a guess must be in its queue before the next guess is compared with the
+        cache."""
+        self._current()  # Refreshes the users: a password that was wrong may be correct in a new file.
         queue = self._queues.of(address)
         fingerprint = self._fingerprint(name, password)
         version = self._file.version
@@ -164,11 +167,11 @@ class Users:
         return result
 
     async def login(self, name: str, password: bytes, address: str) -> User | None:
-        """The user, with only the password that was given, if that is correct; None otherwise, without the reason.
+        """The user if the password is correct, otherwise None. The result has only the hash of the given password.
 
         After wrong passwords from this `address`, which has no port, the check is delayed. Raises `Overloaded` if too
         many attempts are waiting."""
-        # The check outlives a client that gives up. Otherwise each attempt at a starved server would start again.
+        # The check outlives a client that gives up. Otherwise, on an overloaded server, each attempt would start over.
         return await asyncio.shield(self.start_login(name, password, address))
 
     def refresh(self) -> None:
@@ -184,7 +187,8 @@ class Users:
         if user := self._cached(name, fingerprint):
             return user
         async with self._check_lock:  # One at a time, so that password attempts use at most one core.
-            # A wrong password takes as long for an unknown name as for a user with one password, or with two.
+            # Always check equally many hashes, so that the time reveals neither whether a user exists nor how many
+            # passwords it has.
             count = max((len(user.hashes) for user in self._current().values()), default=1)
             padded_hashes = list(self._hashes_of(name)) + [unmatchable_hash()] * count
             for password_hash in padded_hashes[:count]:

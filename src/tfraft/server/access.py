@@ -24,9 +24,10 @@ EXPIRY_CHECK_INTERVAL_S: Final = 12 * 3600.0
 
 @record
 class Guards:
-    """The guards of the port for servers, which also applies to HTTP, and of the port for Redis clients.
+    """The access rules for the ports of a server.
 
-    This server presents `credentials` when it connects to others."""
+    `servers` guards the port for other servers and the HTTP port; `redis` guards the port for Redis clients. This
+    server presents `credentials` when it connects to other servers."""
 
     servers: Guard = NO_GUARD
     redis: Guard = NO_GUARD
@@ -46,7 +47,8 @@ class Guards:
     def http_context(self) -> Callable[[], ssl.SSLContext] | None:
         """A function that returns the current TLS context for HTTP; None without TLS.
 
-        It accepts clients without a certificate, because probes have none. `HttpGuard` refuses their other requests."""
+        The context accepts clients without a certificate, because health probes have none. `HttpGuard` refuses all
+        other requests of such clients."""
         tls = self.servers.tls
         return None if tls is None else tls.http_server
 

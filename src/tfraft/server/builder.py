@@ -24,7 +24,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.ports import Handler, PeerFactory, Scheduler, Server, SnapshotStore, StateMachine, StateManager
 from tfraft.record import record
 
-if TYPE_CHECKING:  # They take long to load, and a cluster in memory seldom needs them.
+if TYPE_CHECKING:  # These modules take long to load, and a cluster in memory seldom needs them.
     from tfraft.resp.gateway.gateway import NodeGateway
     from tfraft.resp.state import ServerState
     from tfraft.server.redis_listener import RedisListener, RedisPort
@@ -97,12 +97,14 @@ class ClusterLabel:
 
 
 class _WithoutRedisPort:
-    """The server of a node that has no Redis clients. Its scripts may still call INFO, or publish to the clients of
-    other servers. The first one that does so creates the state of a Redis server."""
+    """The server of a node that has no port for Redis clients.
+
+    Scripts may still call INFO, or publish to the clients of other servers. The first script that does so creates the
+    state of a Redis server."""
 
     def __init__(self, adapters: Adapters) -> None:
         self._adapters = adapters
-        self._open: tuple[ServerState, NodeGateway] | None = None
+        self._state_and_gateway: tuple[ServerState, NodeGateway] | None = None
 
     @property
     def address(self) -> str:
@@ -128,13 +130,13 @@ class _WithoutRedisPort:
         wait_s = leader_wait_s(self._node.raft.state.config.election_timeout_s)
         gateway = NodeGateway(self._node, self._adapters.peers, wait_s, loop)
         state = ServerState(gateway, RespLimits(), loop, durable=self._adapters.durable)
-        self._open = state, gateway
+        self._state_and_gateway = state, gateway
         return script_server(state)
 
     async def stop(self) -> None:
-        if self._open is not None:
-            state, gateway = self._open
-            self._open = None
+        if self._state_and_gateway is not None:
+            state, gateway = self._state_and_gateway
+            self._state_and_gateway = None
             state.blocked_clients.stop()
             await gateway.close()
         await self._adapters.server.stop()

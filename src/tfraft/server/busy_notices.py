@@ -1,4 +1,6 @@
-"""Sends the notices of a busy node (see `node/busy.py`), from a thread with its own event loop and connections.
+"""Sends *busy notices*, which tell the other servers that this node is executing a long command (see `node/busy.py`).
+
+The node's own event loop is blocked then, so the notices come from a thread with a separate loop and connections.
 
 The connections are opened in advance: while the node is busy, the thread seldom gets the global interpreter lock. They
 always carry frames over TCP, which every server accepts, because gRPC would need the lock several times per message.
@@ -33,7 +35,7 @@ _THREADS: Final[WeakKeyDictionary[threading.Thread, BusyWatch]] = WeakKeyDiction
 
 
 def _end_threads() -> None:
-    """End the threads before the interpreter does: a callback of uvloop after that crashes the process."""
+    """End the threads before the interpreter exits: a uvloop callback after that point crashes the process."""
     for thread, watch in list(_THREADS.items()):
         watch.is_stopped = True
         if thread.is_alive():
@@ -60,7 +62,7 @@ class NoticeSender:
         self._node.busy.start(processor_clock())
         thread = threading.Thread(target=lambda: node_loop.run(self._run()), name="busy notices", daemon=True)
         _THREADS[thread] = self._node.busy
-        atexit.unregister(_end_threads)
+        atexit.unregister(_end_threads)  # So that it is registered only once.
         atexit.register(_end_threads)
         thread.start()
 

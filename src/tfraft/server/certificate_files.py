@@ -17,6 +17,7 @@ from tfraft.server.config.settings import ID_PATTERN
 from tfraft.system.files import check_file_name
 
 AUTHORITY: Final = "ca"
+"""The name of the authority's own files: ca.crt and ca.key."""
 AUTHORITY_DAYS: Final = 3650
 LOCAL_NAMES: Final = ("localhost", "127.0.0.1", "::1")
 """Names of the server for clients on the same machine."""
@@ -54,7 +55,7 @@ class CertificateFiles:
 
     def server(self, server_id: ServerId, hosts: Sequence[str]) -> WrittenCertificate:
         """Create a certificate for this server, valid for `hosts` and this machine."""
-        _check(server_id)
+        _check_name(server_id)
         for host in hosts:
             if not (re.fullmatch(_NAME, host) or is_ip_address(host)):
                 raise SettingError(f"{host[:200]!r} is not a host: use a name or an address without a port")
@@ -68,12 +69,14 @@ class CertificateFiles:
 
     def client(self, name: str) -> WrittenCertificate:
         """Create a certificate for this client."""
-        _check(name)
+        _check_name(name)
         return self._write(name, self._authority.client(name, self._days))
 
     def renew(self, name: str) -> WrittenCertificate:
-        """Create a certificate of the same kind and for the same hosts as the present one, or else for a server."""
-        _check(name)
+        """Create a certificate of the same kind and for the same hosts as the present one.
+
+        If there is no present certificate, the new one is for a server."""
+        _check_name(name)
         certificate, _ = self._files_of(name)
         try:
             hosts = hosts_in(certificate.read_bytes())
@@ -124,7 +127,8 @@ class CertificateFiles:
     def _write(self, name: str, pair: KeyPair) -> WrittenCertificate:
         certificate, key = self._files_of(name)
         try:
-            # A running server that reads them in between sees that they do not match, and keeps its old ones.
+            # A running server that reads the files between these two writes finds a mismatch, and keeps its old
+            # certificate.
             replace_file(Files(), resolve_links(key), pair.key)
             replace_file(Files(), resolve_links(certificate), pair.certificate)
         except OSError as error:
@@ -135,7 +139,7 @@ class CertificateFiles:
         return self._directory / f"{name}.crt", self._directory / f"{name}.key"
 
 
-def _check(name: str) -> None:
+def _check_name(name: str) -> None:
     """Raise SettingError if the name cannot be used for a file."""
     if name == AUTHORITY or not re.fullmatch(ID_PATTERN, name):
         raise SettingError(

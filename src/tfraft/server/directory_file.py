@@ -64,7 +64,7 @@ def refuse_foreign_files(directory: Path, name: str) -> None:
             raise DataError(f"{directory} is a file, not a directory. A missing directory is created")
         names = used_names(directory)
     if name not in names:
-        # A crash before the file was first written can leave these.
+        # A crash before the file was first written can leave the lock file and a temporary file.
         others = [other for other in names if other not in (LOCK_NAME, temporary_of(directory / name).name)]
         if any(directory.glob("*/*.wal")) or any(directory.glob("*.wal")):
             raise ForeignData(

@@ -77,10 +77,10 @@ async def start_node(
         repair=repair,
     )
     node.raft.skip_first_timeout()
-    known = node.raft.state.configuration.address_of(server_id)
-    if known not in ("", members[server_id]):
+    stored_address = node.raft.state.configuration.address_of(server_id)
+    if stored_address not in ("", members[server_id]):
         text = "%s runs at %s, but the other servers look for it at %s: send UpdateServer, or use that address"
-        logger.warning(text, server_id, members[server_id], known)
+        logger.warning(text, server_id, members[server_id], stored_address)
     return node
 
 

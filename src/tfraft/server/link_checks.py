@@ -15,7 +15,7 @@ from tfraft.server.node_host import HostSettings
 
 INTERVAL_S: Final = 5.0
 RETRY_S: Final = 0.5
-"""The pause after a failed attempt, and the longest wait for the first one."""
+"""The pause after a failed attempt, and the interval at which new voters are looked for."""
 
 
 async def check_links(node: RaftNode, host: HostSettings) -> None:

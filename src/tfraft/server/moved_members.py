@@ -26,7 +26,8 @@ from tfraft.ports import PeerConnection, PeerFactory, notify_when_gone, partial_
 logger = logging.getLogger(__name__)
 
 SEARCH_AFTER_TIMEOUTS: Final = 2
-"""Others count as missing after this many election timeouts without a leader, or as a leader without an answer."""
+"""Members count as missing after this many election timeouts in which a follower has had no leader, or a leader has had
+no answer from them."""
 LONGEST_PAUSE_S: Final = 5.0
 """The pause between two searches doubles up to this: a server may be down for days."""
 
@@ -36,6 +37,7 @@ class MovedMembers:
 
     def __init__(self) -> None:
         self._current_addresses: dict[tuple[ServerId, str], str] = {}
+        """The current address of each moved server, by its id and its address in the configuration."""
         self._connections: set[_RedirectedPeer] = set()
 
     def current_address(self, server_id: ServerId, address: str) -> str:
@@ -133,7 +135,7 @@ async def track_moved_members(
     """Look for members that have moved, until cancelled. `own_address` is the address of this server.
 
     If others are missing, query `seeds` and the addresses of all members, since these may have been swapped.
-    Otherwise query only seeds that are not the address of a member, each until it has answered."""
+    Otherwise, query only the seeds that are not the address of a member, and each only until it has answered."""
     first_pause_s = SEARCH_AFTER_TIMEOUTS * raft.config.election_timeout_s
     backoff = Backoff(first_pause_s, max(first_pause_s, LONGEST_PAUSE_S))
     answered: set[str] = set()
@@ -164,8 +166,8 @@ async def track_moved_members(
 def _has_missing_members(raft: RaftState) -> bool:
     if raft.role is not Role.LEADER:
         return raft.leader_id is None
-    limit = raft.now - SEARCH_AFTER_TIMEOUTS * raft.config.election_timeout_s
-    return any(progress.heard_at < limit for progress in raft.progress.values())
+    silent_since = raft.now - SEARCH_AFTER_TIMEOUTS * raft.config.election_timeout_s
+    return any(progress.heard_at < silent_since for progress in raft.progress.values())
 
 
 async def _record_move(
@@ -176,7 +178,9 @@ async def _record_move(
     moved_members: MovedMembers,
     credentials: Credentials,
 ) -> None:
-    """Reach this member at `new_address`, unless it still answers at its old one: then the new one is just an alias."""
+    """Record that a member has moved to `new_address`.
+
+    If the member still answers at its previous address, the new address is only an alias, and nothing is recorded."""
     address_before = moved_members.current_address(server, address)
     identified = await _identify_all([address_before], credentials)
     if identified.get(address_before) != (cluster_id, server):

@@ -46,6 +46,9 @@ from tfraft.trace.step import Network
 
 GC_THRESHOLDS: Final = (10_000, 50, 100)
 """New objects before the first generation is collected, and collections of each generation before the next one."""
+_FILE_LIMIT_DIVISOR: Final = 12
+"""The port for servers may use a quarter of the limit of open files, with up to three descriptors per connection."""
+_REDIS_ADDRESS_TIMEOUT_S: Final = 0.5
 
 
 @record
@@ -79,7 +82,9 @@ class HostSettings:
     disconnect_on_outage: bool = False
     equipment: Equipment = Equipment()
     rivals: set[str] = field(default_factory=set)
-    """Collects the addresses of servers whose cluster takes this node for its member (see other_clusters.py)."""
+    """Collects the addresses of servers in another cluster that lists this node as a member.
+
+    See `joining/other_clusters.py`."""
 
 
 async def start_hosted_node(
@@ -144,7 +149,7 @@ async def start_hosted_node(
 
 
 def _admin_and_state(host: HostSettings, links: Links, state: StateManager) -> tuple[AdminServer, StateManager]:
-    """The admin interface, and the state manager for the node. With fault injection, that is a `SlowDisk`."""
+    """The admin interface, and the node's state manager. With fault injection, `state` is wrapped in a `SlowDisk`."""
     if host.faults is None:
         return ReadOnlyAdmin(links, host.moved_members), state
     disk = SlowDisk(state)
@@ -162,7 +167,7 @@ async def _announced_start(host: HostSettings, server: TcpServer) -> AsyncIterat
         cluster_id=host.cluster_id,
         server_id=host.server_id,
         admin=ReadOnlyAdmin(Links(host.server_id), host.moved_members),
-        max_connections=within_file_limit(MAX_CONNECTIONS, 12),
+        max_connections=within_file_limit(MAX_CONNECTIONS, _FILE_LIMIT_DIVISOR),
         guard=host.guards.servers,
     )
     if port_of(host.listen):
@@ -175,7 +180,9 @@ async def _announced_start(host: HostSettings, server: TcpServer) -> AsyncIterat
 
 
 def _leader_info(host: HostSettings, node: RaftNode, redis: str) -> LeaderInfo:
-    """A server that lags behind reports no address for Redis clients, so that no clients are redirected to it."""
+    """The leader, the members, and this server's address for Redis clients.
+
+    A server that lags behind reports no Redis address, so that no clients are redirected to it."""
     raft = node.raft.state
     if node.lag.is_behind:
         redis = ""
@@ -194,7 +201,7 @@ def _current_address(host: HostSettings, server: ServerId, address: str) -> str:
 
 
 def _refuse_older_nodes(node: RaftNode, server: TcpServer, *connectors: Connector[Any]) -> None:
-    """Keep the handshakes in both directions up to date with the cluster version of `node`."""
+    """Keep the versions in incoming and outgoing handshakes up to date, so that nodes that are too old are refused."""
     version = StoreService.of(node.service).version
 
     def update() -> None:
@@ -227,18 +234,18 @@ def _redis_port(host: HostSettings, budget: RequestBudget) -> RedisPort:
 def _default_redis_host(host: HostSettings) -> str:
     """The host at which Redis clients reach the node, unless a setting says otherwise.
 
-    That is the advertised one, which its certificate names, unless the port for Redis clients has a network interface
-    of its own."""
+    That is the advertised host, which the node's certificate names. But if the port for Redis clients listens on a
+    separate network interface, it is the host of that interface."""
     redis_host = host_of(host.redis)
     is_shared = is_everywhere(redis_host) or redis_host == host_of(host.listen)
     return host_of(host.advertise) if host.advertise and is_shared else redis_host
 
 
 async def _find_redis_address(host: HostSettings, server_id: ServerId, address: str) -> str:
-    """The address of this server for Redis clients; empty if it has none or does not answer."""
+    """The Redis address of the server `server_id`; empty if that server has none or does not answer."""
     address = _current_address(host, server_id, address)
     try:
-        redis = (await identify(address, 0.5, host.guards.credentials)).redis
+        redis = (await identify(address, _REDIS_ADDRESS_TIMEOUT_S, host.guards.credentials)).redis
     except Unavailable:
         return ""
     if redis and is_everywhere(host_of(redis)):
@@ -256,7 +263,7 @@ def _create_server(host: HostSettings, admin: AdminServer, budget: RequestBudget
         cluster_id=host.cluster_id,
         server_id=host.server_id,
         admin=admin,
-        max_connections=within_file_limit(MAX_CONNECTIONS, 12),
+        max_connections=within_file_limit(MAX_CONNECTIONS, _FILE_LIMIT_DIVISOR),
         guard=host.guards.servers,
         budget=budget,
     )

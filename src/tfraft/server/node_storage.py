@@ -70,7 +70,7 @@ def create_storage(
 ) -> tuple[StateManager, SnapshotStore]:
     """The state manager and the snapshot store of this server. `disk` is used for the kind MEMORY only.
 
-    `is_store`: the log contains commands of the key-value store."""
+    `is_store` says whether the log contains commands of the key-value store, which JSON files show as words."""
     match kind:
         case StateKind.MEMORY:
             return MemoryStateManager(disk), MemorySnapshotStore(disk)
@@ -85,7 +85,7 @@ def create_storage(
 
 def state_file(kind: StateKind, directory: Path, server_id: ServerId) -> Path:
     """The file that must exist once a server has run. Raises SettingError if the id cannot be a file name."""
-    json_file = state_path(directory, server_id)
+    json_file = state_path(directory, server_id)  # Also for a write-ahead log, because this checks the id.
     return directory / server_id / METADATA_NAME if kind is StateKind.WAL else json_file
 
 

@@ -47,20 +47,22 @@ def import_class(name: str) -> type[ReplicatedBase]:
         cls = attrgetter(attribute)(import_module(module))
     except SystemExit as error:
         advice = 'Move that below `if __name__ == "__main__":`'
-        raise SettingError(f"{name} cannot be loaded: it exits when imported{_place_of(error)}. {advice}") from error
+        raise SettingError(f"{name} cannot be loaded: it exits when imported{_location_of(error)}. {advice}") from error
     except Exception as error:
-        raise SettingError(f"{name} cannot be loaded: {type(error).__name__}: {error}{_place_of(error)}") from error
+        raise SettingError(f"{name} cannot be loaded: {type(error).__name__}: {error}{_location_of(error)}") from error
     return checked_class(cls)
 
 
-def _place_of(error: BaseException) -> str:
-    """The line of the imported module that has led to `error`, if any."""
+def _location_of(error: BaseException) -> str:
+    """The file and line of the imported module that led to `error`, in parentheses; empty if there is no such line."""
     frame = next((frame for frame in extract_tb(error.__traceback__) if frame.name == "<module>"), None)
     return "" if frame is None else f" ({Path(frame.filename).name}, line {frame.lineno})"
 
 
 def name_for_import(cls: type[ReplicatedBase]) -> str:
-    """The argument of `import_class` in another process with our `sys.path`. Raises SettingError if there is none."""
+    """The name under which another process with our `sys.path` can load `cls` by `import_class`.
+
+    Raises SettingError if there is no such name."""
     module = cls.__module__
     loaded = sys.modules.get(cls.__module__)
     file = getattr(loaded, "__file__", None) or ""

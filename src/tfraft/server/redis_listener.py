@@ -22,7 +22,7 @@ from tfraft.resp.server import RespServer
 from tfraft.server.config.addresses import host_of, port_of
 
 SLOW_PIPELINE_S: Final = 6.0
-"""How long a server that stops waits for a pipeline of slow scripts. It must be gone after `STOP_TIMEOUT_S`."""
+"""How long a stopping server waits for a pipeline of slow scripts. This must be less than `STOP_TIMEOUT_S`."""
 FLUSH_S: Final = 0.1
 """How long to wait for the replies to aborted requests to be sent."""
 
@@ -31,9 +31,9 @@ FLUSH_S: Final = 0.1
 class RedisPort:
     """A port for Redis clients at `listen`; port 0 means any free port.
 
-    CLUSTER reports the addresses of other nodes for Redis clients, which `ask` queries. `guard` authenticates clients.
-    `advertised` is how this server describes itself. The `budget` is shared with the port for servers.
-    `RespLimits` describes the other fields."""
+    `ask` looks up the Redis address of another node, for CLUSTER and SENTINEL. `guard` authenticates clients.
+    `advertised` is how this server describes itself. The memory `budget` for large requests is shared with the port for
+    servers. `RespLimits` describes the other fields."""
 
     listen: str
     ask: GetAddress
@@ -46,7 +46,7 @@ class RedisPort:
 
 
 class RedisListener:
-    """The Server `server`, plus a `port` for Redis clients.
+    """Wraps `server`, the node's port for peers, and adds a `port` for Redis clients.
 
     Requests go to the leader over `connect`, also during a leadership transfer. INFO and CONFIG report whether the
     state is `durable`."""
@@ -60,12 +60,12 @@ class RedisListener:
         self._config = config
         self._durable = durable
         self._limits = RespLimits(
-            max_clients=within_file_limit(RespLimits().max_clients, 2),
+            max_clients=within_file_limit(RespLimits().max_clients, divisor=2),
             at_most_once_keys=port.at_most_once_keys,
             notify_keyspace_events=port.notify_keyspace_events,
             disconnect_on_outage=port.disconnect_on_outage,
         )
-        self._open: tuple[RespServer, NodeGateway] | None = None
+        self._redis_and_gateway: tuple[RespServer, NodeGateway] | None = None
 
     @property
     def address(self) -> str:
@@ -75,9 +75,9 @@ class RedisListener:
     @property
     def redis_port(self) -> int:
         """The port for Redis clients; before `start`, the configured one, which may be 0."""
-        if self._open is None:
+        if self._redis_and_gateway is None:
             return port_of(self._port.listen)
-        redis, _ = self._open
+        redis, _ = self._redis_and_gateway
         return redis.port
 
     @property
@@ -110,29 +110,30 @@ class RedisListener:
         except BaseException:
             await self._server.stop()
             raise
-        self._open = redis, gateway
+        self._redis_and_gateway = redis, gateway
         handler.counters.parts.append(redis)
         StoreService.of(handler.service).scripts.connect(script_server(redis.state))
 
-    async def drain(self, patience_s: float) -> None:
+    async def drain(self, timeout_s: float) -> None:
         """See `Server`. The node must still be running, since it answers the remaining requests."""
-        if self._open is None:
+        if self._redis_and_gateway is None:
             return
-        redis, gateway = self._open
+        redis, gateway = self._redis_and_gateway
         if gateway.has_slow_pipeline:
-            patience_s = max(patience_s, SLOW_PIPELINE_S)
-        await redis.drain(patience_s)
+            timeout_s = max(timeout_s, SLOW_PIPELINE_S)
+        await redis.drain(timeout_s)
         if redis.connections:
             gateway.abort_requests()
             await redis.wait_disconnected(FLUSH_S)
 
     async def stop(self) -> None:
         """Close all connections and both ports."""
-        if self._open is not None:
-            redis, gateway = self._open
-            self._open = None
+        if self._redis_and_gateway is not None:
+            redis, gateway = self._redis_and_gateway
+            self._redis_and_gateway = None
             redis.state.blocked_clients.stop()
-            # Before the connections close: otherwise a command that its client retries elsewhere might run here, too.
+            # Abort before the connections close. Otherwise a command that its client retries elsewhere might run here,
+            # too.
             gateway.abort_requests()
             await redis.stop()
             await gateway.close()

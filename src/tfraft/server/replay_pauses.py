@@ -1,8 +1,8 @@
 """Lets a server answer operators while it replays its log.
 
-A node applies its log in turns, and starts the next turn in the next iteration of the event loop. A request for its
-status needs a dozen iterations, so behind slow turns it would take many seconds. A short pause after each slow turn
-lets it finish at once.
+A node applies its log in *turns*, one per iteration of the event loop. A request for the node's status needs a dozen
+iterations, so with slow turns it would take many seconds. A short pause after each slow turn lets such a request finish
+at once.
 """
 
 import asyncio
@@ -14,7 +14,7 @@ from tfraft.node.node import RaftNode
 
 SLOW_TURN_S: Final = 0.02
 PAUSE_SHARE: Final = 0.1
-"""The length of a pause, as a share of the turn before it."""
+"""The length of a pause, as a fraction of the duration of the turn before it."""
 
 
 class ReplayPauses:

@@ -32,9 +32,10 @@ FORMAT: Final = 1
 class ServerFile:
     """The contents of `server.toml`.
 
-    `started` is set once the server has run: from then on it may start only with its state. `join` are the addresses
-    at which it asks to join, until it votes; empty for a founder. `removed` is set once the server has been removed
-    from its cluster: it never comes back under this id."""
+    `started` is set once the server has run: from then on, the server may start only with its stored state. `join` has
+    the addresses at which the server asks to join. It is empty once the server is a voter, and for the server that
+    creates a cluster. `removed` is set once the server has been removed from its cluster: its id is never used
+    again."""
 
     cluster_id: str
     server_id: ServerId
@@ -86,8 +87,9 @@ class ServerDirectory:
     def open(cls, path: Path, server_id: ServerId) -> Self:
         """Open and lock the directory of this server; creates it if it does not exist.
 
-        Raises a `DataError` if it cannot be used: it is not ours, in use, damaged, or that of another server, of one
-        that was removed, or of one that has lost its state. Then nothing in it has been changed."""
+        Raises a `DataError`, without changing anything, if the directory cannot be used: it has foreign files, is in
+        use, is damaged, or belongs to another server. The same applies if this server was removed, or has lost its
+        state."""
         check_file_name(server_id)
         refuse_foreign_files(path, SERVER_FILE)
         with as_data_error(path, "made a directory"):
@@ -154,13 +156,13 @@ class ServerDirectory:
             return f"{self.path / SERVER_FILE} is missing"
         state = state_file(StateKind.WAL, self.path, self._server_id).parent
         for path in (self.path, self.path / LOCK_NAME, state, *state.glob("*")):
-            # Segments and snapshots come and go.
+            # Segments and snapshots come and go, so a file that no longer exists is no problem.
             if not os.access(path, os.R_OK | os.W_OK) and os.path.lexists(path):
                 return f"this server may not read and write {path}: check its owner and mode"
         return ""
 
     def _check(self, file: ServerFile | None) -> None:
-        """Raise a DataError if the server of `file` must not run as this one."""
+        """Raise a DataError if `file` belongs to another server, or this server was removed or has lost its state."""
         if file is None:
             return
         _refuse_other_server(self.path, file, self._server_id)

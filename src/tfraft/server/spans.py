@@ -66,7 +66,7 @@ class _TracedEntry:
 
 
 class Spans:
-    """Traces the writes of one server by examining its state after each turn."""
+    """Traces the writes of one server, by examining its Raft state after each turn (one step of the node)."""
 
     def __init__(self, raft: RaftState, cluster_id: str, provider: TracerProvider) -> None:
         assert isinstance(provider.id_generator, RootIdGenerator), "the parts of the trace do not match"
@@ -74,13 +74,13 @@ class Spans:
         self._sampler = provider.sampler
         self._tracer = provider.get_tracer("tfraft")
         self._cluster_id = cluster_id
-        self._last_seen = raft.log.last_index
+        self._last_seen_index = raft.log.last_index
         self._traced: dict[int, _TracedEntry] = {}
 
     def on_turn(self, raft: RaftState) -> None:
         """Process the changes of a turn."""
         last = raft.log.last_index
-        if last == self._last_seen and not self._traced:
+        if last == self._last_seen_index and not self._traced:
             return
         now_ns = time.time_ns()
         overwritten = [
@@ -88,11 +88,11 @@ class Spans:
         ]
         for index in overwritten:
             self._end_overwritten(self._traced.pop(index), now_ns)
-        self._last_seen = min(self._last_seen, last)
-        for index in range(max(self._last_seen, raft.log.base_index) + 1, last + 1):
+        self._last_seen_index = min(self._last_seen_index, last)
+        for index in range(max(self._last_seen_index, raft.log.base_index) + 1, last + 1):
             if len(self._traced) < MAX_OPEN:
                 self._begin(raft, index, now_ns)
-        self._last_seen = last
+        self._last_seen_index = last
         for index, traced in list(self._traced.items()):
             self._update(raft, index, traced, now_ns)
 

@@ -643,7 +643,7 @@ def test_a_write_that_is_refused_at_once_is_freed_without_the_garbage_collector(
             reference = weakref.ref(client)
             lab.gateway.write([b"large"], client)
             lab.gateway._batcher.flush()
-            lab.gateway._writes._has_local()
+            lab.gateway._writes._has_local_requests()
             del client
             assert (statuses, reference()) == ([AnswerStatus.OVERLOADED], None)
 

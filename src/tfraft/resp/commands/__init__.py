@@ -23,7 +23,7 @@ from tfraft.resp.commands import (
     transactions,
 )
 
-# In the order of the reference.
+# In the order of the command reference in the manual.
 _MODULES = (
     basics,
     login,

@@ -81,6 +81,7 @@ def quit_(client: ClientState, args: list[bytes]) -> bytes:
 )
 def reset(client: ClientState, args: list[bytes]) -> bytes:
     """Reset the connection to its initial state."""
+    # If CLIENT REPLY SKIP came just before, the reply to RESET is skipped, although `reset` turns replies on.
     is_skipped = client.reply_mode is ReplyMode.SKIP_NEXT
     client.reset()
     if is_skipped:

@@ -10,7 +10,7 @@ from tfraft.store.failures import BadSyntax, CommandFailed
 command = ConnectionDeclarations("connection", "@connection")
 command.container("CLIENT", "A container for commands about client connections.", flags="during_pause", categories="")
 
-_LIBRARY = (b"LIB-NAME", b"LIB-VER")
+_LIBRARY_OPTIONS = (b"LIB-NAME", b"LIB-VER")
 
 
 @command("CLIENT ID", arity=2, flags="noscript loading stale", rank=Rank.READ)
@@ -41,7 +41,7 @@ def setname(client: ClientState, args: list[bytes]) -> bytes:
 def setinfo(client: ClientState, args: list[bytes]) -> bytes:
     """Set the name or the version of the client library."""
     option = args[2].upper()
-    if option not in _LIBRARY:
+    if option not in _LIBRARY_OPTIONS:
         raise CommandFailed(b"ERR Unrecognized option '%b'" % args[2])
     check_name(args[3], option.lower())
     client.identity.library[option] = args[3]

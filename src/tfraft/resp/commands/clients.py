@@ -21,8 +21,8 @@ from tfraft.store.failures import BadSyntax, CommandFailed
 command = ConnectionDeclarations("connection", "@connection")
 
 _ID = re.compile(rb"[1-9][0-9]{0,18}")
-_UNBLOCKED = {b"TIMEOUT": TIMED_OUT, b"ERROR": UNBLOCKED}
-_ONLY_WRITES = {b"WRITE": True, b"ALL": False}
+_UNBLOCK_REPLIES = {b"TIMEOUT": TIMED_OUT, b"ERROR": UNBLOCKED}
+_ONLY_WRITES_BY_MODE = {b"WRITE": True, b"ALL": False}
 _LINES_PER_STEP: Final = 200
 _TYPES = (b"NORMAL", b"MASTER", b"REPLICA", b"SLAVE", b"PUBSUB")
 
@@ -30,57 +30,59 @@ Filter = Callable[[ClientState], bool]
 
 
 def verbatim(text: str) -> bytes:
-    """A text as a verbatim string, which tools display unchanged."""
+    """`text` as a RESP3 verbatim string, which tools display unchanged."""
     encoded = text.encode()
-    return b"=%d\r\ntxt:%b\r\n" % (len(encoded) + 4, encoded)
+    return b"=%d\r\ntxt:%b\r\n" % (len(encoded) + 4, encoded)  # The length includes "txt:".
 
 
 @command("CLIENT INFO", arity=2, flags="noscript loading stale", rank=Rank.READ)
 def info(client: ClientState, args: list[bytes]) -> bytes:
     """Return information about this connection."""
-    return verbatim(_line(client, args) + "\n")
+    return verbatim(_describe_client(client, args) + "\n")
 
 
 @command("CLIENT LIST [TYPE type | ID id …]", arity=-2, flags="admin noscript loading stale", rank=Rank.ADMIN)
 def list_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Return information about all connections."""
-    shown: Iterable[ClientState] = client.server.clients.values()
+    selected: Iterable[ClientState] = client.server.clients.values()
     options = args[2:]
     if len(options) == 2 and options[0].upper() == b"TYPE":
         if options[1].upper() not in _TYPES:
             raise CommandFailed(b"ERR Unknown client type '%b'" % options[1])
-        shown = [other for other in shown if _has_type(other, options[1])]
+        selected = [other for other in selected if _has_type(other, options[1])]
     elif len(options) > 1 and options[0].upper() == b"ID":
         if not all(map(_ID.fullmatch, options[1:])):
             raise CommandFailed(b"ERR Invalid client ID")
         found = (client.server.clients.get(int(option)) for option in options[1:])
-        shown = [other for other in found if other is not None]
+        selected = [other for other in found if other is not None]
     elif options:
         raise BadSyntax
-    lines = (_line(other, args if other is client else ()) + "\n" for other in list(shown))
+    lines = (_describe_client(other, args if other is client else ()) + "\n" for other in list(selected))
     return DelayedReply(partial(_join_in_steps, client.server.loop, lines), lambda: verbatim("".join(lines)))
 
 
 def _join_in_steps(
-    loop: asyncio.AbstractEventLoop, lines: Iterator[str], on_reply: Callable[[bytes], None], so_far: str = ""
+    loop: asyncio.AbstractEventLoop, lines: Iterator[str], on_reply: Callable[[bytes], None], text: str = ""
 ) -> None:
-    """Pass the text of all lines to `on_reply`. Thousands take 40 ms, so other clients are served meanwhile."""
+    """Join all lines, and pass the text to `on_reply`.
+
+    Thousands of lines take 40 ms, so they are joined in steps, between which other clients are served."""
     step_lines = list(islice(lines, _LINES_PER_STEP))
-    so_far += "".join(step_lines)
+    text += "".join(step_lines)
     if len(step_lines) < _LINES_PER_STEP:
-        on_reply(verbatim(so_far))
+        on_reply(verbatim(text))
     else:
-        loop.call_soon(_join_in_steps, loop, lines, on_reply, so_far)
+        loop.call_soon(_join_in_steps, loop, lines, on_reply, text)
 
 
-def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
+def _describe_client(client: ClientState, args: Sequence[bytes] = ()) -> str:
     """The line for one connection; `args` is the command that it is executing."""
     now_s = client.server.loop.time()
     identity = client.identity
     transaction = client.transaction
     unsent_bytes = client.replies.unsent_bytes
     queued_bytes = transaction.size_bytes if transaction else 0
-    # The reply that is being made does not count.
+    # With `args`, the client is executing this very command, whose reply does not count.
     unsent_replies = client.replies.pending - 1 if args else client.replies.pending
     fields = {
         "id": identity.connection_id,
@@ -119,6 +121,7 @@ def _line(client: ClientState, args: Sequence[bytes] = ()) -> str:
 
 
 def _flags(client: ClientState) -> str:
+    """The letters for the field `flags` of CLIENT LIST, as in Redis."""
     flags = ""
     if client.subscriptions.count(SubscriptionKind.MONITOR):
         flags += "O"
@@ -149,11 +152,11 @@ def kill(client: ClientState, args: list[bytes]) -> bytes:
         found = [other for other in client.server.clients.values() if other.identity.address == address]
         if not found:
             raise CommandFailed(b"ERR No such client")
-        _end(client, found)
+        _close_clients(client, found)
         return replies.OK
     filters = _filters(client, args[2:])
     found = [other for other in client.server.clients.values() if all(matches(other) for matches in filters)]
-    _end(client, found)
+    _close_clients(client, found)
     return replies.integer(len(found))
 
 
@@ -162,7 +165,7 @@ def kill(client: ClientState, args: list[bytes]) -> bytes:
 )
 def unblock(client: ClientState, args: list[bytes]) -> bytes:
     """End the waiting of another client in BLPOP and similar commands. Returns 1, or 0 if it did not wait."""
-    reply = _UNBLOCKED.get(args[3].upper() if len(args) > 3 else b"TIMEOUT")
+    reply = _UNBLOCK_REPLIES.get(args[3].upper() if len(args) > 3 else b"TIMEOUT")
     if reply is None:
         raise CommandFailed(b"ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
     found = client.server.clients.get(to_integer(args[2]))
@@ -181,7 +184,7 @@ def unblock(client: ClientState, args: list[bytes]) -> bytes:
 )
 def pause(client: ClientState, args: list[bytes]) -> bytes:
     """Delay all commands of clients, or only writes."""
-    only_writes = _ONLY_WRITES.get(args[3].upper()) if len(args) > 3 else False
+    only_writes = _ONLY_WRITES_BY_MODE.get(args[3].upper()) if len(args) > 3 else False
     if only_writes is None:
         raise CommandFailed(b"ERR CLIENT PAUSE mode must be WRITE or ALL")
     timeout_ms = to_integer(args[2], b"ERR timeout is not an integer or out of range")
@@ -198,7 +201,7 @@ def unpause(client: ClientState, args: list[bytes]) -> bytes:
     return replies.OK
 
 
-def _end(client: ClientState, found: list[ClientState]) -> None:
+def _close_clients(client: ClientState, found: list[ClientState]) -> None:
     for other in found:
         if other is client:
             client.close()  # The caller still gets its reply.

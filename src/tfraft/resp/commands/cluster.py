@@ -23,7 +23,7 @@ command = ConnectionDeclarations("cluster")
 command.container("CLUSTER", "A container for Redis Cluster commands. The whole cluster is one shard.")
 
 _LAST_SLOT = SLOTS - 1
-_EVERYWHERE = ("", "0.0.0.0", "::")
+_WILDCARD_HOSTS = ("", "0.0.0.0", "::")
 
 
 @record
@@ -110,12 +110,12 @@ def _topology(show: Format, client: ClientState) -> bytes | DelayedReply:
 
 
 def is_cut_off(server: ServerState) -> bool:
-    """Whether this server must name no master."""
+    """Whether this server has lost the leader (see `resp/outage.py`). It then reports no master to clients."""
     return server.leader_contact.is_cut_off(server.loop.time())
 
 
-def reply_about_servers(show: Format, client: ClientState) -> DelayedReply:
-    """The reply that `show` creates for all servers, once their addresses are known."""
+def reply_about_servers(format_reply: Format, client: ClientState) -> DelayedReply:
+    """A reply that looks up the addresses of all servers, and passes the servers to `format_reply`."""
     server = client.server
     status = server.gateway.status()
     others = {**status.voters, **status.learners}
@@ -123,7 +123,7 @@ def reply_about_servers(show: Format, client: ClientState) -> DelayedReply:
 
     def reply(known: Mapping[ServerId, str]) -> bytes:
         current = server.gateway.status()  # There may be another leader by now.
-        return show(current, servers_for(client, current, known))
+        return format_reply(current, servers_for(client, current, known))
 
     def start(fill: Callable[[bytes], None]) -> None:
         server.redis_addresses.look_up(others, lambda known: fill(reply(known)))
@@ -132,17 +132,19 @@ def reply_about_servers(show: Format, client: ClientState) -> DelayedReply:
 
 
 def servers_for(client: ClientState, status: NodeStatus, known: Mapping[ServerId, str]) -> list[ClusterNode]:
-    """All servers with their addresses for `client`. The first one is the leader or, if it is unknown, this server."""
+    """All servers with their addresses for `client`. `known` has the Redis addresses of the other servers.
+
+    The first server is the leader or, if the leader or its address is unknown, this server."""
     own_host, own_port = _address(client)
     me = ClusterNode(node_id(status.server_id), own_host, own_port, is_me=True)
     others = {server: address for server, address in known.items() if server != status.server_id}
-    shown = {status.server_id: me}
+    nodes_by_id = {status.server_id: me}
     for server, address in others.items():
         host, _, port = address.rpartition(":")
-        shown[server] = ClusterNode(node_id(server), host.strip("[]"), int(port), is_me=False)
-    master_id = status.leader_id if status.leader_id in shown else status.server_id
-    master = shown.pop(master_id)
-    return [master, *shown.values()]
+        nodes_by_id[server] = ClusterNode(node_id(server), host.strip("[]"), int(port), is_me=False)
+    master_id = status.leader_id if status.leader_id in nodes_by_id else status.server_id
+    master = nodes_by_id.pop(master_id)
+    return [master, *nodes_by_id.values()]
 
 
 def _nodes(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
@@ -185,7 +187,7 @@ def _shards(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
 
 
 def text(value: str) -> bytes:
-    """A string."""
+    """`value` as an encoded bulk string."""
     return replies.bulk(value.encode())
 
 
@@ -200,6 +202,6 @@ def _address(client: ClientState) -> tuple[str, int]:
     connected."""
     server = client.server
     host = server.advertised.host
-    if host in _EVERYWHERE:
+    if host in _WILDCARD_HOSTS:
         host = client.identity.local_address.rpartition(":")[0].strip("[]") or host
     return host, server.advertised.port

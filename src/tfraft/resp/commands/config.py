@@ -1,8 +1,11 @@
-"""CONFIG: shows and changes the settings of this server, under their Redis names. Changes are lost when it stops,
-except for notify-keyspace-events and stream-node-max-entries, which are stored in the cluster.
+"""CONFIG: shows and changes the settings of this server, under their Redis names.
 
-Some can be changed and have an effect, and some are fixed. Others only concern the implementation of Redis: tools set
-them and expect to read the new value, so it is stored, without effect.
+Changes are lost when the server stops, except for notify-keyspace-events and stream-node-max-entries, which are stored
+in the cluster.
+
+The settings in `OWN` describe this server; some can be changed, and the others are fixed. The settings in `REMEMBERED`
+only concern the implementation of Redis. Tools set them and expect to read the new value, so the value is stored,
+without effect.
 """
 
 import logging
@@ -36,9 +39,10 @@ _FAILED = b"ERR CONFIG SET failed (possibly related to argument '%b') - %b"
 _INTEGER = re.compile(r"-?[0-9]{1,18}")
 _MEMORY = re.compile(r"([0-9]{1,18})(b|k|kb|m|mb|g|gb|)", re.IGNORECASE)
 _UNITS: Final = {"": 1, "b": 1, "k": 10**3, "kb": 2**10, "m": 10**6, "mb": 2**20, "g": 10**9, "gb": 2**30}
-_LARGEST: Final = 2**63 - 1
-_EVICTING: Final = re.compile(r"(allkeys|volatile)-(lru|lfu|random)|volatile-ttl", re.IGNORECASE)
+_MAX_INT64: Final = 2**63 - 1
+_EVICTION_POLICY: Final = re.compile(r"(allkeys|volatile)-(lru|lfu|random)|volatile-ttl", re.IGNORECASE)
 _LESS_DURABLE: Final = (("appendonly", "no"), ("appendfsync", "everysec"), ("appendfsync", "no"))
+"""Pairs of a name and a value that would make Redis sync less often."""
 _SAVE_POINTS: Final = re.compile(r"([0-9]+ [0-9]+( [0-9]+ [0-9]+)*)?")
 
 
@@ -50,7 +54,9 @@ def memory_bytes(text: str) -> int | None:
 
 @record
 class Number:
-    """An integer setting that can be changed, stored in `field` of the limits. With `in_bytes` it may have a unit."""
+    """An integer setting that can be changed. It is stored in `field` of `RespLimits`.
+
+    If `in_bytes` is set, the value may have a unit, such as mb."""
 
     field: str
     minimum: int
@@ -80,6 +86,7 @@ class OutputLimit:
     def changed(self, limits: RespLimits, text: str) -> RespLimits | str:
         """The limits with the new hard limits, or the error message."""
         words = text.split()
+        # Four words for each client class. The soft limit and its duration are checked, but ignored.
         if not words or len(words) % 4:
             return "Wrong number of arguments in buffer limit configuration."
         for start in range(0, len(words), 4):
@@ -90,28 +97,29 @@ class OutputLimit:
             if hard_bytes is None or memory_bytes(soft) is None or not seconds.isdigit():
                 return "Error in hard, soft or soft_seconds setting in buffer limit configuration."
             if kind.lower() == "normal":
-                limits = replace(limits, max_output_bytes=hard_bytes or _LARGEST)
+                limits = replace(limits, max_output_bytes=hard_bytes or _MAX_INT64)
             elif kind.lower() == "pubsub":
-                limits = replace(limits, max_pushed_bytes=hard_bytes or _LARGEST)
+                limits = replace(limits, max_pushed_bytes=hard_bytes or _MAX_INT64)
         return limits
 
 
 CHANGEABLE: Final[dict[str, Number | OutputLimit]] = {
-    "latency-monitor-threshold": Number("spike_ms", 0, _LARGEST),
+    "latency-monitor-threshold": Number("spike_ms", 0, _MAX_INT64),
     "maxclients": Number("max_clients", 1, 2**32 - 1),
     "tcp-keepalive": Number("keepalive_s", 0, 32_767),
     "timeout": Number("timeout_s", 0, 2**31 - 1),
-    "client-query-buffer-limit": Number("max_request_bytes", 1024 * 1024, _LARGEST, in_bytes=True),
+    "client-query-buffer-limit": Number("max_request_bytes", 1024 * 1024, _MAX_INT64, in_bytes=True),
     "client-output-buffer-limit": OutputLimit(),
-    "slowlog-log-slower-than": Number("slow_command_us", -1, _LARGEST),
-    "tracking-table-max-keys": Number("max_tracked_keys", 0, _LARGEST),
-    "slowlog-max-len": Number("max_slow_commands", 0, _LARGEST),
+    "slowlog-log-slower-than": Number("slow_command_us", -1, _MAX_INT64),
+    "tracking-table-max-keys": Number("max_tracked_keys", 0, _MAX_INT64),
+    "slowlog-max-len": Number("max_slow_commands", 0, _MAX_INT64),
 }
+"""The settings that CONFIG SET changes in `RespLimits`."""
 
 
 def _output_limit(server: ServerState) -> str:
     limits = {"normal": server.limits.max_output_bytes, "pubsub": server.limits.max_pushed_bytes}
-    return " ".join(f"{kind} {0 if limit == _LARGEST else limit} 0 0" for kind, limit in limits.items())
+    return " ".join(f"{kind} {0 if limit == _MAX_INT64 else limit} 0 0" for kind, limit in limits.items())
 
 
 OWN: Final[dict[str, Callable[[ServerState], object]]] = {
@@ -141,8 +149,9 @@ OWN: Final[dict[str, Callable[[ServerState], object]]] = {
     "timeout": lambda server: server.limits.timeout_s,
     "tracking-table-max-keys": lambda server: server.limits.max_tracked_keys,
 }
-"""Settings that describe this server. The log of the cluster is shown as the append-only file of Redis, synced before
-each reply, unless the state is in memory."""
+"""The settings that describe this server, each with a function that returns its value.
+
+Unless the state is in memory, the Raft log is reported as an append-only file that is synced before each reply."""
 
 REMEMBERED: Final = {
     "active-expire-effort": "1",
@@ -208,7 +217,7 @@ def value_of(server: ServerState, name: str) -> str:
 
 
 class ConfigChange:
-    """New settings for a server. They take effect with `keep`, after all are validated."""
+    """New settings for a server. They take effect with `apply`, after all are validated."""
 
     def __init__(self, server: ServerState) -> None:
         self._server = server
@@ -227,7 +236,7 @@ class ConfigChange:
             self._limits = changed
         elif name in REMEMBERED:
             self._remembered[name] = text
-            return _fault_in(name, text)
+            return _error_for_ignored_setting(name, text)
         elif name == "maxmemory" and self._server.gateway.limit_memory is not None:
             self._max_memory_bytes = memory_bytes(text)
             return "argument must be a memory value" if self._max_memory_bytes is None else None
@@ -235,14 +244,14 @@ class ConfigChange:
             classes = normal_classes(text)
             return INVALID_CLASS if classes is None else self._change_in_cluster(name, classes)
         elif name.encode() == STEP_SETTING:
-            return _fault_in_count(text) or self._change_in_cluster(name, str(int(text)))
-        elif text.lower() != value_of(self._server, name).lower():  # Tools write back the values that they have read.
+            return _error_for_count(text) or self._change_in_cluster(name, str(int(text)))
+        elif text.lower() != value_of(self._server, name).lower():  # Tools write back the values they have read.
             return self._change_fixed(name, text)
         return None
 
     def _change_fixed(self, name: str, text: str) -> str | None:
         """Accept and ignore some changes that programs make at their start, if ignoring them breaks no guarantee."""
-        if name == "maxmemory-policy" and _EVICTING.fullmatch(text):
+        if name == "maxmemory-policy" and _EVICTION_POLICY.fullmatch(text):
             logger.warning("maxmemory-policy %s is ignored: nothing is evicted, a full server refuses more data", text)
         elif self._server.durable and (name, text.lower()) in _LESS_DURABLE:
             logger.warning("%s %s is ignored: every write is synced to the log before its reply", name, text)
@@ -254,13 +263,14 @@ class ConfigChange:
         return None
 
     def _change_in_cluster(self, name: str, text: str) -> str | None:
+        """Note a setting that is stored in the cluster. Returns an error message if the cluster version is too old."""
         upgrade = self._server.gateway.upgrade
         if upgrade is not None and (objection := upgrade.objection("this setting", FEED_SINCE)):
             return None if text == value_of(self._server, name) else objection.decode().removeprefix("ERR ")
         self.for_cluster += name.encode(), text.encode()
         return None
 
-    def keep(self) -> None:
+    def apply(self) -> None:
         """Apply the new settings."""
         limits = self._limits
         self._server.limits = limits
@@ -271,14 +281,16 @@ class ConfigChange:
             self._server.gateway.limit_memory(self._max_memory_bytes)
 
 
-def _fault_in_count(text: str) -> str | None:
+def _error_for_count(text: str) -> str | None:
     if not _INTEGER.fullmatch(text):
         return "argument couldn't be parsed into an integer"
-    return f"argument must be between 0 and {_LARGEST} inclusive" if int(text) < 0 else None
+    return f"argument must be between 0 and {_MAX_INT64} inclusive" if int(text) < 0 else None
 
 
-def _fault_in(name: str, text: str) -> str | None:
-    """The error message for the value of a setting without effect, or None. Its type follows from the default value."""
+def _error_for_ignored_setting(name: str, text: str) -> str | None:
+    """The error message for an invalid value of a setting in `REMEMBERED`; None if the value is valid.
+
+    The type of the setting is inferred from its default value."""
     default = REMEMBERED[name]
     if name == "maxmemory-clients" and text.endswith("%") and _INTEGER.fullmatch(text[:-1]):
         return None if 0 <= int(text[:-1]) <= 100 else "percentage argument must be less or equal to 100"
@@ -310,15 +322,15 @@ def set_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     change = ConfigChange(client.server)
     seen: set[str] = set()
     for word, value in zip(args[2::2], args[3::2], strict=True):
-        shown = word.decode(errors="replace").lower()
-        name = ALIASES.get(shown, shown)
+        given_name = word.decode(errors="replace").lower()
+        name = ALIASES.get(given_name, given_name)
         if name not in OWN and name not in REMEMBERED:
             raise CommandFailed(b"ERR Unknown option or number of arguments for CONFIG SET - '%b'" % word)
         fault = "duplicate parameter" if name in seen else change.set(name, value.decode(errors="replace"))
         if fault is not None:
             raise CommandFailed(_FAILED % (word, fault.encode()))
         seen.add(name)
-    change.keep()
+    change.apply()
     if not change.for_cluster:
         return replies.OK
     store = partial(_store_in_cluster, client, change.for_cluster)
@@ -331,7 +343,7 @@ def set_(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 
 
 def _store_in_cluster(client: ClientState, settings: list[bytes], on_reply: Callable[[bytes], None]) -> None:
-    """Reply when this server has applied the new values, too, so that CONFIG GET shows them."""
+    """Write the settings to the log. Reply only when this server has applied them, so that CONFIG GET shows them."""
     client.replies.open_writes += 1
     change = _ClusterChange(client, on_reply)
     client.gateway.write([codec.encode([b"TF.CONFIG", *settings])], change.on_stored)
@@ -342,14 +354,15 @@ class _ClusterChange:
         self._client = client
         self._on_reply = on_reply
         self.sender = client.replies
-        """See `sender_of`."""
+        """Identifies the connection (see `sender_of` in `node/service/backlog.py`)."""
 
     def on_stored(self, answer: Answer) -> None:
         if answer.status is AnswerStatus.NOT_LEADER:  # There is nothing to apply.
             self._finish(answer)
             return
-        applied = ClientQuery(codec.encode([b"DBSIZE"]), Consistency.FOLLOWER)
-        self._client.server.gateway.request(applied, lambda _: self._finish(answer))
+        # A follower read is answered only once this server has applied all earlier writes. Its result is ignored.
+        read_barrier = ClientQuery(codec.encode([b"DBSIZE"]), Consistency.FOLLOWER)
+        self._client.server.gateway.request(read_barrier, lambda _: self._finish(answer))
 
     def _finish(self, answer: Answer) -> None:
         self._client.replies.open_writes -= 1

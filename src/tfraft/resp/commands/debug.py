@@ -1,4 +1,4 @@
-"""DEBUG: the subcommands that tests of client libraries and people debugging a problem use.
+"""DEBUG: the subcommands that are useful for debugging, and for the tests of client libraries.
 
 None of them affects other clients: DEBUG SLEEP stops the whole server in Redis, but only one connection here.
 """
@@ -52,10 +52,11 @@ _EXAMPLES: Final = {
     b"false": replies.FALSE,
     b"bignum": b"(1234567999999999999999999999999999999\r\n",
 }
+"""The replies to DEBUG PROTOCOL, by the name of the type."""
 
 
 def _has_slept(client: ClientState, args: list[bytes]) -> bool:
-    """Whether the time of DEBUG SLEEP is over. It starts with the first call."""
+    """Whether DEBUG SLEEP has waited long enough. The first call starts the timer."""
     seconds = parse_seconds(args[2])
     return not seconds or client.has_waited(min(seconds, MAX_SLEEP_S))
 
@@ -88,10 +89,10 @@ def object_(client: ClientState, args: list[bytes]) -> ClusterReply:
     """Return how Redis would encode a value.
 
     The other fields of the reply are constant."""
-    return _ask(client, [b"OBJECT", b"ENCODING", args[2]], _described)
+    return _query_cluster(client, [b"OBJECT", b"ENCODING", args[2]], _object_description)
 
 
-def _described(reply: bytes) -> bytes:
+def _object_description(reply: bytes) -> bytes:
     encoding = replies.parse(reply)
     if encoding is None:
         return _NO_SUCH_KEY
@@ -103,7 +104,7 @@ def _described(reply: bytes) -> bytes:
 @command("DEBUG DIGEST", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.ADMIN, order=Order.READ)
 def digest(client: ClientState, args: list[bytes]) -> ClusterReply:
     """Return a digest of all keys, equal to that of a Redis with the same data."""
-    return _ask(client, [b"TF.DIGEST"], lambda reply: reply)
+    return _query_cluster(client, [b"TF.DIGEST"], lambda reply: reply)
 
 
 @command(
@@ -115,10 +116,10 @@ def digest(client: ClientState, args: list[bytes]) -> ClusterReply:
 )
 def digest_value(client: ClientState, args: list[bytes]) -> ClusterReply:
     """Return the digests of single values."""
-    return _ask(client, [b"TF.DIGEST", *args[2:]], lambda reply: reply)
+    return _query_cluster(client, [b"TF.DIGEST", *args[2:]], lambda reply: reply)
 
 
-def _ask(client: ClientState, query: list[bytes], then: Then) -> ClusterReply:
+def _query_cluster(client: ClientState, query: list[bytes], then: Then) -> ClusterReply:
     return ClusterReply(ClientQuery(codec.encode(in_database(client.database, query))), then)
 
 
@@ -152,5 +153,5 @@ def protocol(client: ClientState, args: list[bytes]) -> bytes:
     name = args[2].lower()
     if name not in _EXAMPLES:
         raise CommandFailed(_NO_SUCH_TYPE)
-    before = b"" if client.in_resp2 or name != b"attrib" else _ATTRIBUTE
-    return before + _EXAMPLES[name]
+    attribute = b"" if client.in_resp2 or name != b"attrib" else _ATTRIBUTE
+    return attribute + _EXAMPLES[name]

@@ -1,4 +1,4 @@
-'''The declaration of a command that a connection answers itself. It reads like that of a store command.
+'''Declares the commands that a connection answers itself. Store commands are declared in a similar way.
 
     command = ConnectionDeclarations("connection", "@connection")
 
@@ -10,7 +10,7 @@
 The function is the handler. It gets all words of the command, and only a valid number of them. It returns a reply, or
 raises CommandFailed. The first paragraph of its docstring is the help for users.
 
-COMMAND, HELP, the reference page, and the rules in `admission` all derive from the declarations.
+COMMAND, HELP, the reference page, and the rules in `resp/admission.py` all derive from the declarations.
 '''
 
 from collections.abc import Callable, Mapping
@@ -44,8 +44,9 @@ _PUBLIC_FLAGS: Final = {
     "write",
     "no_async_loading",
 }
-"""The flags that COMMAND shows; they have no effect here. Client libraries depend on them, so they are those of Redis,
-in the same order."""
+"""The flags that COMMAND shows. They have no effect here.
+
+Client libraries depend on them, so they are the flags of Redis, in the same order."""
 _PRIVATE_FLAGS: Final = {
     "while_subscribed": "is allowed for RESP2 subscribers, which would take other replies for messages",
     "during_pause": "is not delayed by CLIENT PAUSE, as clients need it to connect or to end the pause",
@@ -55,10 +56,11 @@ _PRIVATE_FLAGS: Final = {
     "unmonitored": "is not shown by MONITOR, as it concerns the server itself",
     "checks_arity": "gets any number of arguments, as it has its own error for a wrong one",
 }
+"""The flags that control how this server treats a command, each with its meaning."""
 
 
 class Order(Enum):
-    """When a command may run, depending on the earlier requests of its connection."""
+    """When a command may run, depending on the open (sent, but unanswered) requests of its connection."""
 
     FREE = "at once"
     READ = "as a read"
@@ -68,10 +70,11 @@ class Order(Enum):
 
 @record
 class ClusterReply:
-    """A reply that needs a request to the cluster; `then` converts its response.
+    """A reply that needs a `request` to the cluster. The function `then` converts the response into the reply.
 
-    Within a transaction, the reply is that of `at_once`. `mark` is from `TrackedKeys.mark`. A write that
-    `seems_to_read` is tried as a query first. If `then` `changes_connection`, later requests wait for it."""
+    Within a transaction the command cannot wait, so the result of `at_once` is the reply instead. `mark` is a command
+    that identifies a tracking client (see `TrackedKeys.mark`). If `seems_to_read` is set, a write is first tried as a
+    query. If `changes_connection` is set, `then` changes the state of the connection, so later requests wait for it."""
 
     request: ClientCall
     then: Then
@@ -83,7 +86,9 @@ class ClusterReply:
 
 @record
 class DelayedReply:
-    """A reply that is available later: `start` gets the callback for it. `at_once` is used as in `ClusterReply`."""
+    """A reply that is available later. `start` is called with a callback, to which it passes the reply.
+
+    Within a transaction the command cannot wait, so the result of `at_once` is the reply instead."""
 
     start: Callable[[Callable[[bytes], None]], None]
     at_once: Callable[[], bytes]
@@ -117,7 +122,7 @@ class ConnectionCommand:
     name: str
     """One word, or two separated by a bar, as in CLIENT|ID."""
     handler: Handler | None
-    """None for a container that cannot be called without a subcommand."""
+    """None for a container (a command with subcommands, such as CLIENT) that cannot be called alone."""
     rank: Rank
     """The minimum rank, on a server that has users."""
     flags: tuple[str, ...]
@@ -131,20 +136,21 @@ class ConnectionCommand:
     max_args: int | None = None
     order: Order = Order.FREE
     keys: KeyPositions | None = None
-    """With the flag `pubsub`, these are shard channels: cluster clients choose a server by them, as they do by keys."""
+    """The positions of the keys. With the flag `pubsub`, they are the positions of shard channels: cluster clients
+    choose a server by the channel, as they otherwise do by the key."""
     subcommands: Mapping[bytes, "ConnectionCommand"] = field(default_factory=dict)
     is_due: Callable[[ClientState, list[bytes]], bool] | None = None
-    """While it returns False, the command and all later ones wait. It is called again each time the reply queue is
-    processed."""
+    """While this function returns False, the command and all later requests wait. It is called again each time the
+    reply queue is processed."""
     is_write: Callable[[ClientState], bool] | None = None
-    """Whether CLIENT PAUSE WRITE delays the command. Without it, those with the rank for writing are delayed."""
+    """Whether CLIENT PAUSE WRITE delays the command. If None, the command is delayed if its rank is WRITE."""
     login: Callable[[list[bytes]], Login | None] | None = None
-    """Returns the login in a call, if any. Its password is checked before the handler runs."""
+    """Returns the login in a call, if any. The password is checked before the handler runs."""
     redact: Callable[[list[bytes]], list[bytes]] = lambda args: args
     """Returns a call without its secrets, for MONITOR."""
 
     def run(self, client: ClientState, args: list[bytes]) -> Result:
-        """Execute the command, which must take this number of arguments. The reply may be an error."""
+        """Execute the command, and return its reply or error. The number of arguments must be valid."""
         assert self.handler is not None, "a container without a handler takes at least one argument"
         try:
             return self.handler(client, args)
@@ -175,13 +181,13 @@ class ConnectionCommand:
 
 
 class ConnectionDeclarations:
-    """The decorator that declares the commands of one module. They have `group` and `categories` by default."""
+    """The decorator that declares the commands of one module. `group` and `categories` are their defaults."""
 
     def __init__(self, group: Group, categories: str = "") -> None:
         self._defaults: ConnectionOptions = {"group": group, "categories": categories}
         self.commands: list[ConnectionCommand] = []
         self.help_flags: dict[str, tuple[str, ...]] = {}
-        """The flags of the HELP of each container."""
+        """The flags of the HELP subcommand of each container, by the name of the container."""
 
     def __call__(
         self,
@@ -229,9 +235,10 @@ class ConnectionDeclarations:
         handler: Handler | None = None,
         **options: Unpack[ConnectionOptions],
     ) -> None:
-        """Declare a command whose subcommands may be declared in any module. They inherit its private flags.
+        """Declare a container: a command with subcommands, which may be declared in any module.
 
-        It gets a HELP, which requires `rank`. With a `handler`, it can also be called without a subcommand."""
+        The subcommands inherit the container's private flags. A subcommand HELP is added, which requires `rank`. With a
+        `handler`, the container can also be called without a subcommand."""
         command = ConnectionCommand(
             name=name,
             handler=handler,

@@ -24,6 +24,7 @@ _INVALID: Final = b"ERR Invalid command specified"
 _INVALID_COUNT: Final = b"ERR Invalid number of arguments specified for command"
 _INVALID_ARGUMENTS: Final = b"ERR Invalid arguments specified for command"
 _GROUPS: Final = {"key": "generic", "script": "scripting", "sorted set": "sorted-set"}
+"""The names that Redis uses for groups of commands, where ours differ."""
 _CATEGORIES_OF_FLAG: Final = {
     "write": "@write",
     "readonly": "@read",
@@ -42,11 +43,13 @@ class CommandDocs:
     arity: int
     flags: tuple[str, ...]
     keys: tuple[int, int, int]
+    """The position of the first key, the position of the last key, and the step between keys."""
     categories: tuple[str, ...]
     summary: str
     group: str
     usage: str
     members: "tuple[CommandDocs, ...]" = ()
+    """The subcommands."""
 
 
 def all_(client: ClientState, args: list[bytes]) -> bytes:
@@ -116,13 +119,13 @@ def getkeysandflags(client: ClientState, args: list[bytes]) -> bytes:
 
 def _keys_of(words: list[bytes]) -> list[tuple[bytes, str]]:
     """The keys in a command with their flags."""
-    own = find(words)
-    if own is not None:
-        if own.keys is None or "pubsub" in own.flags:
+    connection_command = find(words)
+    if connection_command is not None:
+        if connection_command.keys is None or "pubsub" in connection_command.flags:
             raise CommandFailed(_NO_KEYS)
-        if not own.takes(len(words) - 1):
+        if not connection_command.takes(len(words) - 1):
             raise CommandFailed(_INVALID_COUNT)
-        return [(key, "RO") for key in words[own.keys.first :]]
+        return [(key, "RO") for key in words[connection_command.keys.first :]]
     found = check(words)
     if isinstance(found, bytes):
         raise CommandFailed(_INVALID if found.startswith(b"-ERR unknown") else _INVALID_COUNT)
@@ -132,22 +135,23 @@ def _keys_of(words: list[bytes]) -> list[tuple[bytes, str]]:
     return keys
 
 
-@cache  # Created at the first call, since the table is not complete before.
+@cache  # Computed at the first call, since the table of commands is still incomplete at import.
 def _entries() -> dict[str, CommandDocs]:
     entries = [*map(_entry_of, CONNECTION_COMMANDS.values()), *_entries_of_store(STORE_COMMANDS.values())]
     return {entry.name: entry for entry in sorted(entries, key=lambda entry: entry.name)}
 
 
 def _entries_of_store(commands: Iterable[Command]) -> list[CommandDocs]:
+    """The descriptions of store commands. Those with two words are grouped in a container for their first word."""
     entries: list[CommandDocs] = []
-    families: dict[str, list[CommandDocs]] = {}
+    subcommands_by_container: dict[str, list[CommandDocs]] = {}
     for entry in map(_entry_of, commands):
         first, bar, _ = entry.name.partition("|")
         if bar:
-            families.setdefault(first, []).append(entry)
+            subcommands_by_container.setdefault(first, []).append(entry)
         else:
             entries.append(entry)
-    for first, members in families.items():
+    for first, members in subcommands_by_container.items():
         group = members[0].group
         container = CommandDocs(
             name=first,
@@ -165,7 +169,7 @@ def _entries_of_store(commands: Iterable[Command]) -> list[CommandDocs]:
 
 
 def _entry_of(declared: Command | ConnectionCommand) -> CommandDocs:
-    words = declared.min_args + 1
+    min_words = declared.min_args + 1
     keys = declared.keys
     # If the position of the keys depends on the arguments, clients have to use COMMAND GETKEYS.
     if keys is None or keys.are_counted or keys.after:
@@ -175,7 +179,7 @@ def _entry_of(declared: Command | ConnectionCommand) -> CommandDocs:
     members = declared.subcommands.values() if isinstance(declared, ConnectionCommand) else ()
     return CommandDocs(
         name=declared.name.lower().replace(" ", "|"),
-        arity=words if declared.max_args == declared.min_args else -words,
+        arity=min_words if declared.max_args == declared.min_args else -min_words,
         flags=declared.public_flags,
         keys=positions,
         categories=_categories(declared.categories.split(), declared.public_flags),

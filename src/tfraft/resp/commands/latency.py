@@ -1,6 +1,7 @@
-"""LATENCY: the durations of commands, from their arrival until their reply, and the spikes of the slow log.
+"""LATENCY: reports the durations of commands, from their arrival until their reply, and the latest spikes.
 
-Of the events of Redis's latency monitor, there is only `command`.
+A *spike* is a command that took at least latency-monitor-threshold; the slow log records it. Redis records spikes for
+several kinds of events. Here, the only event is `command`.
 """
 
 from itertools import accumulate
@@ -19,11 +20,11 @@ command.container("LATENCY", "A container for commands about the durations of co
 
 _EVENT: Final = b"command"
 _BOUNDS_US: Final = [round(1e6 * bound_s) for bound_s in (*BOUNDS_S, 2 * BOUNDS_S[-1])]
-"""Longer commands are shown as twice the last bound."""
+"""The upper bounds of the histogram's buckets. The last bucket is unbounded, and is shown as twice the bound before."""
 
 
 def timed_commands(statistics: Statistics) -> dict[str, str]:
-    """The commands of which some calls were timed, by the names that Redis shows."""
+    """The commands with at least one timed call: maps the name that Redis shows to the name in `statistics`."""
     timed = sorted(name for name, times in statistics.times.items() if any(times.counts))
     return {name.lower().replace(" ", "|"): name for name in timed}
 
@@ -49,6 +50,7 @@ def histogram(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _histogram(times: Histogram, calls: int) -> bytes:
+    """The cumulative histogram of the sampled `times`, scaled up to the total number of `calls`."""
     buckets = [
         replies.integer(bound_us) + replies.integer(total * calls // sum(times.counts))
         for bound_us, count, total in zip(_BOUNDS_US, times.counts, accumulate(times.counts), strict=True)

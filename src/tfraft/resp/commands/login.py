@@ -1,6 +1,6 @@
-"""HELLO, AUTH and ACL: start a connection, and show the users, which are created with `tf-raft user`.
+"""HELLO, AUTH and ACL: set up a connection, log in, and list the users.
 
-Without users, they work as in a Redis without a password.
+Users are created with `tf-raft user`. On a server without users, these commands work as in a Redis without a password.
 """
 
 from tfraft.resp.authentication import DEFAULT_USER, WRONG_PASSWORD
@@ -15,11 +15,12 @@ command = ConnectionDeclarations("connection", "@connection")
 command.container("ACL", "A container for commands about users.", flags="unmonitored", group="server", categories="")
 
 REDIS_VERSION = "7.4.0"
-"""The newest Redis version whose commands are implemented, apart from those listed in docs/redis.md. Clients use it to
-choose their features: redis-py needs 7.4 for its cache."""
+"""The newest Redis version whose commands are implemented, apart from those listed in docs/redis.md.
+
+Clients use this version to choose their features: redis-py needs 7.4 for its cache."""
 
 _PROTOCOLS = {b"2": 2, b"3": 3}
-_NOT_YET = (
+_NOT_AUTHENTICATED = (
     b"NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
     b"option can be used to authenticate the client and select the RESP protocol version at the same time"
 )
@@ -37,24 +38,24 @@ def _login_of_auth(args: list[bytes]) -> Login | None:
 
 
 def _login_of_hello(args: list[bytes]) -> Login | None:
-    """As in Redis, only the last AUTH option counts."""
+    """The login in a HELLO, if any. As in Redis, only the last AUTH option counts."""
     login = None
-    at = 2
-    while at + 1 < len(args):
-        if args[at].upper() == b"AUTH" and at + 2 < len(args):
-            login = _login(args[at + 1], args[at + 2])
-            at += 3
+    position = 2
+    while position + 1 < len(args):
+        if args[position].upper() == b"AUTH" and position + 2 < len(args):
+            login = _login(args[position + 1], args[position + 2])
+            position += 3
         else:
-            at += 2
+            position += 2
     return login
 
 
 def _without_password(args: list[bytes]) -> list[bytes]:
     """`args` with the user name and password after AUTH redacted."""
-    for place, word in enumerate(args):
+    for position, word in enumerate(args):
         if word.upper() == b"AUTH":
-            secrets = args[place + 1 : place + 3]
-            return args[: place + 1] + [b"(redacted)"] * len(secrets) + args[place + 3 :]
+            secrets = args[position + 1 : position + 3]
+            return args[: position + 1] + [b"(redacted)"] * len(secrets) + args[position + 3 :]
     return args
 
 
@@ -79,7 +80,7 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
     if login := _login_of_hello(args):
         _log_in(client, login)
     if client.authentication is not None and client.authentication.user is None:
-        raise CommandFailed(_NOT_YET)
+        raise CommandFailed(_NOT_AUTHENTICATED)
     if name is not None:
         client.name = name
     client.in_resp2 = protocol == 2
@@ -98,18 +99,18 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
 def _name_in(words: list[bytes]) -> bytes | None:
     """The client name from SETNAME, or None. Raises CommandFailed for an invalid option."""
     name: bytes | None = None
-    at = 0
-    while at < len(words):
-        option = words[at].upper()
-        left = len(words) - at - 1
-        if option == b"AUTH" and left >= 2:
-            at += 3
-        elif option == b"SETNAME" and left >= 1:
-            name = words[at + 1]
+    position = 0
+    while position < len(words):
+        option = words[position].upper()
+        words_left = len(words) - position - 1
+        if option == b"AUTH" and words_left >= 2:
+            position += 3
+        elif option == b"SETNAME" and words_left >= 1:
+            name = words[position + 1]
             check_name(name)
-            at += 2
+            position += 2
         else:
-            raise CommandFailed(b"ERR Syntax error in HELLO option '%b'" % words[at])
+            raise CommandFailed(b"ERR Syntax error in HELLO option '%b'" % words[position])
     return name
 
 
@@ -139,7 +140,7 @@ def auth(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _log_in(client: ClientState, login: Login) -> None:
-    """Log the connection in. Without users, `default` is accepted with any password."""
+    """Log the connection in. A server without users accepts the name `default` with any password."""
     if client.authentication is not None:
         client.authentication.log_in(login)
     elif login.name != DEFAULT_USER:

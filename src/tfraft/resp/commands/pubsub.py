@@ -1,8 +1,8 @@
 """Publish and subscribe: messages go directly to the subscribers at all reachable servers, not through the log.
 
 As in Redis, a message is delivered at most once. PUBLISH waits until all earlier writes of its connection are done, so
-that a subscriber that is notified of a change can read it. Subscriptions wait, too: an earlier transaction may change
-them when it is answered.
+that a subscriber that is notified of a change can read the change. The subscription commands wait, too, because an
+earlier transaction may still change the subscriptions when its answer arrives.
 """
 
 from collections.abc import Callable
@@ -23,32 +23,32 @@ from tfraft.store.glob import read_glob
 command = ConnectionDeclarations("pubsub")
 command.container("PUBSUB", "A container for commands about subscriptions on all servers.")
 
-_OF_SUBSCRIBERS: Final = "pubsub noscript loading stale while_subscribed pushes"
-_TOO_MUCH: Final = b"ERR a client listens to at most %d patterns, and to names of %d bytes together" % (
+_SUBSCRIPTION_FLAGS: Final = "pubsub noscript loading stale while_subscribed pushes"
+_SUBSCRIPTION_LIMIT_ERROR: Final = b"ERR a client listens to at most %d patterns, and to names of %d bytes together" % (
     MAX_PATTERNS,
     MAX_SUBSCRIBED_BYTES,
 )
 
 
-@command("SUBSCRIBE channel [channel …]", arity=-2, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
+@command("SUBSCRIBE channel [channel …]", arity=-2, flags=_SUBSCRIPTION_FLAGS, rank=Rank.READ, order=Order.LAST)
 def subscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Receive the messages published there."""
     return _subscribe(client, args, SubscriptionKind.CHANNEL)
 
 
-@command("UNSUBSCRIBE [channel …]", arity=-1, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
+@command("UNSUBSCRIBE [channel …]", arity=-1, flags=_SUBSCRIPTION_FLAGS, rank=Rank.READ, order=Order.LAST)
 def unsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Stop receiving messages from these, or from all if none is given."""
     return _unsubscribe(client, args, SubscriptionKind.CHANNEL)
 
 
-@command("PSUBSCRIBE pattern [pattern …]", arity=-2, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
+@command("PSUBSCRIBE pattern [pattern …]", arity=-2, flags=_SUBSCRIPTION_FLAGS, rank=Rank.READ, order=Order.LAST)
 def psubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Receive the messages published there."""
     return _subscribe(client, args, SubscriptionKind.PATTERN)
 
 
-@command("PUNSUBSCRIBE [pattern …]", arity=-1, flags=_OF_SUBSCRIBERS, rank=Rank.READ, order=Order.LAST)
+@command("PUNSUBSCRIBE [pattern …]", arity=-1, flags=_SUBSCRIPTION_FLAGS, rank=Rank.READ, order=Order.LAST)
 def punsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Stop receiving messages from these, or from all if none is given."""
     return _unsubscribe(client, args, SubscriptionKind.PATTERN)
@@ -57,7 +57,7 @@ def punsubscribe(client: ClientState, args: list[bytes]) -> bytes:
 @command(
     "SSUBSCRIBE shardchannel [shardchannel …]",
     arity=-2,
-    flags=_OF_SUBSCRIBERS,
+    flags=_SUBSCRIPTION_FLAGS,
     rank=Rank.READ,
     order=Order.LAST,
     keys=ALL_KEYS,
@@ -70,7 +70,7 @@ def ssubscribe(client: ClientState, args: list[bytes]) -> bytes:
 @command(
     "SUNSUBSCRIBE [shardchannel …]",
     arity=-1,
-    flags=_OF_SUBSCRIBERS,
+    flags=_SUBSCRIPTION_FLAGS,
     rank=Rank.READ,
     order=Order.LAST,
     keys=ALL_KEYS,
@@ -81,7 +81,9 @@ def sunsubscribe(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def may_publish(client: ClientState, args: list[bytes]) -> bool:
-    """A pipeline waits for its earlier messages, or it would overflow the queues for the other nodes."""
+    """Whether the client has few enough published bytes in flight to publish more.
+
+    Without this limit, a pipeline would overflow the queues for the other nodes."""
     return client.replies.published_bytes < OPEN_BYTES
 
 
@@ -160,7 +162,7 @@ def _subscribe(client: ClientState, args: list[bytes], kind: SubscriptionKind) -
     confirmations = []
     for name in args[1:]:
         if not client.subscriptions.subscribe(kind, name):
-            confirmations.append(replies.error(_TOO_MUCH))
+            confirmations.append(replies.error(_SUBSCRIPTION_LIMIT_ERROR))
             break
         confirmations.append(_confirmation(client, kind, b"subscribe", name))
     return b"".join(confirmations)
@@ -217,7 +219,9 @@ def _numsub(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> D
 def _ask_all_servers(
     client: ClientState, query: list[bytes], combine: Callable[[list[PeerReply]], bytes]
 ) -> DelayedReply:
-    """The reply created from the answers of all servers. In a transaction, it does not wait for the other servers."""
+    """Send `query` to all servers, and `combine` their answers into the reply.
+
+    In a transaction, the query is sent too, but the reply uses only the answer of this server."""
     server = client.server
     queue = client.replies
 
@@ -233,12 +237,12 @@ def _ask_all_servers(
         server.gateway.query_peers(encoded, on_arrival)
 
     def ask(fill: Callable[[bytes], None]) -> None:
-        here = answer_query(server.subscribers, query)
-        send(lambda peer_replies: fill(combine([here, *peer_replies])))
+        local_reply = answer_query(server.subscribers, query)
+        send(lambda peer_replies: fill(combine([local_reply, *peer_replies])))
 
     def at_once() -> bytes:
-        here = answer_query(server.subscribers, query)
+        local_reply = answer_query(server.subscribers, query)
         send(lambda peer_replies: None)
-        return combine([here])
+        return combine([local_reply])
 
     return DelayedReply(ask, at_once)

@@ -7,7 +7,7 @@ from tfraft.resp.commands.declaration import ConnectionCommand, ConnectionDeclar
 from tfraft.store import replies
 
 CONNECTION_COMMANDS: Final[dict[bytes, ConnectionCommand]] = {}
-"""The commands by their first word. Containers have their subcommands."""
+"""The commands by their first word. Subcommands are in the field `subcommands` of their container."""
 
 
 def register(*modules: ConnectionDeclarations) -> None:
@@ -60,7 +60,7 @@ def find(args: list[bytes]) -> ConnectionCommand | None:
 
 
 def resolve(command: ConnectionCommand, args: list[bytes]) -> ConnectionCommand | bytes:
-    """The command or subcommand to run for `args`, which starts with the name of `command`, or the error reply."""
+    """The command or subcommand to run for `args`, or the error reply. `args` starts with the name of `command`."""
     if command.subcommands and len(args) > 1:
         found = command.subcommands.get(args[1].upper())
         if found is None:

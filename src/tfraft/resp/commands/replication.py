@@ -1,6 +1,7 @@
-"""WAIT and ROLE: the progress of replication.
+"""WAIT, WAITAOF and ROLE: report the progress of replication.
 
-Every answered write is on a majority of the servers. Only the leader can report more than this majority.
+Every answered write is stored on a majority of the servers. Only the leader tracks whether further servers have it, so
+a follower always reports just the majority.
 """
 
 import asyncio
@@ -38,8 +39,12 @@ def wait(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 
 
 def _wait(
-    client: ClientState, args: list[bytes], show: Callable[[int], bytes], is_saved: Callable[[], bool] = lambda: True
+    client: ClientState,
+    args: list[bytes],
+    format_reply: Callable[[int], bytes],
+    is_saved: Callable[[], bool] = lambda: True,
 ) -> bytes | DelayedReply:
+    """Execute WAIT. Also wait until `is_saved()`, and pass the number of servers to `format_reply`."""
     if not _INTEGER.fullmatch(args[1]):
         raise NotAnInteger
     if not _INTEGER.fullmatch(args[2]):
@@ -49,14 +54,14 @@ def _wait(
     if timeout_ms < 0:
         raise CommandFailed(b"ERR timeout is negative")
     if client.replies.has_failed_write:
-        return show(0)
+        return format_reply(0)
     status = client.server.gateway.status()
     index = status.commit_index
     count = holders(status, index)
     if (count >= wanted and is_saved()) or client.transaction is not None:
-        return show(count)
+        return format_reply(count)
     deadline_s = client.server.loop.time() + timeout_ms / 1000 if timeout_ms else None
-    waiting = _ReplicaWait(client, index, wanted, deadline_s, show, is_saved)
+    waiting = _ReplicaWait(client, index, wanted, deadline_s, format_reply, is_saved)
     return DelayedReply(waiting.start, waiting.reply)
 
 
@@ -75,14 +80,16 @@ def waitaof(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     def is_saved() -> bool:
         return client.server.durable and not client.replies.has_failed_write and gateway.has_on_disk(index)
 
-    def show(count: int) -> bytes:
+    def format_reply(count: int) -> bytes:
         return replies.array([replies.integer(1 if is_saved() else 0), replies.integer(count)])
 
-    return _wait(client, args[1:], show, lambda: args[1] == b"0" or is_saved())
+    return _wait(client, args[1:], format_reply, lambda: args[1] == b"0" or is_saved())
 
 
 class _ReplicaWait:
-    """The `Blocker` of a client that waits until `wanted` others have the log up to `index`, and it `is_saved`."""
+    """The `Blocker` of a client in WAIT or WAITAOF.
+
+    It polls until `wanted` other servers have the log up to `index`, and `is_saved()` is true."""
 
     def __init__(
         self,
@@ -90,14 +97,14 @@ class _ReplicaWait:
         index: int,
         wanted: int,
         deadline_s: float | None,
-        show: Callable[[int], bytes],
+        format_reply: Callable[[int], bytes],
         is_saved: Callable[[], bool],
     ) -> None:
         self._client = client
         self._index = index
         self._wanted = wanted
         self._deadline_s = deadline_s
-        self._show = show
+        self._format_reply = format_reply
         self._is_saved = is_saved
         self._timer: asyncio.TimerHandle | None = None
         self.is_blocked = True
@@ -108,7 +115,7 @@ class _ReplicaWait:
         self._poll()
 
     def reply(self) -> bytes:
-        return self._show(holders(self._client.server.gateway.status(), self._index))
+        return self._format_reply(holders(self._client.server.gateway.status(), self._index))
 
     def end(self, reply: bytes | None) -> None:
         self._client.blocking = None
@@ -122,12 +129,13 @@ class _ReplicaWait:
     def _poll(self) -> None:
         server = self._client.server
         status = server.gateway.status()
-        # The number rises only at a leader. Elsewhere, a command without a timeout would wait forever.
+        # Only at a leader can the number of holders rise. At a follower, a command without a timeout would wait
+        # forever.
         would_wait_forever = self._deadline_s is None and not status.peers
         has_enough = holders(status, self._index) >= self._wanted or would_wait_forever
         is_timed_out = self._deadline_s is not None and server.loop.time() >= self._deadline_s
         if (has_enough and self._is_saved()) or is_timed_out:
-            self.end(TIMED_OUT)
+            self.end(TIMED_OUT)  # Success has the same reply as a timeout: the current number.
         elif self._client.is_closing or server.blocked_clients.is_stopped:
             self.end(None)
         else:

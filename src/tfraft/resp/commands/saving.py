@@ -1,6 +1,7 @@
-"""SAVE, LASTSAVE and related commands: the snapshots of this server stand for the RDB file of Redis.
+"""SAVE, LASTSAVE and related commands. A snapshot of this server takes the role of the RDB file of Redis.
 
-No write depends on them, since the log has it. A snapshot lets the server trim the log and start sooner.
+No write depends on a snapshot for durability, since every write is in the log. A snapshot lets the server trim the log
+and start sooner.
 """
 
 from collections.abc import Callable
@@ -18,7 +19,7 @@ command = ConnectionDeclarations("server")
 
 
 def last_save(server: ServerState) -> LastSave:
-    """The latest snapshot of the server. As in Redis, its start counts as one."""
+    """The latest snapshot of the server. As in Redis, the start of the server counts as its first save."""
     taker = server.gateway.snapshots
     return LastSave(server.started_at_wall_s, 0) if taker is None else taker.last_save
 
@@ -32,7 +33,7 @@ def lastsave(client: ClientState, args: list[bytes]) -> bytes:
 @command("SAVE", arity=1, flags="admin noscript no_async_loading no_multi", rank=Rank.ADMIN, order=Order.LAST)
 def save(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Take a snapshot on this server, and reply when it is durable. Other clients do not wait."""
-    taker = _started(client.server)
+    taker = _start_snapshot(client.server)
 
     def start(fill: Callable[[bytes], None]) -> None:
         taker.take_now(lambda outcome: fill(_reply_to(outcome)))
@@ -49,7 +50,7 @@ def bgsave(client: ClientState, args: list[bytes]) -> bytes:
     """Start a snapshot on this server."""
     if [word.upper() for word in args[1:]] not in ([], [b"SCHEDULE"]):
         raise BadSyntax
-    _started(client.server).take_now(lambda outcome: None)
+    _start_snapshot(client.server).take_now(lambda outcome: None)
     return replies.simple(b"Background saving started")
 
 
@@ -66,7 +67,7 @@ def shutdown(client: ClientState, args: list[bytes]) -> bytes:
     raise CommandFailed(b"ERR SHUTDOWN is not supported: stop the server with SIGTERM, or with its service manager")
 
 
-def _started(server: ServerState) -> SnapshotTaker:
+def _start_snapshot(server: ServerState) -> SnapshotTaker:
     """Start a snapshot, even if nothing has changed: tools wait until LASTSAVE changes."""
     taker = server.gateway.snapshots
     if taker is None:

@@ -1,12 +1,12 @@
 """SENTINEL: every server is also a Redis Sentinel, so that clients with Sentinel support find the leader.
 
 Such clients ask one of their Sentinels for the address of the master before they connect, and again when the connection
-breaks. There is one master, the leader. Questions may use any name for it, unless `sentinel_master` is set: then
-no other name gets an answer, so that clients with the Sentinels of several clusters never reach the wrong one. Clients
-that subscribe to `+switch-master` get a message when the leader changes.
+breaks. There is one master, the leader. Clients may ask for it under any name, unless `sentinel_master` is set. With
+that setting, only the configured name gets an answer, so that a client with the Sentinels of several clusters never
+reaches the wrong cluster. Clients that subscribe to `+switch-master` get a message when the leader changes.
 
-During an election, a server names itself, since it holds requests until there is a leader. Once it is cut off (see
-`resp/outage.py`), it names no master, so that clients ask the next Sentinel.
+During an election, a server names itself as the master, since it holds requests until there is a leader. Once it is cut
+off (see `resp/outage.py`), it names no master, so that clients ask the next Sentinel.
 """
 
 from collections.abc import Callable, Mapping
@@ -38,20 +38,20 @@ _DOWN_AFTER_MS: Final = 30_000
 _NO_SUCH_MASTER: Final = b"ERR No such master with that name"
 
 
-def _is_ours(client: ClientState, name: bytes) -> bool:
+def _is_our_master(client: ClientState, name: bytes) -> bool:
     advertised = client.server.advertised
     return advertised.answers_any_name or name == advertised.master.encode()
 
 
 def _check_name(client: ClientState, name: bytes) -> None:
-    if not _is_ours(client, name):
+    if not _is_our_master(client, name):
         raise CommandFailed(_NO_SUCH_MASTER)
 
 
 @command("SENTINEL GET-MASTER-ADDR-BY-NAME name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def master_address(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
     """Return host and port of the leader."""
-    if is_cut_off(client.server) or not _is_ours(client, args[2]):
+    if is_cut_off(client.server) or not _is_our_master(client, args[2]):
         return NIL_ARRAY if client.in_resp2 else replies.NIL
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
@@ -72,7 +72,7 @@ def masters(client: ClientState, args: list[bytes]) -> bytes | DelayedReply:
 @command("SENTINEL MASTER name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def master(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the state of the leader."""
-    if is_cut_off(client.server) or not _is_ours(client, args[2]):
+    if is_cut_off(client.server) or not _is_our_master(client, args[2]):
         raise CommandFailed(_NO_SUCH_MASTER)
     return reply_about_servers(partial(_master, args[2].decode(errors="replace")), client)
 
@@ -80,7 +80,7 @@ def master(client: ClientState, args: list[bytes]) -> DelayedReply:
 @command("SENTINEL REPLICAS name", arity=3, flags="noscript loading stale fast", rank=Rank.READ)
 def replicas(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the state of all other servers."""
-    if is_cut_off(client.server) or not _is_ours(client, args[2]):
+    if is_cut_off(client.server) or not _is_our_master(client, args[2]):
         raise CommandFailed(_NO_SUCH_MASTER)
 
     def show(status: NodeStatus, servers: list[ClusterNode]) -> bytes:
@@ -128,12 +128,12 @@ def failover(client: ClientState, args: list[bytes]) -> DelayedReply:
         raise CommandFailed(b"NOGOODSLAVE No suitable replica to promote")
 
     def start(fill: Callable[[bytes], None]) -> None:
-        gateway.transfer_leadership(lambda answer: fill(_outcome(answer)))
+        gateway.transfer_leadership(lambda answer: fill(_failover_reply(answer)))
 
     return DelayedReply(start, lambda: b"")
 
 
-def _outcome(answer: Answer) -> bytes:
+def _failover_reply(answer: Answer) -> bytes:
     if answer.status is AnswerStatus.OK:
         return replies.OK
     if answer.status is not AnswerStatus.REFUSED:
@@ -205,12 +205,13 @@ class LeaderWatch:
     def __init__(self, server: ServerState) -> None:
         self._server = server
         self._leader: ServerId | None = None
-        """The leader in the last message to subscribers, or else the first leader."""
+        """The leader in the last message to subscribers; before any message, the first leader that was seen."""
         self._address = ""
-        """Its address; empty until it has answered."""
+        """The Redis address of that leader; empty until the leader has reported it."""
 
     def check(self) -> None:
-        """Send a message if the leader has changed. If its address is not available, the next call asks again."""
+        """Publish a message if the leader has changed. If the leader's address is unknown, the next call tries
+        again."""
         status = self._server.gateway.status()
         self._leader = self._leader or status.leader_id
         if status.leader_id is None or (status.leader_id == self._leader and self._address):
@@ -233,8 +234,10 @@ class LeaderWatch:
 
     def _switch(self, leader: ServerId, address: str) -> None:
         if leader != self._leader:
-            before = self._address or self._own_address  # Without the leader's address, this server has named itself.
-            words = (self._server.advertised.master, *_host_and_port(before), *_host_and_port(address))
+            old_address = (
+                self._address or self._own_address
+            )  # Without the leader's address, this server has named itself.
+            words = (self._server.advertised.master, *_host_and_port(old_address), *_host_and_port(address))
             self._server.subscribers.publish(SubscriptionKind.CHANNEL, SWITCHED, " ".join(words).encode())
         self._leader = leader
         self._address = address

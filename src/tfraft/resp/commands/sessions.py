@@ -5,8 +5,9 @@
     SESSION RUN seq [lowest] command …       execute the command, or return its reply if it was executed before
     SESSION CLOSE                            close the session
 
-A client numbers its commands, and sends one with an unknown outcome again with the same number. `lowest` confirms that
-it has the replies to all lower numbers, so that they can be deleted. RUN also accepts EXEC, for a transaction.
+A client numbers its commands. If the outcome of a command is unknown, the client sends it again with the same number.
+With `lowest`, the client confirms that it has the replies to all lower numbers, so that the cluster can delete them.
+RUN also accepts EXEC, for a transaction.
 """
 
 import re
@@ -31,22 +32,22 @@ command.container(
 )
 
 _NUMBER = re.compile(rb"[0-9]{1,20}")
-_LARGEST: Final = 2**63 - 1
-_CLOSING: Final = _LARGEST
+_MAX_NUMBER: Final = 2**63 - 1
+_CLOSING_NUMBER: Final = _MAX_NUMBER
 """The sequence number of the last request of a session. Any later request is refused as already answered."""
 
 _NO_SESSION: Final = b"ERR no session: SESSION OPEN or SESSION USE comes first"
-_UNFIT: Final = b"ERR SESSION RUN takes a command of the store, or EXEC"
+_NOT_A_STORE_COMMAND: Final = b"ERR SESSION RUN takes a command of the store, or EXEC"
 _IN_TRANSACTION: Final = b"ERR within MULTI, SESSION RUN takes EXEC alone"
 
 
 @command("SESSION OPEN", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.WRITE, order=Order.WRITE)
 def open_(client: ClientState, args: list[bytes]) -> ClusterReply:
     """Open a session, and use it on this connection."""
-    return ClusterReply(RegisterClient(), partial(_opened, client), changes_connection=True)
+    return ClusterReply(RegisterClient(), partial(_on_opened, client), changes_connection=True)
 
 
-def _opened(client: ClientState, reply: bytes) -> bytes:
+def _on_opened(client: ClientState, reply: bytes) -> bytes:
     if not reply.isdigit():
         return reply
     client.session_id = int(reply)
@@ -92,7 +93,7 @@ def run(client: ClientState, args: list[bytes]) -> Result:
         raise CommandFailed(_IN_TRANSACTION)
     sequence_num = _number(args[2])
     lowest = _number(args[3]) if has_lowest else 0
-    if not client.session_id or sequence_num is None or lowest is None or sequence_num == _CLOSING:
+    if not client.session_id or sequence_num is None or lowest is None or sequence_num == _CLOSING_NUMBER:
         if client.transaction is not None:
             discard(client, args)  # As in Redis, an EXEC that is refused ends the transaction.
         raise NotAnInteger if client.session_id else CommandFailed(_NO_SESSION)
@@ -103,7 +104,7 @@ def run(client: ClientState, args: list[bytes]) -> Result:
     found = check(words)
     if isinstance(found, bytes):
         if found.startswith(b"-ERR unknown command"):
-            raise CommandFailed(_UNFIT)
+            raise CommandFailed(_NOT_A_STORE_COMMAND)
         return found
     mark = b""
     if client.tracking is not None:
@@ -123,11 +124,12 @@ def close(client: ClientState, args: list[bytes]) -> ClusterReply:
     Its stored replies are deleted."""
     if not client.session_id:
         raise CommandFailed(_NO_SESSION)
-    last = ClientRequest(codec.encode([b"DBSIZE"]), client.session_id, _CLOSING, _CLOSING)
-    return ClusterReply(last, partial(_closed, client), changes_connection=True)
+    # The command does not matter. Its `lowest_unanswered` confirms all earlier replies, which deletes them.
+    last = ClientRequest(codec.encode([b"DBSIZE"]), client.session_id, _CLOSING_NUMBER, _CLOSING_NUMBER)
+    return ClusterReply(last, partial(_on_closed, client), changes_connection=True)
 
 
-def _closed(client: ClientState, reply: bytes) -> bytes:
+def _on_closed(client: ClientState, reply: bytes) -> bytes:
     if reply.startswith(b"-") and not reply.startswith(b"-SESSIONEXPIRED"):
         return reply
     client.session_id = 0
@@ -138,4 +140,4 @@ def _number(text: bytes) -> int | None:
     if not _NUMBER.fullmatch(text):
         return None
     number = int(text)
-    return number if number <= _LARGEST else None
+    return number if number <= _MAX_NUMBER else None

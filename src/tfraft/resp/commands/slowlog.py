@@ -37,7 +37,8 @@ def reset(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def _entry(slow: SlowCommand) -> bytes:
-    """The address and the name of the client are empty for commands of the store: it may be at another server."""
+    """One entry of SLOWLOG GET. For a store command, the client's address and name are empty, because the client may be
+    connected to another server."""
     numbers = map(replies.integer, (slow.number, int(slow.time_s), int(slow.duration_s * 1e6)))
     address, name = slow.client
     return replies.array([*numbers, replies.bulks(slow.words), replies.bulk(address.encode()), replies.bulk(name)])

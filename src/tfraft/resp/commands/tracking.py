@@ -1,4 +1,4 @@
-"""The CLIENT subcommands for client-side caching."""
+"""The CLIENT subcommands for client-side caching. `resp/tracking.py` explains the mechanism."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -23,7 +23,7 @@ _NO_SUCH_CLIENT: Final = b"ERR The client ID you want redirect to does not exist
 _PREFIX_WITHOUT_BCAST: Final = b"ERR PREFIX option requires BCAST mode to be enabled"
 _BCAST_AND_CHOICE: Final = b"ERR OPTIN and OPTOUT are not compatible with BCAST"
 _BOTH_CHOICES: Final = b"ERR You can't specify both OPTIN mode and OPTOUT mode"
-_SWITCH: Final = (
+_CANNOT_SWITCH: Final = (
     b"ERR You can't switch %b before disabling tracking for this client, and then re-enabling it with a different mode."
 )
 _OVERLAP: Final = b"ERR Prefix '%b' overlaps with %b prefix '%b'. Prefixes for a single client must not overlap."
@@ -111,20 +111,20 @@ def _parse(client: ClientState, words: list[bytes]) -> _Options:
 
 def _enable(client: ClientState, options: _Options) -> bytes:
     flags = options.flags
-    before = client.tracking
+    previous = client.tracking
     is_broadcast = b"BCAST" in flags
     choice = b"".join(flags & {OPT_IN, OPT_OUT})
     if options.prefixes and not is_broadcast:
         raise CommandFailed(_PREFIX_WITHOUT_BCAST)
-    if before is not None and before.is_broadcast is not is_broadcast:
-        raise CommandFailed(_SWITCH % b"BCAST mode on/off")
+    if previous is not None and previous.is_broadcast is not is_broadcast:
+        raise CommandFailed(_CANNOT_SWITCH % b"BCAST mode on/off")
     if is_broadcast and choice:
         raise CommandFailed(_BCAST_AND_CHOICE)
     if flags >= {OPT_IN, OPT_OUT}:
         raise CommandFailed(_BOTH_CHOICES)
-    if before is not None and choice and before.choice and choice != before.choice:
-        raise CommandFailed(_SWITCH % b"OPTIN/OPTOUT mode")
-    prefixes = before.prefixes if before is not None else ()
+    if previous is not None and choice and previous.choice and choice != previous.choice:
+        raise CommandFailed(_CANNOT_SWITCH % b"OPTIN/OPTOUT mode")
+    prefixes = previous.prefixes if previous is not None else ()
     _check_overlap(options.prefixes, prefixes)
     if is_broadcast:
         added = options.prefixes or [b""]
@@ -138,9 +138,9 @@ def _enable(client: ClientState, options: _Options) -> bytes:
 
 
 def _check_overlap(prefixes: Sequence[bytes], existing: Sequence[bytes]) -> None:
-    """Raise CommandFailed if one of the new prefixes begins with another one, or the other way round."""
-    for place, prefix in enumerate(prefixes):
-        for which, others in ((b"an existing", existing), (b"another provided", prefixes[place + 1 :])):
+    """Raise CommandFailed if a new prefix overlaps with another prefix, new or existing: one begins with the other."""
+    for position, prefix in enumerate(prefixes):
+        for which, others in ((b"an existing", existing), (b"another provided", prefixes[position + 1 :])):
             for other in others:
                 if prefix.startswith(other) or other.startswith(prefix):
                     raise CommandFailed(_OVERLAP % (prefix, which, other))

@@ -1,7 +1,7 @@
 """MULTI, EXEC, DISCARD, WATCH and UNWATCH: a transaction is one log entry, executed atomically.
 
-WATCH reads the versions of its keys, and EXEC sends them along. They are compared when the transaction is applied, so
-all servers get the same result.
+WATCH reads the versions of its keys, and EXEC includes these versions in the log entry. They are compared with the
+current versions when the entry is applied, so all servers get the same result.
 """
 
 from functools import partial
@@ -91,21 +91,26 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
     commands = [queued.encoded for queued in transaction.commands if queued.encoded]
     then = partial(_reply, client, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
     if not commands and not watched and not request.client_id:
-        answer = partial(then, replies.array([]))
-        # The reply needs its place first, or what the client publishes to itself would precede it.
-        return DelayedReply(lambda fill: fill(answer()), answer)
+        make_reply = partial(then, replies.array([]))
+        # The slot for the reply must exist first. Otherwise, a message that the client publishes to itself would
+        # precede the reply.
+        return DelayedReply(lambda fill: fill(make_reply()), make_reply)
     # Connection commands, such as HELLO and SELECT, take effect when the transaction is answered.
-    changes = len(commands) < len(transaction.commands)
+    changes_connection = len(commands) < len(transaction.commands)
     encoded = codec.encode(words_of(watched, commands))
     seems_to_read = transaction.only_reads and not request.client_id and not mark
     if seems_to_read and not transaction.may_write:
-        return ClusterReply(ClientQuery(encoded), then, changes_connection=changes)
-    in_log = ClientRequest(encoded, request.client_id, request.sequence_num, request.lowest_unanswered)
-    return ClusterReply(in_log, then, mark=mark, seems_to_read=seems_to_read, changes_connection=changes)
+        return ClusterReply(ClientQuery(encoded), then, changes_connection=changes_connection)
+    write_request = ClientRequest(encoded, request.client_id, request.sequence_num, request.lowest_unanswered)
+    return ClusterReply(
+        write_request, then, mark=mark, seems_to_read=seems_to_read, changes_connection=changes_connection
+    )
 
 
 def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, reply: bytes) -> bytes:
-    """The reply to EXEC: the replies of the store, combined with those of the connection commands."""
+    """The reply to EXEC: runs the queued connection commands, and merges their replies with the store's `reply`.
+
+    `nil` is the reply if a watched key has changed."""
     if reply == replies.NIL:
         return nil
     if reply.startswith(b"-OOM "):
@@ -120,28 +125,28 @@ def _reply(client: ClientState, transaction: QueuedTransaction, nil: bytes, repl
         return reply
     client.database = transaction.database
     parts = []
-    at = reply.index(b"\n") + 1
+    offset = reply.index(b"\n") + 1  # After the header of the array.
     for queued in commands:
         if queued.answer is not None:
             parts.append(queued.answer())
-        elif at < len(reply):  # In a session, the stored reply may be that of an earlier, shorter transaction.
-            end = end_of_reply(reply, at)
-            parts.append(reply[at:end])
-            at = end
+        elif offset < len(reply):  # In a session, the stored reply may be that of an earlier, shorter transaction.
+            end = end_of_reply(reply, offset)
+            parts.append(reply[offset:end])
+            offset = end
     if client.connection_id not in server.clients:
-        client.close()  # It has disconnected meanwhile, so what the transaction has subscribed to must end.
+        client.close()  # The client has disconnected, so end the subscriptions that the transaction has just made.
     return replies.array(parts)
 
 
 def _with_lost_replies(reply: bytes) -> bytes:
     """Replace each reply that was too large with an error that says that the transaction was executed."""
     parts = []
-    at = reply.index(b"\n") + 1
-    while at < len(reply):
-        end = end_of_reply(reply, at)
-        part = reply[at:end]
+    offset = reply.index(b"\n") + 1
+    while offset < len(reply):
+        end = end_of_reply(reply, offset)
+        part = reply[offset:end]
         parts.append(_LOST if part == replies.TOO_LARGE else part)
-        at = end
+        offset = end
     return replies.array(parts) if parts else reply
 
 
@@ -159,10 +164,10 @@ def watch(client: ClientState, args: list[bytes]) -> ClusterReply:
         raise CommandFailed(b"ERR WATCH inside MULTI is not allowed")
     keys = args[1:]
     query = ClientQuery(codec.encode(in_database(client.database, [b"TF.VERSIONS", *keys])))
-    return ClusterReply(query, partial(_watched, client, client.database, keys), changes_connection=True)
+    return ClusterReply(query, partial(_record_versions, client, client.database, keys), changes_connection=True)
 
 
-def _watched(client: ClientState, database: int, keys: list[bytes], reply: bytes) -> bytes:
+def _record_versions(client: ClientState, database: int, keys: list[bytes], reply: bytes) -> bytes:
     versions = replies.parse(reply)
     if not isinstance(versions, list):
         client.watch_failed = True  # EXEC could not check the keys.

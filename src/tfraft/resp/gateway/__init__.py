@@ -1,1 +1,1 @@
-"""The way from a connection to the cluster: requests are batched, sent to the leader, and retried."""
+"""The gateway carries requests from client connections to the cluster: it batches, forwards and retries them."""

@@ -16,9 +16,10 @@ def cut_off(server: ServerId, leader: ServerId | None) -> str:
 
 
 def cause_at(node: RaftNode, reason: str, *, is_unanswered: bool, lacks_session: bool) -> str:
-    """The cause for a request that `node` gives up now. `reason` is that of the last refusal, if it had one.
+    """The cause for a request that `node` gives up now.
 
-    `is_unanswered` says that this request, or one before it, was sent and has got no answer."""
+    `reason` is the text of the request's last refusal, if any. `is_unanswered` says that this request, or an earlier
+    one, was sent and has got no answer. `lacks_session` says that the node could not open its session for writes."""
     raft = node.raft.state
     leader = raft.leader_id
     detail = f": {reason}" if reason else ""

@@ -1,7 +1,8 @@
 """Lets a pipeline wait for a leader once, instead of once for each of its commands.
 
-Many commands are sent only after earlier ones have their replies, such as a write behind a read. If each waited for a
-leader in turn, a node that is cut off would keep a client for minutes, when the client should try another server.
+Many commands are sent only after earlier commands have their replies, such as a write that follows a read. If each
+waited for a leader in turn, a node that is cut off (see `resp/outage.py`) would hold a client for minutes, when the
+client should try another server.
 """
 
 import asyncio

@@ -1,4 +1,7 @@
-"""Routes requests from client connections to the node that can execute them."""
+"""Routes requests from client connections to the node that can execute them.
+
+`Gateway` is the interface that connections use. `NodeGateway` implements it with the queues of `leader_queue.py`, and
+the batchers of `read_batcher.py` and `write_batcher.py`."""
 
 import asyncio
 from collections.abc import Callable
@@ -38,7 +41,7 @@ READ_BATCHES: Final = 8
 MAX_SESSION_NUMBER: Final = 2**64 - 1
 """Maximum of a client id and of a sequence number."""
 
-_BY_ANY_SERVER: Final = (Consistency.FOLLOWER, Consistency.STALE)
+_LOCAL_CONSISTENCIES: Final = (Consistency.FOLLOWER, Consistency.STALE)
 
 
 _SMALL_QUERY: Final = codec.encode([b"DBSIZE"])
@@ -53,25 +56,27 @@ class Gateway(Protocol):
 
     @property
     def upgrade(self) -> UpgradeInProgress | None:
-        """What clients may do while the cluster version is older than this server's; None if it is not."""
+        """Decides what clients may do while the cluster version is older than this server's version; else None."""
 
     def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
         """Execute `request` on this node or the leader. `on_answer` is called exactly once.
 
-        The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER (certainly not executed: see `causes.py` for the
-        reason) or, for a write, TIMEOUT (it may have been executed, or may still be). Writes are executed in the order
-        of the calls. Reads may overtake them and each other, which `Answer.index` shows.
+        The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER or, for a write, TIMEOUT. After NOT_LEADER,
+        the request was certainly not executed; `causes.py` gives the reason. After TIMEOUT, the write may have been
+        executed, or may still be. Writes are executed in the order of the calls. Reads may overtake writes and other
+        reads; `Answer.index` shows which state a read has seen.
 
-        If `on_answer` is a method of an object whose `has_left` is true, a read is not repeated. If its `is_followed`
-        is true, a write in a session is not repeated after one with a higher number was executed."""
+        If `on_answer` is a method, two attributes of its object limit retries. If `has_left` is true, a read is not
+        repeated. If `is_followed` is true, a write in a session is not repeated once a write with a higher number has
+        been executed."""
 
     def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
         """Like `request`, for commands without a session, which are most of the load. They are executed one after
         another, and the response contains all their replies, joined. They must fit into one batch.
 
-        `values` is the sum of their `values_returned`, and `is_read` says that they change nothing.
-
-        Behind slow scripts, only the writes with the same `sender_of(on_answer)` keep their order."""
+        `values` is the number of stored values that the replies can contain (see `store/reply_sizes.py`). `is_read`
+        says that the commands change nothing. While slow scripts run, writes keep their order only within one
+        connection (see `sender_of` in `node/service/backlog.py`)."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """Send no further attempts of the writes whose callback `is_withdrawn`. Ignore their answers.
@@ -82,16 +87,17 @@ class Gateway(Protocol):
         """Like `request`, for a `ClientQuery` with the default consistency, which is most of the load."""
 
     def query_peers(self, query: bytes, on_replies: Callable[[list[PeerReply]], None]) -> None:
-        """Ask all other servers about their clients (see `pubsub_peers.py`). `on_replies` gets the answers of those that
-        reply."""
+        """Ask all other servers about their clients (see `pubsub_peers.py`).
+
+        `on_replies` gets the answers of the servers that reply."""
 
     @property
     def store(self) -> Store:
-        """The store of this node, only for following its changes and the clients that wait for members of keys."""
+        """The local store, which may lag behind the leader's. It is not for executing the commands of clients."""
 
     @property
     def cluster_version(self) -> int:
-        """The version up to which commands may be sent."""
+        """The highest cluster version whose commands may be sent (see `node/service/cluster_version.py`)."""
 
     @property
     def answered_index(self) -> int:
@@ -109,7 +115,7 @@ class Gateway(Protocol):
 
     @property
     def freeing(self) -> LazyFreeing:
-        """Counts what this node frees in steps."""
+        """Counts the large values that this node frees in steps, for INFO."""
 
     def announce_commits(self) -> None:
         """If this node leads, tell the other servers now what is committed, instead of with the next heartbeat."""
@@ -148,9 +154,9 @@ def leader_wait_s(election_timeout_s: float) -> float:
 class NodeGateway:
     """The `Gateway` of `node`, which reaches other servers through `connect`.
 
-    Reads that any server may answer are answered by this node. All other requests go to the leader, and wait for one up
-    to `leader_wait_s`. A write that may have been executed is never sent again, unless a session ensures that it is
-    executed once."""
+    Reads that any server may answer are answered by this node. All other requests go to the leader. If there is no
+    leader, they wait for up to `leader_wait_s`. A write that may have been executed is never sent again, unless a
+    session ensures that it is executed only once."""
 
     def __init__(
         self,
@@ -189,8 +195,8 @@ class NodeGateway:
         """See `Gateway`."""
         service.version.observers.append(self._end_upgrade)
         service.late_deliveries.request = self.request
-        self._cancelled: list[asyncio.Task[None]] = []
-        self._transfers: list[asyncio.Task[None]] = []
+        self._cancelled_tasks: list[asyncio.Task[None]] = []
+        self._transfer_tasks: list[asyncio.Task[None]] = []
 
     def _end_upgrade(self) -> None:
         if self._service.version.is_newest:
@@ -209,7 +215,7 @@ class NodeGateway:
                 else:
                     reason = f"a sequence number must be between 0 and {MAX_SESSION_NUMBER}"
                     on_answer(Answer(AnswerStatus.REFUSED, reason=reason))
-            case ClientQuery() if request.consistency in _BY_ANY_SERVER:
+            case ClientQuery() if request.consistency in _LOCAL_CONSISTENCIES:
                 self._local_reads.request(request, on_answer)
             case _:
                 self._reads.request(request, on_answer)
@@ -282,8 +288,8 @@ class NodeGateway:
         async def ask() -> None:
             on_answer(await leader.request(TransferLeadership(), ANSWER_WAIT_S + raft.config.election_timeout_s))
 
-        self._transfers = [task for task in self._transfers if not task.done()]
-        self._transfers.append(asyncio.create_task(ask()))
+        self._transfer_tasks = [task for task in self._transfer_tasks if not task.done()]
+        self._transfer_tasks.append(asyncio.create_task(ask()))
 
     def status(self) -> NodeStatus:
         """See `Gateway`."""
@@ -291,25 +297,25 @@ class NodeGateway:
 
     @property
     def has_slow_pipeline(self) -> bool:
-        """Whether a part of a pipeline has been executed, and the rest waits for its next turn."""
+        """Whether a batch of slow scripts was executed only in part, and the rest is still unanswered."""
         return self._batcher.has_resent_writes
 
     def abort_requests(self) -> None:
-        """Answer all open requests now, with what is known about them. No request may follow.
+        """Answer all open requests now, with an error or an unknown outcome. No request may follow.
 
         Requests that were not sent to a leader are not executed."""
         self._service.late_deliveries.request = self._node.request
         self._batcher.flush()
         self._read_batcher.abort()
         for queue in (self._writes, self._reads, self._postponed, self._local_reads):
-            self._cancelled += queue.close()
+            self._cancelled_tasks += queue.close()
 
     async def close(self) -> None:
         """Give up all requests, and close the connections to other servers. No request may follow."""
         self.abort_requests()
-        for task in self._transfers:
+        for task in self._transfer_tasks:
             task.cancel()
-        tasks = [*self._cancelled, *self._transfers, *self._peer_queries.close()]
+        tasks = [*self._cancelled_tasks, *self._transfer_tasks, *self._peer_queries.close()]
         if tasks:
             await asyncio.wait(tasks)
         await self._peers.close()

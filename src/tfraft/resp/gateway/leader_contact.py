@@ -18,9 +18,10 @@ class LeaderContact:
         return cut_off(status.server_id, status.leader_id)
 
     def is_cut_off(self, now_s: float) -> bool:
-        """Whether the node is behind its leader, or has had none for as long as a request waits for one.
+        """Whether the node lags behind its leader, or has had no leader for `leader_wait_s`.
 
-        A server without a vote starts no election, so it never forgets a silent leader. It only falls behind."""
+        Each call updates the measurement. A learner starts no election, so it never forgets a silent leader; it only
+        falls behind."""
         status = self._gateway.status()
         if status.leader_id is not None:
             self._lost_at_s = None

@@ -2,19 +2,20 @@
 
 While this node is the leader, it gets each request directly, through a callback and without a task. Otherwise the
 waiting requests are sent to the leader as one batch, which takes one task and one message in each direction. A request
-answered with NOT_LEADER was not executed, and is retried until its deadline. After a TIMEOUT it may have been executed,
-and is sent again only if it cannot be executed twice, and at most `MAX_REPEATS` times, unless its leader is merely
-overloaded.
+answered with NOT_LEADER was not executed, and is retried until its deadline. After a TIMEOUT, a request may have been
+executed, so it is sent again only if it cannot be executed twice. That happens at most `MAX_REPEATS` times; timeouts at
+a leader that is merely overloaded do not count.
 
-A batch waits for its answer as long as the leader is busy, or answers are arriving. It is given up as soon as another
-leader is known, since the old one may never answer. A read is not repeated at a leader that was merely slow, nor for a
-client that has left: each copy would be executed.
+A batch waits for its answer as long as the leader is busy with a long command, or parts of the answer are arriving. The
+batch is given up as soon as another leader is known, since the old leader may never answer. A read is not repeated at a
+leader that was merely slow, nor for a client that has left: each copy would be executed.
 
 Writes without a session are sent in the session of this node, if the queue has one, so that they can be retried too.
 
-An ordered queue always keeps its requests in order: it sends a request to another server than the previous one, or in
-another term, only after all earlier requests are answered. On a fast network, only one batch is in flight at a time,
-while the next one is collected. On a slow one, batches overlap, and the leader keeps them in order (`node/batch.py`).
+An ordered queue keeps its requests in order. When the leader or the term changes, it sends the next request only after
+all earlier ones are answered. On a fast network, only one batch is in flight at a time, while the next one is
+collected. On a slow network, batches overlap. They then form a *chain*, which the leader keeps in order (see
+`node/batch.py`).
 """
 
 import asyncio
@@ -69,8 +70,9 @@ BATCH_BYTES: Final = 1024 * 1024
 """Limits of a batch: the number of requests, and the bytes of their commands. A single larger request is sent alone."""
 LARGE_BYTES: Final = 512 * 1024
 LARGE_BATCHES_AHEAD: Final = 4
-"""A follower stops forwarding when this many of its own large writes are answered, but not yet applied here. Otherwise
-a faster majority could leave it so far behind that it has to disconnect its clients."""
+"""A follower stops forwarding when this many of its large writes are answered, but not yet applied locally.
+
+Otherwise a faster majority could leave the follower so far behind that it has to disconnect its clients."""
 
 
 @record
@@ -93,7 +95,9 @@ class Chain:
 
 @dataclass(slots=True)
 class ForwardedBatch:
-    """Requests that were sent to the `leader` of `term`, and time out at `ends_at`. Empty once they have an outcome."""
+    """Requests that were sent to the `leader` of `term`, and time out at `ends_at`.
+
+    `requests` is emptied once the batch has an outcome."""
 
     requests: list[PendingRequest]
     leader: ServerId
@@ -111,7 +115,7 @@ class ForwardedBatch:
         return self.partial_reads != before
 
     def take(self) -> list[PendingRequest]:
-        """Remove and return the requests, including those that were taken back."""
+        """Remove and return the requests, including those that `LeaderQueue.take_back` has ended."""
         requests = self.requests
         self.requests = []
         return requests
@@ -120,9 +124,9 @@ class ForwardedBatch:
 class LeaderQueue:
     """A queue of requests for the leader, or for this node in any role if `local_only` is set.
 
-    An unordered queue has up to `batches` batches in flight. An `ordered` one has a single batch or one chain in
-    flight, and sends writes in a session opened with `register`. Reads that the leader has postponed, since earlier
-    replies were large, move to the queue `postponed`, if there is one, so that they do not hold up later reads."""
+    An unordered queue has up to `batches` batches in flight. An `ordered` queue has a single batch or one chain in
+    flight, and sends writes in a session that it opens with `register`. The leader postpones a read if earlier replies
+    were large. Such a read moves to the queue `postponed`, if given, so that it does not delay later reads."""
 
     def __init__(
         self,
@@ -155,17 +159,18 @@ class LeaderQueue:
         self._waiting: list[tuple[int, PendingRequest]] = []  # A heap, ordered by number.
         self._local: deque[PendingRequest] = deque()  # Sent to this node, oldest first; some may be answered.
         self._local_term = 0
-        self._checked_index = 0
+        self._commit_index_at_check = 0
         self._in_flight: dict[asyncio.Task[None], ForwardedBatch] = {}
         self._overlap = Overlap(self._raft.config.overlap_from_s)
         self._chain: Chain | None = None
         """The chain of the batches in flight, unless one of their requests has to be sent again."""
         self._is_send_scheduled = False
-        self._must_wait = False
+        self._is_backing_off = False
         """Whether an attempt has just failed, so that the next one is made after a pause."""
         self._extended_deadline = 0.0
-        """No waiting request expires before this time, because the leader is working on earlier ones."""
+        """No waiting request expires before this time, because the leader is working on earlier requests."""
         self._catch_up_until = 0.0
+        """The latest time until which forwarding may pause for `LARGE_BATCHES_AHEAD`."""
         self._large_indexes = deque([0], maxlen=LARGE_BATCHES_AHEAD)
         """The log indexes of the latest large batches of writes."""
         self._retry_timer: asyncio.TimerHandle | None = None
@@ -192,7 +197,9 @@ class LeaderQueue:
         return pending
 
     def take_back(self, requests: Iterable[PendingRequest]) -> None:
-        """Forget the `requests` behind a batch that was cut short (see `write_session.py`). They get no answer."""
+        """Forget `requests`, which followed a batch that the leader executed only in part (see `write_session.py`).
+
+        They get no answer."""
         for pending in requests:
             pending.take_back()
         self._waiting = [
@@ -222,7 +229,7 @@ class LeaderQueue:
 
     def _send_soon(self) -> None:
         """Send the waiting requests in the next iteration of the event loop, with all that arrive until then."""
-        if not self._is_send_scheduled and not self._must_wait:
+        if not self._is_send_scheduled and not self._is_backing_off:
             self._is_send_scheduled = True
             self._loop.call_soon(self._send_waiting)
 
@@ -251,18 +258,18 @@ class LeaderQueue:
 
     def _retry_waiting(self, due: float) -> None:
         self._retry_timer = None
-        self._must_wait = False
+        self._is_backing_off = False
         now = self._loop.time()
         # Requests that queue behind a long command, such as a script, do not lack a leader.
         was_busy = now - due > SUSPENSION_S and self._raft.leader_id is not None
-        leader_will_answer = (leader_is_busy(self._raft) or self._has_first_attempt()) and not self._node.lag.is_behind
+        leader_will_answer = (leader_is_busy(self._raft) or self._has_unfailed_batch()) and not self._node.lag.is_behind
         if leader_will_answer or self._is_leader_with_requests() or was_busy:
             self._extended_deadline = now + self._timeouts.leader_wait_s
-        late = {number: pending for number, pending in self._waiting if self._should_give_up(pending, now)}
-        if late:
-            self._waiting = [(number, pending) for number, pending in self._waiting if number not in late]
+        expired = {number: pending for number, pending in self._waiting if self._should_give_up(pending, now)}
+        if expired:
+            self._waiting = [(number, pending) for number, pending in self._waiting if number not in expired]
             heapify(self._waiting)
-        for pending in late.values():
+        for pending in expired.values():
             pending.fail(self._cause_for(pending))
         self._send_waiting()
 
@@ -274,10 +281,10 @@ class LeaderQueue:
     # --- Requests to this node ---
 
     def _is_leader_with_requests(self) -> bool:
-        return self._raft.role is Role.LEADER and self._has_local()
+        return self._raft.role is Role.LEADER and self._has_local_requests()
 
-    def _has_local(self) -> bool:
-        """Whether this node still has unanswered requests."""
+    def _has_local_requests(self) -> bool:
+        """Whether requests that were passed to this node are unanswered. Discards the answered ones at the front."""
         local = self._local
         while local and local[0].state is not RequestState.LOCAL:
             local.popleft()
@@ -286,7 +293,7 @@ class LeaderQueue:
     def _submit_locally(self, pending: PendingRequest, now: float) -> bool:
         """Pass `pending` to this node. Returns False, without any effect, if the node is not the leader, or if the
         request has to wait for earlier ones or for the session."""
-        has_local = self._has_local()
+        has_local = self._has_local_requests()
         session = self._session
         term = self._raft.current_term
         if self._raft.role is not Role.LEADER and not self._local_only:
@@ -295,7 +302,7 @@ class LeaderQueue:
         if self._ordered and (self._in_flight or has_earlier_term):
             return False
         if session is not None and session.must_pause:
-            is_renewed = not has_local and session.renew()  # It can be renewed only while no request is in flight.
+            is_renewed = not has_local and session.renew()  # Renewing requires that no request is in flight.
             if not is_renewed:
                 return False
         self._local.append(pending)
@@ -313,12 +320,13 @@ class LeaderQueue:
 
     def _schedule_check(self, now: float) -> None:
         due = min(self._local[0].ends_at, now + CHECK_INTERVAL_S)
-        self._checked_index = self._raft.commit_index
+        self._commit_index_at_check = self._raft.commit_index
         self._timeout_timer = self._loop.call_at(due, self._check_timeouts, due)
 
     def _check_timeouts(self, due: float) -> None:
-        """End requests that this node has had for too long: if it is cut off from the majority, they never get an
-        outcome."""
+        """Time out the requests that this node has had for too long.
+
+        If the node is cut off from the majority, they would never get an outcome."""
         self._timeout_timer = None
         now = self._loop.time()
         # After a suspension or a long script, the answers may be on their way. Busy followers will send theirs later.
@@ -326,11 +334,12 @@ class LeaderQueue:
             for pending in self._local:
                 pending.ends_at = now + self._timeouts.answer_wait_s
         is_still_leader = self._raft.role is Role.LEADER and self._local_term == self._raft.current_term
-        if is_still_leader and self._raft.commit_index > self._checked_index:  # They only wait for earlier requests.
+        # The leader makes progress, so the requests only wait for earlier ones.
+        if is_still_leader and self._raft.commit_index > self._commit_index_at_check:
             for pending in self._local:
                 latest = min(now, pending.deadline + LIMIT_S) + self._timeouts.answer_wait_s
                 pending.ends_at = max(pending.ends_at, latest)
-        while self._has_local() and self._local[0].ends_at <= now:
+        while self._has_local_requests() and self._local[0].ends_at <= now:
             pending = self._local.popleft()
             if is_still_leader or self._local_only:
                 pending.fail(self._cause_for(pending))
@@ -341,7 +350,7 @@ class LeaderQueue:
 
     # --- Requests to another server ---
 
-    def _has_first_attempt(self) -> bool:
+    def _has_unfailed_batch(self) -> bool:
         """Whether the current leader has a batch that has not failed yet."""
         for batch in self._in_flight.values():
             is_at_leader = batch.leader == self._raft.leader_id and batch.term == self._raft.current_term
@@ -350,16 +359,17 @@ class LeaderQueue:
         return False
 
     def _may_send_batch(self, now: float) -> bool:
+        """Whether a batch may be forwarded now. May renew the session, or set a timer."""
         if now < self._catch_up_until and self._raft.last_applied < self._large_indexes[0]:
             return False
-        if self._ordered and self._has_local():
+        if self._ordered and self._has_local_requests():
             return False
         if len(self._in_flight) >= self._max_batches:
             return self._may_continue_chain(now)
         return self._session is None or self._session.renew()
 
     def _may_continue_chain(self, now: float) -> bool:
-        """Whether a batch may follow those in flight. If it is only too early, set a timer."""
+        """Whether a batch may overlap with the batches in flight. If it is only too early for that, sets a timer."""
         chain = self._chain
         raft = self._raft
         if chain is None or (chain.leader, chain.term) != (raft.leader_id, raft.current_term):
@@ -413,18 +423,21 @@ class LeaderQueue:
             self._check_forwarded_later(now)
 
     def _with_witness(self, request: ClientCall) -> ClientCall:
-        """On a slow network, add this server's term to a read: the leader may then need no heartbeats for it."""
+        """On a slow network, add this server's term to a read.
+
+        The term confirms the leadership as a reply to a heartbeat would, so the leader may need no heartbeat round."""
         if not self._overlap.is_on or type(request) is not ClientQuery:
             return request
         raft = self._raft
         return replace(request, witness=Witness(raft.server_id, raft.current_term, raft.incarnation))
 
-    async def _forward(self, batch: ForwardedBatch, whole: ClientBatch, address: str) -> None:
+    async def _forward(self, batch: ForwardedBatch, client_batch: ClientBatch, address: str) -> None:
         # Over gRPC a single request takes 0.2 ms less than a batch of one.
-        is_single = len(whole.requests) == 1 and not whole.chain
-        request = whole.requests[0] if is_single else whole
+        is_single = len(client_batch.requests) == 1 and not client_batch.chain
+        request = client_batch.requests[0] if is_single else client_batch
         sent_at = self._loop.time()
-        answer = self._version.objection(whole.requests)  # A leader of version 1 or 2 would not check them.
+        # A leader with cluster version 1 or 2 would not check the commands.
+        answer = self._version.objection(client_batch.requests)
         if answer is None:
             batch.peer = self._peers.connection_to(batch.leader, address)
             answer = await batch.peer.request(request, self._timeouts.answer_wait_s + LIMIT_S)
@@ -435,7 +448,7 @@ class LeaderQueue:
         answers: Iterable[Answer] = answer.answers
         if is_single or answer.status is not AnswerStatus.OK:
             answers = repeat(answer)
-        elif len(answer.answers) != len(whole.requests):
+        elif len(answer.answers) != len(client_batch.requests):
             answers = repeat(Answer(AnswerStatus.TIMEOUT, reason=f"{batch.leader} did not answer a part of a batch"))
         extended_deadline = self._loop.time() + self._timeouts.leader_wait_s
         for pending, result in zip(batch.take(), answers, strict=False):
@@ -483,7 +496,7 @@ class LeaderQueue:
                 pending.fail(self._cause_for(pending))
                 continue
             if is_overloaded and now < pending.deadline + LIMIT_S:
-                pending.failures -= 1  # Its copy keeps its place in the leader's backlog.
+                pending.failures -= 1  # Not counted as a failure: the first copy is still queued at the leader.
                 self._extended_deadline = now + self._timeouts.leader_wait_s
             self._handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
 
@@ -532,12 +545,15 @@ class LeaderQueue:
         return cause_at(self._node, pending.reason, is_unanswered=is_unanswered, lacks_session=False)
 
     def _may_retry_in_session(self, pending: PendingRequest, answer: Answer) -> bool:
-        """Whether a request may have been refused because of the session of this node, and is to be sent again."""
+        """Handle a refusal that this node's session may have caused. Returns whether to send the request again.
+
+        Pauses the session or, if it has expired, lets the next write open another."""
         session = self._session
         request = pending.in_session
         if session is None or request is None:
             return False
         if answer.status is AnswerStatus.SESSION_EXPIRED:
+            # `expired` returns False once sessions keep expiring unused. Writes are then sent without a session.
             if not session.expired(request):
                 self._session = None
             return not pending.maybe_executed
@@ -549,7 +565,7 @@ class LeaderQueue:
         pending.reason = answer.reason
         pending.state = RequestState.WAITING
         heappush(self._waiting, (pending.number, pending))
-        self._must_wait = True
+        self._is_backing_off = True
         self._chain = None
         self._schedule_retry()
 

@@ -7,8 +7,8 @@
 Each server answers for its own clients, with numbers or names, and the asking server combines the replies.
 
 Each peer gets one batch of queries at a time, while the next one is collected. So queries arrive in order, and the
-higher the latency, the larger the batch. Nothing is sent twice, and the queues are bounded: a query may be lost, as a
-message may be in Redis.
+higher the latency, the larger the batch. Nothing is sent twice, and the queues are bounded. So a query may be lost,
+just as Redis may lose a published message.
 """
 
 import asyncio
@@ -37,7 +37,8 @@ _DECODER: Final = msgspec.msgpack.Decoder(list[PeerReply])
 
 
 def answer_query(subscribers: Subscribers, words: list[bytes]) -> PeerReply:
-    """Answer a query for the clients of this server. The reply is empty if only newer servers know the query."""
+    """Answer a query for the clients of this server. The reply to an unknown query, as from a newer release, is
+    empty."""
     match words:
         case [b"PUBLISH", kind, channel, message]:
             return [subscribers.publish(SubscriptionKind(kind), channel, message)]
@@ -68,7 +69,7 @@ def decode_replies(answer: Answer, count: int) -> list[PeerReply]:
 
 
 def add_counts(replies: Iterable[PeerReply]) -> list[int]:
-    """The sums of the numbers from all servers that have sent any."""
+    """Add up the replies of all servers, position by position. Empty replies are ignored."""
     rows = [_numbers_in(reply) for reply in replies if reply]
     return [sum(column) for column in zip(*rows, strict=False)]
 
@@ -83,9 +84,9 @@ def merge_names(replies: Iterable[PeerReply]) -> list[bytes]:
 
 
 WAIT_S: Final = 1.0
-"""Timeout for an answer. After it, queries to this server are not waited for until it answers again."""
+"""Timeout for an answer. After a timeout, callers do not wait for that server until it answers again."""
 PROBE_AFTER_S: Final = 0.1
-"""The pause before such a server is asked again, so that its return is known before the next query of a client."""
+"""The pause before an unresponsive server is probed, to notice its return before the next query of a client."""
 PROBE: Final = codec.encode([b"PING"])
 MAX_WAITING_BYTES: Final = 16 * 1024 * 1024
 """Maximum size of the queries that wait for one server; further ones are dropped."""
@@ -96,7 +97,7 @@ OnPeerReply = Callable[[PeerReply], None]
 
 
 class PeerQueries:
-    """The query queues for all other servers of the cluster with the state `raft`."""
+    """One query queue for each other server. `raft` provides the members and their addresses."""
 
     def __init__(self, raft: RaftState, peers: PeerConnections, loop: asyncio.AbstractEventLoop) -> None:
         self._raft = raft

@@ -1,11 +1,11 @@
-"""Combines concurrent reads: all that arrive before a round of heartbeats starts are confirmed by it, as one batch.
+"""Combines concurrent reads into batches, so that one round of heartbeats confirms a whole batch.
 
 A leader answers a linearizable read after it has confirmed its leadership with a round of heartbeats (§6.4), and on a
 fast network, only one round is in progress at a time. So while one client reads, the batches are small; with many
 clients, they grow with the load. Each read then costs little more than its execution.
 
 Clients that got their answers together will send their next reads at about the same time. So after a batch of several
-reads, the next one is sent only when an iteration of the event loop brings no further read, as in `write_batcher`.
+reads, the next batch is sent only when an iteration of the event loop brings no further read, as in `write_batcher.py`.
 
 If this node is not the leader, reads go to the queue, which sends them to the leader.
 """
@@ -32,10 +32,10 @@ class ReadBatcher:
         self._queue = queue
         self._loop = loop
         self._batches: deque[ReadBatch] = deque()
-        """The batches, oldest first. Those that are answered are empty."""
+        """The batches, oldest first. An answered batch is empty."""
         self._is_gathering = False
         """Whether the latest batch is not sent to the node yet."""
-        self._were_several = False
+        self._had_several_reads = False
         """Whether the latest batch has had more than one read."""
 
     def read(self, query: bytes, on_answer: OnAnswer) -> None:
@@ -46,7 +46,7 @@ class ReadBatcher:
         waiting = raft.reads_waiting
         if self._is_gathering or (waiting and batches and waiting[-1] is batches[-1]):
             reads = batches[-1].reads
-            self._were_several = True
+            self._had_several_reads = True
             if len(reads) < raft.config.max_waiting:
                 reads.append((query, on_answer))
             else:
@@ -54,11 +54,11 @@ class ReadBatcher:
         elif raft.role is Role.LEADER:
             while batches and not batches[0].reads:
                 batches.popleft()
-            batch = ReadBatch(self._refused)
+            batch = ReadBatch(self._on_refused)
             batch.reads.append((query, on_answer))
             batches.append(batch)
-            if self._were_several:
-                self._were_several = False
+            if self._had_several_reads:
+                self._had_several_reads = False
                 self._is_gathering = True
                 self._loop.call_soon(self._send_when_complete, batch, 0, self._loop.time() + GATHER_S)
             else:
@@ -73,16 +73,17 @@ class ReadBatcher:
                 on_answer(Answer(AnswerStatus.NOT_LEADER, reason=shutting_down(self._node.server_id)))
 
     def _send_when_complete(self, batch: ReadBatch, count: int, deadline: float) -> None:
-        """Send the batch, unless the last iteration of the event loop has added to its `count` reads. Then check again
-        after the next one, until the time is past `deadline`."""
+        """Send the batch, unless it has grown beyond `count` reads during the last iteration of the event loop.
+
+        If it has grown, check again after the next iteration, until `deadline`."""
         if len(batch.reads) > count and self._loop.time() < deadline:
             self._loop.call_soon(self._send_when_complete, batch, len(batch.reads), deadline)
         else:
             self._is_gathering = False
             self._node.read(batch)
 
-    def _refused(self, reads: list[QueryWithCallback], answer: Answer) -> None:
-        """The node has lost its leadership, or is overloaded."""
+    def _on_refused(self, reads: list[QueryWithCallback], answer: Answer) -> None:
+        """Handle reads that the node has refused. If it has lost its leadership, pass them to the queue."""
         for query, on_answer in reads:
             if answer.status is AnswerStatus.NOT_LEADER:
                 self._queue.request(ClientQuery(query), on_answer)

@@ -10,8 +10,10 @@ sent together, like small packets in TCP (RFC 896, Nagle's algorithm). Clients t
 their next writes at about the same time. So after such a batch, the next one is sent only when an iteration of the
 event loop brings no further write. Both waits are limited to `GATHER_S`.
 
-The leader cuts a batch short if its scripts take long (see `write_session.py`). The rest and all later writes form new
-batches, in which the clients that were just served come last. So a long pipeline delays the others only briefly.
+A batch is sent as one TF.EACH, an internal command that executes each of its parts. The leader *cuts a batch short* if
+its scripts take long: it executes only the first parts (see `write_session.py`). The rest and all later writes then
+form new batches, in which the clients that were just served come last. So a long pipeline delays other clients only
+briefly.
 """
 
 import asyncio
@@ -33,22 +35,26 @@ from tfraft.store.transactions import LEFT_OUT, count_before_cut, replies_in, to
 
 _COMMON_REPLIES: Final = (replies.OK, replies.NIL, b":0\r\n", b":1\r\n")
 _CACHED_ANSWERS: Final = {reply: Answer(AnswerStatus.OK, reply) for reply in _COMMON_REPLIES}
-"""The answers to most writes, created once: creating one takes as long as everything else here."""
+"""The answers to most writes, created once: creating an `Answer` takes as long as all other work here for a write."""
 _REPLY_LOST: Final = b"-ERR the command was executed, but its reply is lost: too much was requested at a time\r\n"
 
 BatchedRequest = tuple[int, OnAnswer, int, bool]
 """The number of commands in one request, and the other arguments of `write`. A record would take longer to create."""
 
 GATHER_S: Final = 0.001
-"""Maximum time that writes wait for the answer to earlier ones, which may be lost or come over a slow network; with a
-good disk it takes less. Also the maximum time that they wait for further writes."""
+"""Maximum time that a write is held back for batching.
+
+The write waits for further writes, or for the answer to earlier ones. With a good disk, that answer comes sooner; but
+it may be lost, or come over a slow network."""
 
 BATCH_VALUES: Final = 24
-"""Maximum number of stored values that the writes of a batch may return. Even values of the maximum size then fit into
-the reply to a TF.EACH, beside those of scripts. A command that may return more is sent alone, without this limit."""
+"""Maximum number of stored values that the writes of a batch may return.
+
+Even values of the maximum size then fit into the reply to a TF.EACH, together with the replies of scripts. A command
+that may return more values is sent alone, without this limit."""
 
 _NO_EFFECT: Final = codec.encode([b"DBSIZE"])
-"""Replaces a command that is withdrawn, so that the others in its batch keep their places."""
+"""Replaces a withdrawn command, so that the other commands in its batch keep their positions."""
 
 
 @dataclass(slots=True, eq=False)
@@ -88,12 +94,12 @@ class WriteBatcher:
         """The batches that are sent and not yet answered, with their numbers."""
         self._sent_count = 0
         self._last_resent_number = 0
-        """The number of the last batch with writes that were taken back."""
+        """The number of the last batch that contains writes which are sent again after a batch was cut short."""
         self._answered_several = False
         """Whether the last answered batch contained more than one request."""
         self._scheduled_send: asyncio.Handle | None = None
         self.answered_index = 0
-        """The latest log entry with a write that was answered."""
+        """The index of the latest log entry with an answered write."""
 
     def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
         """Execute `commands`, which belong to no session, after all earlier requests.
@@ -143,8 +149,9 @@ class WriteBatcher:
         self._scheduled_send = self._loop.call_soon(self._send_when_complete, count, self._loop.time() + GATHER_S)
 
     def _send_when_complete(self, count: int, deadline: float) -> None:
-        """Send the batch, unless the last iteration of the event loop has added to its `count` requests. Then check
-        again after the next one, until the time is past `deadline`."""
+        """Send the batch, unless it has grown beyond `count` requests during the last iteration of the event loop.
+
+        If it has grown, check again after the next iteration, until `deadline`."""
         if len(self._requests) > count and self._loop.time() < deadline:
             self._scheduled_send = self._loop.call_soon(self._send_when_complete, len(self._requests), deadline)
         else:
@@ -173,16 +180,17 @@ class WriteBatcher:
         self._size_bytes = 0
         self._values = 0
 
-    def _resend_unexecuted(self, batch: _SentBatch, number: int, executed: int) -> None:
-        """Handle a batch that was cut short after `executed` commands: send its other requests again, followed by all
-        later writes."""
+    def _resend_unexecuted(self, batch: _SentBatch, number: int, executed_commands: int) -> None:
+        """Handle a batch that was cut short after `executed_commands`.
+
+        Its other requests are sent again, followed by all later writes."""
         writes = _writes_in(batch.commands, batch.requests)
         ends = accumulate(len(write.commands) for write in writes)
-        done = len([end for end in ends if end <= executed])
-        del batch.requests[done:]
-        served = {sender_of(write.on_answer) for write in writes[: max(done, 1)]}
-        unsent = writes[done:] + self._take_back_after(number)
-        for write in with_client_last(unsent, served, lambda write: sender_of(write.on_answer)):
+        executed_writes = len([end for end in ends if end <= executed_commands])
+        del batch.requests[executed_writes:]
+        served_senders = {sender_of(write.on_answer) for write in writes[: max(executed_writes, 1)]}
+        unsent = writes[executed_writes:] + self._take_back_after(number)
+        for write in with_client_last(unsent, served_senders, lambda write: sender_of(write.on_answer)):
             if write.on_answer is not _ignore:
                 self.write(write.commands, write.on_answer, write.values, write.is_read)
         self.flush()
@@ -218,8 +226,9 @@ class WriteBatcher:
                 self._resend_unexecuted(batch, number, executed)
             _answer_each(batch.requests, command_replies)
         if len(answer.response) >= STORED_BYTES:
-            # All servers keep the response until the next write of the session confirms it, so send one now. There may
-            # be no other, and at the memory limit, a write that adds data would not even enter the log.
+            # All servers keep a response until the next write of the session confirms it, so send such a write now.
+            # Clients may send no further write, and at the memory limit, a write that adds data would not even enter
+            # the log.
             self.write([_NO_EFFECT], _ignore)
         if self._scheduled_send is not None and not self._unanswered:
             self._scheduled_send.cancel()
@@ -254,7 +263,7 @@ def _replace_withdrawn(
 
 def _answer_each(requests: list[BatchedRequest], command_replies: list[bytes]) -> None:
     """Pass each request the replies to its commands."""
-    if LEFT_OUT in command_replies:  # That is a BUSY error, after which the client would send the command again.
+    if LEFT_OUT in command_replies:  # LEFT_OUT is a BUSY error, after which the client would send the command again.
         command_replies = [_REPLY_LOST if reply == LEFT_OUT else reply for reply in command_replies]
     remaining = iter(command_replies)
     for count, on_answer, _, _ in requests:

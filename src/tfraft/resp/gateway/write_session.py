@@ -1,21 +1,24 @@
-"""Requests on their way to the leader, and the session in which a node sends the writes of its Redis clients (§6.3).
+"""Tracks requests on their way to the leader, and the session in which a node sends its clients' writes (§6.3).
 
 The session makes a write safe to retry when the leader has failed or the node has lost its leadership, and the outcome
 is unknown: the state machine executes each sequence number once, and answers a repeated one with the stored response.
 All clients of a node share one session. It is opened for the first write, and again after it has expired.
 
-The state machine stores the responses from `lowest_unanswered` on, at most 1,024 of them and 1 MiB, and refuses further
-requests until that number rises. No later write may then overtake a refused one. So the number rises only while no
-request is in flight: everything after a refused request is refused too, and all of it is queued again in order first.
-A refused request has been in the log all the same. So after large responses, only as many requests are sent together as
-were answered, and that number doubles while the responses are small.
+The state machine stores the responses from `lowest_unanswered` on, at most 1,024 of them and 1 MiB. Beyond that, it
+refuses requests until `lowest_unanswered` rises. No later write may overtake a refused write. So the node raises the
+number only while no request is in flight, which is called *renewing* the session. Until then, all requests after a
+refused one are refused too, and they are queued again in order.
+A refused request still costs a log entry. So after large responses, only as many requests are sent between two renewals
+as were answered before. That number doubles while the responses are small.
 
-A leader may also refuse a write, for example at the memory limit, and execute the next one. Another copy of the
-first may still arrive: a repetition, or an attempt that was delayed. It is refused, as all writes are `in_order`.
+A leader may also refuse a write, for example at the memory limit, and execute the next write. Another copy of the
+refused write may still arrive: a repetition, or a delayed attempt. The state machine refuses that copy, because all
+writes of this session have the flag `in_order`.
 
-If the scripts of a batch take long, or do not fit into one entry, the leader executes only its first parts. It pads
-the response so that the session is full. So no later write has been executed, and none will be: the node takes them all
-back, and the next request acknowledges their numbers. They are sent again as new writes (see `write_batcher.py`).
+If the scripts of a batch take long, or do not fit into one entry, the leader executes only the first parts of the
+batch. It pads the response so that the session is full, which makes the state machine refuse all later writes. The node
+*takes back* these writes: it forgets them, and its next request acknowledges their sequence numbers. Then they are sent
+again as new writes (see `write_batcher.py`).
 """
 
 from collections import OrderedDict
@@ -53,9 +56,9 @@ class RequestState(Enum):
 class PendingRequest:
     """A client request and its state. `number` is its position among the requests of its queue.
 
-    It is sent to a leader before `deadline` or not at all; once this node has it, it must be answered by `ends_at`.
-    Call the object with the answer of this node: OK goes to `on_answer`, anything else to `on_failure`, which may retry
-    the request."""
+    The request is sent to a leader before `deadline`, or not at all. If it is passed to this node, it must be answered
+    by `ends_at`. The object is also the callback for the answer of this node: OK goes to `on_answer`, and anything else
+    to `on_failure`, which may retry the request."""
 
     number: int
     request: ClientCall
@@ -73,7 +76,7 @@ class PendingRequest:
     repeats: int = 0
     """How often it was queued again after an unknown outcome."""
     failures: int = 0
-    """Like `repeats`, without the times when its leader was only busy with other requests."""
+    """Like `repeats`, but without the timeouts at a leader that was only busy with other requests."""
     reason: str = ""
     """Why the last attempt failed."""
 
@@ -91,8 +94,7 @@ class PendingRequest:
 
     @property
     def is_write(self) -> bool:
-        """Whether the request is a write, so that it matters if it was executed. An unused session or a read does no
-        harm."""
+        """Whether the request is a write. Only for a write does it matter whether a failed attempt was executed."""
         return isinstance(self.request, ClientRequest)
 
     @property
@@ -102,8 +104,10 @@ class PendingRequest:
 
     @property
     def is_unwanted(self) -> bool:
-        """Whether this is a read whose client has left (see `Gateway.request`). A write is completed anyway: later ones
-        of its pipeline may be executed, and its session prevents a second execution."""
+        """Whether this is a read whose client has left (see `Gateway.request`).
+
+        A write is completed anyway, because later writes of its pipeline may be executed. Its session prevents a second
+        execution."""
         return not self.is_write and self._caller_flag("has_left")
 
     def _caller_flag(self, name: str) -> bool:
@@ -112,25 +116,26 @@ class PendingRequest:
         return getattr(caller, name, False)
 
     def prepare_repetition(self) -> bool:
-        """Prepare another attempt after an unknown outcome. Returns False if there must be none.
+        """Prepare another attempt after an unknown outcome. Returns False if the request must not be repeated.
 
-        A SESSION RUN that was followed by another (see `Gateway.request`) may have been refused, and the next one
-        executed. So it is repeated `in_order`, and only once: after that, a delayed first attempt could have taken the
-        wrong place."""
+        If a client has sent another SESSION RUN after this one (see `Gateway.request`), this RUN may have been refused
+        and the later one executed. So this RUN is repeated with `in_order`, and only once: by a second repetition, a
+        delayed first attempt could have been executed out of order."""
         if self._caller_flag("is_followed") and isinstance(self.request, ClientRequest):
             self.request = replace(self.request, in_order=True)
             return not self.repeats
         return self.may_retry
 
     def without_session(self) -> ClientCall:
-        """The request to send if this node has no session. After an attempt in an expired one that may have been
-        executed, it is only sent in that session again."""
+        """The request to send if this node has no session.
+
+        If an attempt in an expired session may have been executed, the request is sent only in that session again."""
         if not self.maybe_executed:
             self.in_session = None
         return self.in_session or self.request
 
     def replace_command(self, command: bytes) -> None:
-        """Send another command in all further attempts. If an earlier one was executed, its reply is the answer."""
+        """Send `command` in all further attempts. If an earlier attempt was executed, its reply is the answer."""
         self.request = ClientRequest(command)
         if self.in_session is not None:
             self.in_session = replace(self.in_session, command=command)
@@ -144,8 +149,9 @@ class PendingRequest:
             self._free_command()
 
     def _free_command(self) -> None:
-        """The queue keeps a refused request until all earlier ones are answered. A full server refuses hundreds of
-        megabytes while one write waits for the disk."""
+        """Release the memory of a refused request, which the queue keeps until all earlier requests are answered.
+
+        A full server may refuse hundreds of megabytes while one write waits for the disk."""
         self.request = ClientRequest(b"")
         self.in_session = None
         self.on_answer = lambda answer: None
@@ -160,7 +166,7 @@ class PendingRequest:
         self.on_answer(Answer(status, reason=cause))
 
     def take_back(self) -> None:
-        """End the request without an answer. It is known that no attempt of it is ever executed."""
+        """End the request without an answer. The caller guarantees that no attempt of it will ever be executed."""
         self.state = RequestState.ANSWERED
         if self.session is not None and self.in_session is not None:
             self.session.release(self.in_session)
@@ -172,21 +178,21 @@ class PendingRequest:
 
 
 class WriteSession:
-    """Assigns sequence numbers to writes. `register` opens a session; `on_resume` is called when a paused one may
-    continue.
+    """Assigns sequence numbers to writes.
 
-    While `must_pause` is set, no request may be sent in the session until `renew` returns True."""
+    `register` opens a session. While `must_pause` is set, no request may be sent in the session until `renew` returns
+    True. `on_resume` is called when it is worth calling `renew` again."""
 
     __slots__ = (
-        "_answered",
+        "_answered_count",
         "_client_id",
         "_expirations",
         "_is_opening",
-        "_lowest",
-        "_next",
+        "_lowest_unanswered",
+        "_next_number",
         "_on_resume",
         "_register",
-        "_sent",
+        "_sent_count",
         "_stored_bytes",
         "_unanswered",
         "_window",
@@ -200,15 +206,15 @@ class WriteSession:
         self._client_id = 0
         self._is_opening = False
         self._expirations = 0
-        self._next = 1
-        self._lowest = 1
+        self._next_number = 1
+        self._lowest_unanswered = 1
         # These three count from the last renewal.
         self._stored_bytes = 0
-        self._sent = 0
-        self._answered = 0
+        self._sent_count = 0
+        self._answered_count = 0
         self._window = MAX_UNANSWERED
         """How many requests may be sent between two renewals."""
-        # The first number is the lowest. See `ClientSession` for why this is not a plain dict.
+        # The unanswered sequence numbers, lowest first. See `ClientSession` for why this is not a plain dict.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
         self.must_pause = True
         self.refusal = ""
@@ -220,24 +226,28 @@ class WriteSession:
         return self._client_id
 
     def renew(self) -> bool:
-        """Make room for further requests; none may be in flight. Returns False if the session is not open yet."""
+        """Acknowledge the answered requests, so that further ones can be sent. No request may be in flight.
+
+        If the session is not open yet, starts to open it, and returns False."""
         if not self._client_id:
             self._open()
             return False
-        self._lowest = next(iter(self._unanswered), self._next)
+        self._lowest_unanswered = next(iter(self._unanswered), self._next_number)
         if self._stored_bytes >= STORED_BYTES:
-            self._window = self._answered
-        elif self._sent >= self._window:
+            self._window = self._answered_count
+        elif self._sent_count >= self._window:
             self._window = min(2 * self._window, MAX_UNANSWERED)
         self._stored_bytes = 0
-        self._sent = 0
-        self._answered = 0
+        self._sent_count = 0
+        self._answered_count = 0
         self.must_pause = False
         return True
 
     def request_for(self, pending: PendingRequest) -> ClientCall:
-        """The request to send for `pending`. A write that does not come from a session gets a number in this one, and
-        keeps it when it is sent again."""
+        """The request to send for `pending`.
+
+        A write without a client session gets a sequence number in this session, and keeps the number when it is sent
+        again."""
         request = pending.request
         sent = pending.in_session
         if type(request) is not ClientRequest or request.client_id:
@@ -245,19 +255,19 @@ class WriteSession:
         if sent is not None and sent.client_id == self._client_id:
             number = sent.sequence_num
         elif sent is not None and pending.maybe_executed:
-            return sent  # Its session has expired. In this one, it could be executed a second time.
+            return sent  # Its session has expired. In the current session, it could be executed a second time.
         else:
-            number = self._next
-            self._next += 1
+            number = self._next_number
+            self._next_number += 1
             self._unanswered[number] = None
-            if self._next - self._lowest >= MAX_UNANSWERED:
+            if self._next_number - self._lowest_unanswered >= MAX_UNANSWERED:
                 self.must_pause = True
             pending.session = self
-        self._sent += 1
-        if self._sent >= self._window:
+        self._sent_count += 1
+        if self._sent_count >= self._window:
             self.must_pause = True
         in_order = True  # Passed by position, since a keyword argument is slower.
-        pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest, in_order)
+        pending.in_session = ClientRequest(request.command, self._client_id, number, self._lowest_unanswered, in_order)
         return pending.in_session
 
     def release(self, request: ClientRequest) -> None:
@@ -271,7 +281,7 @@ class WriteSession:
             return
         del self._unanswered[request.sequence_num]
         self._expirations = 0
-        self._answered += 1
+        self._answered_count += 1
         self._stored_bytes += len(response)
         if self._stored_bytes >= STORED_BYTES:
             self.must_pause = True
@@ -298,13 +308,13 @@ class WriteSession:
     def _open(self) -> None:
         if not self._is_opening:
             self._is_opening = True
-            self._register(RegisterClient(), self._opened)
+            self._register(RegisterClient(), self._on_opened)
 
-    def _opened(self, answer: Answer) -> None:
+    def _on_opened(self, answer: Answer) -> None:
         self._is_opening = False
         self.refusal = answer.reason
         if answer.status is AnswerStatus.OK:
             self._client_id = int(answer.response)
-            self._next = 1
-            self._lowest = 1
-            self._on_resume()  # After a refusal, which may come at once, the queue tries again after its pause.
+            self._next_number = 1
+            self._lowest_unanswered = 1
+            self._on_resume()  # Only on success. A refusal may come at once, so the queue retries after its own pause.

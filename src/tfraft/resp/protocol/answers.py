@@ -15,14 +15,15 @@ from tfraft.store.growth import OUT_OF_MEMORY
 
 
 class OutageError(bytes):
-    """A CLUSTERDOWN or UNKNOWN of this server. The type distinguishes it from the same text in the reply of a
-    script."""
+    """A CLUSTERDOWN or UNKNOWN error that this server has created.
+
+    The type distinguishes such an error from the same text in the reply of a script."""
 
     __slots__ = ()
 
 
 class _BusyError(bytes):
-    """The same for a BUSY."""
+    """A BUSY error that this server has created, as opposed to the same text in the reply of a script."""
 
     __slots__ = ()
 
@@ -36,14 +37,16 @@ _MAY_RUN_SCRIPTS: Final = ("EVAL", "FCALL", "SESSION|RUN")
 
 
 def is_refusal(error: bytes, command: str) -> bool:
-    """Whether `command` has failed for lack of a leader or of room. A script may use the same codes for its errors."""
+    """Whether `command` has failed for lack of a leader, memory or other capacity.
+
+    A script may use the same error codes for its own errors, which do not count."""
     if type(error) in (OutageError, _BusyError) or not command.startswith(_MAY_RUN_SCRIPTS):
         return error.startswith(_REFUSALS)
     return error.startswith(_DISCARDED) or (error.startswith(_REFUSALS) and _is_not_executed(error))
 
 
 def is_disk_full(reply: bytes) -> bool:
-    """Whether a write, or the first one of a script, was refused because it has no room on a disk."""
+    """Whether a write, or the first write of a script, was refused because a disk is full."""
     return _DISK_FULL.match(reply) is not None and _is_not_executed(reply)
 
 

@@ -1,7 +1,7 @@
 """Parses requests byte by byte, as Redis does, with the same error messages.
 
 This parser is used for long arguments, invalid numbers, other unusual input, and inline requests, which
-are lines of words as typed into telnet. Normal requests go through `reading`, which is several times faster.
+are lines of words as typed into telnet. Normal requests go through `reading.py`, which is several times faster.
 """
 
 import re
@@ -14,16 +14,17 @@ _NUMBER = re.compile(rb"0|-?[1-9][0-9]{0,18}")
 _ARRAY: Final = ord("*")
 _BULK: Final = ord("$")
 _TLS_HANDSHAKE: Final = 0x16
+"""The first byte that a TLS client sends."""
 _WORD_BYTES: Final = 48
 """The approximate memory for an argument, in addition to its text."""
 
 _SPACE: Final = b" \t\r\n\v\f\0"
-_PLAIN = re.compile(rb"[^ \t\r\n\v\f\0\"']+")
+_UNQUOTED = re.compile(rb"[^ \t\r\n\v\f\0\"']+")
 _ESCAPED = re.compile(rb"\\x([0-9a-fA-F]{2})|\\(.)", re.DOTALL)
 # Each byte can match in only one way, so that an unclosed quote takes no longer than a closed one.
-_DOUBLE = re.compile(rb'"((?:\\.|[^"\\])*)"', re.DOTALL)
-_SINGLE = re.compile(rb"'((?:\\'|\\(?!')|[^'\\])*)'", re.DOTALL)
-_NAMED: Final = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"b": b"\b", b"a": b"\a"}
+_DOUBLE_QUOTED = re.compile(rb'"((?:\\.|[^"\\])*)"', re.DOTALL)
+_SINGLE_QUOTED = re.compile(rb"'((?:\\'|\\(?!')|[^'\\])*)'", re.DOTALL)
+_NAMED_ESCAPES: Final = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"b": b"\b", b"a": b"\a"}
 
 
 class ProtocolError(TfRaftError):
@@ -33,8 +34,8 @@ class ProtocolError(TfRaftError):
 class ForeignProtocol(TfRaftError):
     """The client speaks HTTP or TLS: the connection is closed without a reply.
 
-    A browser can be made to send a request with Redis commands in its body (CVE-2016-10517); the first lines reveal
-    it."""
+    A browser can be made to send an HTTP request with Redis commands in its body (CVE-2016-10517). The first lines show
+    that such a request is HTTP."""
 
 
 class StrictReader:
@@ -113,7 +114,7 @@ class StrictReader:
         if length > self.max_word_bytes:
             raise ProtocolError("Protocol error: unauthenticated bulk length")
         end = self._position + length
-        if len(self._buffer) < end + 2:
+        if len(self._buffer) < end + 2:  # The argument is followed by "\r\n".
             self._position = start
             return False
         self._args.append(bytes(memoryview(self._buffer)[self._position : end]))  # A slice would be another copy.
@@ -140,9 +141,10 @@ class StrictReader:
         return True
 
     def _line(self, ending: bytes, what: str) -> bytes | None:
-        """The next line without its ending, or None if it is incomplete. Moves the position behind it.
+        """Consume the next line, and return it without its ending; None if it is incomplete.
 
-        After a carriage return one more byte is skipped, which Redis does not check either."""
+        `what` names the line in the error message. After a carriage return, one more byte is skipped. As in Redis, that
+        byte is not checked."""
         end = self._buffer.find(ending, self._position)
         scanned_to = len(self._buffer) if end < 0 else end
         if scanned_to - self._position > MAX_LINE_BYTES:
@@ -190,29 +192,30 @@ def split_inline(line: bytes) -> list[bytes] | None:
     In double quotes a backslash escapes the next byte, and \\n \\r \\t \\b \\a and \\x41 have their usual meaning. In
     single quotes it only escapes a single quote."""
     words: list[bytes] = []
-    at = _skip_space(line, 0)
-    while at < len(line):
-        found = _word_at(line, at)
+    position = _skip_space(line, 0)
+    while position < len(line):
+        found = _word_at(line, position)
         if found is None:
             return None
-        word, at = found
+        word, position = found
         words.append(word)
-        at = _skip_space(line, at)
+        position = _skip_space(line, position)
     return words
 
 
-def _word_at(line: bytes, at: int) -> tuple[bytes, int] | None:
-    """The word that begins at `at`, and the position of its end. A quote may begin within a word; the word ends with
-    it."""
+def _word_at(line: bytes, position: int) -> tuple[bytes, int] | None:
+    """The word that begins at `position`, and the position of its end; None if its quotes are invalid.
+
+    A quoted part may begin within a word. The word then ends with the closing quote."""
     word = b""
-    if plain := _PLAIN.match(line, at):
+    if plain := _UNQUOTED.match(line, position):
         word = plain[0]
-        at = plain.end()
-    if at == len(line) or line[at] in _SPACE:
-        return word, at
-    is_double = line[at] == ord('"')
-    pattern = _DOUBLE if is_double else _SINGLE
-    quoted = pattern.match(line, at)
+        position = plain.end()
+    if position == len(line) or line[position] in _SPACE:
+        return word, position
+    is_double = line[position] == ord('"')
+    pattern = _DOUBLE_QUOTED if is_double else _SINGLE_QUOTED
+    quoted = pattern.match(line, position)
     if quoted is None:
         return None
     if quoted.end() < len(line) and line[quoted.end()] not in _SPACE:
@@ -224,10 +227,10 @@ def _word_at(line: bytes, at: int) -> tuple[bytes, int] | None:
 def _unescape(found: re.Match[bytes]) -> bytes:
     if found[1] is not None:
         return bytes.fromhex(found[1].decode())
-    return _NAMED.get(found[2], found[2])
+    return _NAMED_ESCAPES.get(found[2], found[2])
 
 
-def _skip_space(line: bytes, at: int) -> int:
-    while at < len(line) and line[at] in _SPACE:
-        at += 1
-    return at
+def _skip_space(line: bytes, position: int) -> int:
+    while position < len(line) and line[position] in _SPACE:
+        position += 1
+    return position

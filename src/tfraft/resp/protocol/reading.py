@@ -10,8 +10,9 @@ A short request that arrives alone needs neither: if all its line ends are where
 With 50 clients, that saves an eighth of all instructions for a GET. A pipeline of short requests with equally many
 arguments is split in the same way, in half the time.
 
-The check reads each byte twice, so long values avoid it, too. A long request that arrives alone is split by the lengths
-in its headers. In a pipeline, an argument of 10,000 bytes or more goes to `StrictReader`, which skips it by its length.
+The check for unusual data reads each byte twice, so long values avoid hiredis, too. A long request that arrives alone
+is split by the lengths in its headers. In a pipeline, an argument of 10,000 bytes or more goes to `StrictReader`, which
+skips the argument by its length.
 """
 
 import re
@@ -29,7 +30,8 @@ except ModuleNotFoundError:  # hiredis is not available in web browsers: StrictR
 else:
     HAS_HIREDIS = True
 
-# A long header, or the start of anything but an array or a bulk string. A match within a value only costs time.
+# Finds a length of five or more digits, or the start of anything but an array or a bulk string. A false match inside a
+# value only costs time.
 _find_unusual_header = re.compile(rb"\n(?:[-+:,#_(!=~>%|.]|\*[0-9]{5}|\$[0-9]{5})").search
 _match_array_header = re.compile(rb"\*[1-9][0-9]{0,3}\r\n").match
 _SEAM_BYTES: Final = 16  # Longer than the start of a header that _find_unusual_header must match.
@@ -66,8 +68,9 @@ class RequestReader:
         return 2 * len(self._incomplete) if self._strict is None else self._strict.incomplete_bytes
 
     def feed(self, data: bytes) -> list[list[bytes]]:
-        """The requests that `data` completes, each starting with the command name. Includes those before a
-        `failure`."""
+        """The requests that `data` completes, each starting with the command name.
+
+        If `data` is invalid, `failure` is set, and the valid requests before the error are returned."""
         if self._expects_uniform and self.is_between_requests:
             requests = self._split_uniform_pipeline(data)
             if requests:
@@ -118,7 +121,7 @@ class RequestReader:
         return []
 
     def _split_long_request(self, data: bytes) -> list[bytes]:
-        """The request, if `data` is exactly one with few arguments. Otherwise, an empty list."""
+        """The arguments, if `data` is exactly one request with few arguments. Otherwise, an empty list."""
         args = []
         count = _COUNT_BY_HEADER.get(data[:_ARRAY_HEADER_BYTES], 0)
         position = _ARRAY_HEADER_BYTES
@@ -156,7 +159,7 @@ class RequestReader:
     def _looks_ordinary(self, data: bytes) -> bool:
         if not self._incomplete:
             return _match_array_header(data) is not None and _find_unusual_header(data) is None
-        # Also check what is split between two pieces of data. A line always ends before the incomplete request.
+        # Also check a header that is split between two pieces of data. The incomplete request follows a line end.
         seam = b"\n" + self._incomplete[-_SEAM_BYTES:] + data[:_SEAM_BYTES]
         return _find_unusual_header(seam) is None and _find_unusual_header(data) is None
 
@@ -165,8 +168,8 @@ class RequestReader:
         if not requests:
             self._incomplete += data
         else:
-            rest = len(self._incomplete) + len(data) - sum(map(size_of, requests))
-            self._incomplete = bytearray(data[len(data) - rest :])
+            rest_bytes = len(self._incomplete) + len(data) - sum(map(size_of, requests))
+            self._incomplete = bytearray(data[len(data) - rest_bytes :])
         self.is_between_requests = not self._incomplete
         if len(self._incomplete) > self._limits.max_request_bytes:
             self.failure = ProtocolError("Protocol error: too big request")

@@ -17,15 +17,15 @@ from tfraft.store.replies import LARGE_BYTES
 NIL: Final = b"$-1\r\n"
 NIL_ARRAY: Final = b"*-1\r\n"
 
-_SHORT: Final = {b"_\r\n": NIL, b"#t\r\n": b":1\r\n", b"#f\r\n": b":0\r\n"}
+_SHORT_CONVERSIONS: Final = {b"_\r\n": NIL, b"#t\r\n": b":1\r\n", b"#f\r\n": b":0\r\n"}
 """The conversion of the most frequent replies: GET of a missing key is common in caches."""
 _SHORT_BYTES: Final = 4
 
 SAME: Final = frozenset(b"+-:$")
 """First bytes of the replies that are the same in both protocols."""
 
-# An array of only such replies is the same, too. A match within a value only costs time.
-_DIFFERS = re.compile(rb"\n[_#%~,(=]").search
+# An array of only such replies is the same, too. A false match inside a value only costs time.
+_find_resp3_type = re.compile(rb"\n[_#%~,(=]").search
 _AGGREGATES: Final = b"*~%"
 _MAP: Final = ord("%")
 _BULK: Final = ord("$")
@@ -36,46 +36,46 @@ _FEW_MEMBERS: Final = 1000
 
 def to_resp2(reply: bytes) -> bytes:
     """The reply in RESP2. `reply` is one complete reply in RESP3."""
-    if len(reply) <= _SHORT_BYTES and reply in _SHORT:
-        return _SHORT[reply]
-    if reply[0] in SAME or (reply[0] == ord("*") and _is_same(reply)):
+    if len(reply) <= _SHORT_BYTES and reply in _SHORT_CONVERSIONS:
+        return _SHORT_CONVERSIONS[reply]
+    if reply[0] in SAME or (reply[0] == ord("*") and _is_same_in_resp2(reply)):
         return reply
     parts: list[bytes] = []
-    at = 0
-    while at < len(reply):
-        part, at = _part_at(reply, at)
+    offset = 0
+    while offset < len(reply):
+        part, offset = _part_at(reply, offset)
         parts.append(part)
     return b"".join(parts)
 
 
-def _is_same(reply: bytes) -> bool:
+def _is_same_in_resp2(reply: bytes) -> bool:
     """Whether this array certainly has the same form in RESP2."""
     if len(reply) < LARGE_BYTES:
-        return _DIFFERS(reply) is None
+        return _find_resp3_type(reply) is None
     # Searching megabytes takes longer than reading the headers of a few large members.
-    at = reply.index(b"\r\n") + 2
+    offset = reply.index(b"\r\n") + 2
     for _ in range(_FEW_MEMBERS):
-        if at == len(reply):
+        if offset == len(reply):
             return True
-        if reply[at] != _BULK:
+        if reply[offset] != _BULK:
             break
-        line_end = reply.index(b"\r\n", at)
-        at = line_end + 2 + int(reply[at + 1 : line_end]) + 2
-    return _DIFFERS(reply, at - 1) is None
+        line_end = reply.index(b"\r\n", offset)
+        offset = line_end + 2 + int(reply[offset + 1 : line_end]) + 2
+    return _find_resp3_type(reply, offset - 1) is None
 
 
-def _part_at(reply: bytes, at: int) -> tuple[bytes, int]:
-    """The RESP2 form of the value or aggregate header at `at`, and the position of its end."""
-    line_end = reply.index(b"\r\n", at)
+def _part_at(reply: bytes, offset: int) -> tuple[bytes, int]:
+    """The RESP2 form of the value or aggregate header at `offset`, and the position of its end."""
+    line_end = reply.index(b"\r\n", offset)
     end = line_end + 2
-    kind = reply[at]
-    text = reply[at + 1 : line_end]
+    kind = reply[offset]
+    text = reply[offset + 1 : line_end]
     match chr(kind):
         case "$":
             end += int(text) + 2
-            return reply[at:end], end
+            return reply[offset:end], end
         case "*":
-            return reply[at:end], end
+            return reply[offset:end], end
         case "~" | ">":
             return b"*%b\r\n" % text, end
         case "%":
@@ -92,7 +92,7 @@ def _part_at(reply: bytes, at: int) -> tuple[bytes, int]:
             end = end + int(text) + 2
             return _bulk(reply[start : end - 2]), end
         case _:
-            return reply[at:end], end
+            return reply[offset:end], end
 
 
 def _bulk(text: bytes) -> bytes:
@@ -101,17 +101,17 @@ def _bulk(text: bytes) -> bytes:
 
 def end_of_reply(reply: bytes, start: int) -> int:
     """The position after the reply that begins at `start`, including all its elements."""
-    left = 1
-    at = start
-    while left:
-        kind = reply[at]
-        line_end = reply.index(b"\r\n", at)
-        length = reply[at + 1 : line_end]
-        at = line_end + 2
-        left -= 1
+    values_left = 1
+    offset = start
+    while values_left:
+        kind = reply[offset]
+        line_end = reply.index(b"\r\n", offset)
+        length = reply[offset + 1 : line_end]
+        offset = line_end + 2
+        values_left -= 1
         if kind in _AGGREGATES:
             count = max(int(length), 0)  # A null array has the length -1.
-            left += 2 * count if kind == _MAP else count
+            values_left += 2 * count if kind == _MAP else count
         elif kind in (_BULK, _VERBATIM) and length != b"-1":
-            at += int(length) + 2
-    return at
+            offset += int(length) + 2
+    return offset

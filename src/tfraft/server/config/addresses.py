@@ -13,9 +13,9 @@ ADDRESS_FORM: Final = "host:port with a port from 1 to 65535, such as 10.0.0.1:7
 
 
 def addresses_in(given: str | Iterable[str] | Mapping[str, str]) -> tuple[str, ...]:
-    """The distinct addresses in `host:port,host:port`, in a list, or in members: `n1=host:port,…` or a dict.
+    """The distinct addresses in `given`. Raises SettingError, which quotes the invalid address.
 
-    Raises SettingError, which quotes the invalid one."""
+    `given` is a string such as `host:port,host:port` or `n1=host:port,…`, a list, or a dict of members."""
     addresses = []
     for item in _items_of(given):
         server_id, equals, address = item.partition("=")
@@ -60,7 +60,7 @@ def is_ip_address(host: str) -> bool:
 
 
 def is_loopback(host: str) -> bool:
-    """Whether `host` can be reached only from this machine. Names other than localhost count as reachable."""
+    """Whether `host` can be reached only from this machine. Names other than localhost are not resolved: False."""
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
     except ValueError:

@@ -19,14 +19,14 @@ from tfraft.user_text import items_in, text_of
 CONFIG_VARIABLE: Final = "TFRAFT_CONFIG"
 MAX_FILE_BYTES: Final = 1024 * 1024
 _PREFIX = "TFRAFT_"
-_SET_BY_LOCK = "TFRAFT_LOCK_TOKEN"
+_LOCK_TOKEN_VARIABLE = "TFRAFT_LOCK_TOKEN"
 _SERVICE_VARIABLE: Final = re.compile(
     r"TFRAFT_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)"
 )
 _SERVICE_URL: Final = re.compile(r"(?:tcp|udp|sctp)://\S+")
 _SHOWN_CHARACTERS = 200
 _SWITCHES: Final = {"yes": True, "on": True, "no": False, "off": False}
-"""The variables of the other commands accept these words in addition to true and false, 1 and 0."""
+"""Further words for true and false, in addition to 1 and 0. The variables of the other commands accept them, too."""
 
 Values = dict[str, object]
 
@@ -81,7 +81,7 @@ def from_file(path: Path) -> Values:
     values: Values = {}
     for key, value in fields.items():
         if key not in SETTINGS:
-            raise SettingError(f"{path}: {_unknown(key, SETTINGS)}")
+            raise SettingError(f"{path}: {_unknown_setting_message(key, SETTINGS)}")
         if _is_unset(SETTINGS[key], value):
             continue
         values[key] = _convert(SETTINGS[key], value, f"{path}: {key}", is_text=False)
@@ -95,13 +95,13 @@ def from_environment(
     known = {setting.variable: setting for setting in SETTINGS.values()}
     values: Values = {}
     for name, text in sorted(environ.items()):
-        if not name.startswith(_PREFIX) or name in (CONFIG_VARIABLE, _SET_BY_LOCK):
+        if not name.startswith(_PREFIX) or name in (CONFIG_VARIABLE, _LOCK_TOKEN_VARIABLE):
             continue
         if name in known:
             if text:
                 values[known[name].key] = _convert(known[name], text, name, is_text=True)
         elif not _is_set_by_kubernetes(name, text) and not is_of_other_command(name):
-            raise SettingError(f"the environment: {_unknown(name, [*known, CONFIG_VARIABLE])}")
+            raise SettingError(f"the environment: {_unknown_setting_message(name, [*known, CONFIG_VARIABLE])}")
     return values
 
 
@@ -119,7 +119,7 @@ def from_arguments(arguments: Mapping[str, object]) -> ServeSettings:
     values: Values = {}
     for key, value in arguments.items():
         if key not in SETTINGS:
-            raise SettingError(_unknown(key, SETTINGS))
+            raise SettingError(_unknown_setting_message(key, SETTINGS))
         given = str(value) if isinstance(value, PurePath) else value
         values[key] = _convert(SETTINGS[key], given, "an argument", is_text=False)
     return ServeSettings(**values)  # type: ignore[arg-type]  # As in `read_settings`.
@@ -162,7 +162,9 @@ def _normalize(setting: Setting, text: str, *, is_text: bool) -> object:
 
 
 def _unusual_character_at(text: bytes, error: str) -> str:
-    """The name of the non-ASCII character at the position of a tomllib error: it may look like an ASCII one."""
+    """A hint that names the non-ASCII character at the position of a tomllib error; empty if there is none.
+
+    Such a character may look like an ASCII character."""
     position = re.search(r"at line ([0-9]+), column ([0-9]+)", error)
     if position is None:
         return ""
@@ -173,7 +175,7 @@ def _unusual_character_at(text: bytes, error: str) -> str:
     return "" if character.isascii() else f": it contains {unicodedata.name(character, repr(character))}"
 
 
-def _unknown(name: str, names: Iterable[str]) -> str:
+def _unknown_setting_message(name: str, names: Iterable[str]) -> str:
     close = get_close_matches(name, list(names), n=1)
     advice = f" Did you mean {close[0]}?" if close else ""
     return f"unknown setting {_quote(name)[1:-1]}.{advice}"

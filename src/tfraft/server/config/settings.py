@@ -1,4 +1,7 @@
-"""The settings of `tf-raft serve`. This record defines its options, variables, file keys, and the table in the docs."""
+"""The settings of `tf-raft serve`.
+
+`ServeSettings` defines the options, the environment variables, the keys of the settings file, and the table in the
+docs."""
 
 from dataclasses import MISSING, fields
 from enum import StrEnum
@@ -26,8 +29,8 @@ OFF: Final = "off"
 
 _DAY_S = 86_400.0
 _YEAR_S = 365 * _DAY_S
-_RAFT: Final = RaftConfig()
-_NODE: Final = NodeSettings()
+_RAFT_DEFAULTS: Final = RaftConfig()
+_NODE_DEFAULTS: Final = NodeSettings()
 
 
 class LogFormat(StrEnum):
@@ -49,7 +52,10 @@ class LogLevel(StrEnum):
 
 @record
 class About:
-    """The description of a setting for users: the `form` of its value, the `expected` values, and its purpose."""
+    """The description of a setting for users.
+
+    `form` is the placeholder for the value in the help, such as FILE. `expected` describes the valid values in error
+    messages. `help` states the purpose."""
 
     form: str
     expected: str
@@ -210,10 +216,10 @@ class ServeSettings:
     ] = False
     election_timeout_s: Annotated[
         Seconds, _seconds("After one to two times this long without a leader, a server starts an election (§3.4).")
-    ] = _RAFT.election_timeout_s
+    ] = _RAFT_DEFAULTS.election_timeout_s
     heartbeat_interval_s: Annotated[
         Seconds, _seconds("The interval of a leader's heartbeats; at most half of the election timeout.")
-    ] = _RAFT.heartbeat_interval_s
+    ] = _RAFT_DEFAULTS.heartbeat_interval_s
     snapshot_log_bytes: Annotated[
         Count,
         _count(
@@ -221,21 +227,21 @@ class ServeSettings:
             "Take a snapshot when the commands since the last one have this size (ch. 5). "
             "The default grows with the last snapshot, up to 256 MiB.",
         ),
-    ] = _NODE.snapshot_log_bytes
+    ] = _NODE_DEFAULTS.snapshot_log_bytes
     snapshot_log_entries: Annotated[
         Count, _count("N", "Take a snapshot when there are this many entries since the last one (ch. 5).")
-    ] = _NODE.snapshot_log_entries
+    ] = _NODE_DEFAULTS.snapshot_log_entries
     keep_entries: Annotated[
         CountFromZero,
         _count_from_zero("Maximum number of entries, up to 8 MiB, that a snapshot leaves in the log (§5.1)."),
-    ] = _RAFT.keep_entries
+    ] = _RAFT_DEFAULTS.keep_entries
     priority: Annotated[
         CountFromZero,
         _count_from_zero("A leader transfers leadership to a server with a higher priority, if possible (§3.10)."),
-    ] = _RAFT.priority
+    ] = _RAFT_DEFAULTS.priority
     max_uncommitted_bytes: Annotated[
         Count, _count("BYTES", "A leader accepts no more commands while this many bytes of them are uncommitted.")
-    ] = _RAFT.max_uncommitted_bytes
+    ] = _RAFT_DEFAULTS.max_uncommitted_bytes
     max_memory_bytes: Annotated[
         CountFromZero,
         _count_from_zero("Refuse to add data, with OOM, while this server uses more memory; 0: no limit."),
@@ -248,31 +254,31 @@ class ServeSettings:
         float,
         msgspec.Meta(gt=0, le=_YEAR_S),
         _seconds("Client sessions expire when they have not been used for this long (§6.3).", _YEAR_S),
-    ] = _NODE.session_timeout_s
+    ] = _NODE_DEFAULTS.session_timeout_s
     max_sessions: Annotated[
         Count, _count("N", "Maximum number of client sessions; the least recently used ones expire (§6.3).")
-    ] = _NODE.max_sessions
+    ] = _NODE_DEFAULTS.max_sessions
     script_time_limit_s: Annotated[
         float,
         msgspec.Meta(gt=0, le=3600),
         _seconds("Stop a Lua script that uses more processor time, or an object's method that takes longer.", 3600),
-    ] = _NODE.script_time_limit_s
+    ] = _NODE_DEFAULTS.script_time_limit_s
     migration_time_limit_s: Annotated[
         float,
         msgspec.Meta(gt=0, le=3600),
         _seconds("Stop a migration of a replicated object that takes longer.", 3600),
-    ] = _NODE.migration_time_limit_s
+    ] = _NODE_DEFAULTS.migration_time_limit_s
     script_memory_bytes: Annotated[
         Count, _count("BYTES", "Stop a Lua script whose variables, or the values that it writes, need more memory.")
-    ] = _NODE.script_memory_bytes
+    ] = _NODE_DEFAULTS.script_memory_bytes
     script_effect_bytes: Annotated[
         Count, _count("BYTES", "Stop a Lua script whose write commands and messages are larger in total.")
-    ] = _NODE.script_effect_bytes
+    ] = _NODE_DEFAULTS.script_effect_bytes
     watch_history_bytes: Annotated[
         Count, _count("BYTES", "Memory for recent changes. A watch that is further behind gets a reset.")
-    ] = _NODE.watch_history_bytes
+    ] = _NODE_DEFAULTS.watch_history_bytes
     lease_reads: Annotated[bool, _switch("Allow lease reads (§6.4.1); must be the same on all servers.")] = (
-        _RAFT.lease_reads
+        _RAFT_DEFAULTS.lease_reads
     )
     clock_drift_bound: Annotated[
         float,
@@ -280,7 +286,7 @@ class ServeSettings:
         About(
             "FACTOR", "a factor from 1 to 10", "For lease reads: the maximum ratio between the speeds of two clocks."
         ),
-    ] = _RAFT.clock_drift_bound
+    ] = _RAFT_DEFAULTS.clock_drift_bound
     log_format: Annotated[
         LogFormat,
         About(
@@ -295,7 +301,7 @@ class ServeSettings:
     max_cluster_version: Annotated[
         CountFromZero,
         _count_from_zero("Keep the cluster at this version, so that servers can be rolled back; 0: no limit."),
-    ] = _NODE.max_cluster_version
+    ] = _NODE_DEFAULTS.max_cluster_version
     disconnect_on_outage: Annotated[
         bool,
         _switch("Close Redis connections instead of replying CLUSTERDOWN or UNKNOWN. Clients may then repeat writes."),
@@ -353,7 +359,7 @@ class ServeSettings:
 
     @property
     def other_founders(self) -> tuple[str, ...]:
-        """The founders except this server, which may or may not be one."""
+        """The addresses in `founders` without this server's own. This server need not be a founder."""
         return tuple(sorted(set(self.founders) - {self.address}))
 
     @property

@@ -22,7 +22,7 @@ class Transport(StrEnum):
 
 
 def client_of(transport: Transport, credentials: Credentials = NO_CREDENTIALS) -> PeerFactory:
-    """Creates a client's connections to servers, with these credentials."""
+    """The factory for a client's connections to servers, with these credentials."""
     # Imported only when used: gRPC takes long to load.
     if transport is Transport.TCP:
         from tfraft.adapters.network.tcp import server as tcp_server
@@ -36,7 +36,7 @@ def client_of(transport: Transport, credentials: Credentials = NO_CREDENTIALS) -
 def connector_of(
     transport: Transport, cluster_id: str, own_id: ServerId, credentials: Credentials = NO_CREDENTIALS
 ) -> "Connector[Any]":
-    """Creates the connections of the node `own_id` to its peers. Raises `SettingError` for invalid names."""
+    """The factory for the connections of the node `own_id` to its peers. Raises `SettingError` for invalid names."""
     if transport is Transport.TCP:
         from tfraft.adapters.network.tcp import server as tcp_server
 

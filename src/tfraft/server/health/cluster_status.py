@@ -25,7 +25,8 @@ class ClusterStatus:
 
     @property
     def followed(self) -> set[ServerId]:
-        """The leaders that the servers follow. If such a leader does not answer in time, it is probably busy."""
+        """The ids of the leaders that the servers follow. If such a leader gives no status in time, it is probably
+        busy."""
         return {status.leader_id for status in self.statuses.values() if status.leader_id}
 
     @property
@@ -35,8 +36,8 @@ class ClusterStatus:
         if leader is None:
             return set()
         limit_s = leader.heartbeat_interval_s + _RECENT_S
-        heard = {server for server, heard_s in leader.heard_s.items() if heard_s < limit_s}
-        return heard.intersection(self.addresses).difference(self.statuses)
+        recently_heard = {server for server, heard_s in leader.heard_s.items() if heard_s < limit_s}
+        return recently_heard.intersection(self.addresses).difference(self.statuses)
 
     @property
     def latest(self) -> NodeStatus | None:
@@ -64,7 +65,8 @@ def shortage_of(status: NodeStatus) -> str:
 
 
 def shortages_among(statuses: Iterable[NodeStatus], leader: NodeStatus) -> dict[ServerId, str]:
-    """The resource that each voter lacks, if any, starting with `leader`. These shortages make it refuse writes."""
+    """The resource that each voter lacks, if any, starting with `leader`. Any shortage makes the leader refuse
+    writes."""
     shortages = {}
     for status in (leader, *statuses):
         if status is leader or status.server_id in leader.voters:
@@ -95,5 +97,5 @@ def describe_version(status: NodeStatus, others: Iterable[NodeStatus]) -> str:
 
 
 def entries_to_replay(status: NodeStatus) -> int:
-    """How many committed entries a node still has to apply before it is first up to date, as after its start."""
+    """How many committed entries a starting node still has to apply; 0 once it has been up to date."""
     return max(0, status.commit_index - status.last_applied) if status.catching_up else 0

@@ -1,4 +1,4 @@
-"""Finds the problems of a deploy of replicated objects in the statuses of all servers, for `status` and `doctor`."""
+"""Finds problems with the deployment of replicated objects, for `tf-raft status` and `tf-raft doctor`."""
 
 from collections.abc import Iterable
 from typing import Final
@@ -15,7 +15,7 @@ _TEXTS: Final[dict[str, str]] = {
     ObjectCondition.UNKNOWN: "class {} not checked yet",
     ObjectCondition.PENDING: "migration of {} pending",
 }
-"""The most serious condition comes first."""
+"""The description of each condition. The order matters: the most serious condition comes first."""
 
 
 @record
@@ -42,7 +42,7 @@ def object_problems(statuses: Iterable[NodeStatus]) -> list[ObjectProblem]:
     A pending migration counts, since it may still fail. An outdated class does not count while another server has a
     newer class: that is the usual state after a migration, until the deploy has ended."""
     servers: dict[ObjectStatus, list[ServerId]] = {}
-    maybe_newer: set[str] = set()
+    maybe_newer: set[str] = set()  # Objects for which some server may have a class that is not outdated.
     for status in statuses:
         for object_status in status.objects:
             servers.setdefault(object_status, []).append(status.server_id)

@@ -31,6 +31,7 @@ class SettingsFileCheck:
         self._file = file
         self._loaded = loaded
         self._matching_version: object = None
+        """The `file_version` of the file when it last matched the loaded settings."""
 
     def problems(self) -> Iterator[SetupProblem]:
         """A problem if a restart would fail, or would change a setting."""

@@ -1,8 +1,8 @@
 """What a server reports about its setup: what it has loaded, and whether a restart would load the same.
 
 Open connections and loaded files hide a mistake until the next restart or failover. So at each request for its status,
-a server reads its files again if they have changed, and says what is wrong with them. `setup_problems.py` compares
-these reports."""
+a server reads its files again if they have changed, and reports what is wrong with them. `setup_problems.py` compares
+the reports of all servers."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -12,7 +12,7 @@ from tfraft.server.config.addresses import host_of, is_loopback
 from tfraft.server.health.cluster_status import members_of
 
 CERTIFICATE_HOSTS: Final = "tls_cert"
-"""The key in `shared_settings` of the names in a server's certificate, which need not all be equal."""
+"""The key in `shared_settings` for the names in a server's certificate. These names may differ between servers."""
 _START_MARGIN_S: Final = 1.0
 """Allows for the time between two statuses, and between the start of a node and the opening of its port."""
 _FILES: Final = {"users": "users, roles or passwords", "tls_ca": "certificate authorities"}
@@ -81,9 +81,10 @@ def _own_names(statuses: Iterable[NodeStatus]) -> set[str]:
 
 
 def _may_name_removed_servers(hosts: Mapping[ServerId, list[str]], statuses: Sequence[NodeStatus]) -> bool:
-    """Whether a server was removed, and a certificate lists the machines of other servers, so perhaps its machine too.
+    """Whether a certificate may still list the host of a removed server.
 
-    The host of a removed server would be indistinguishable from that of a load balancer."""
+    That is possible if a server was removed, and a certificate lists the hosts of several members. The removed host
+    would be indistinguishable from the host of a load balancer."""
     for status in statuses:
         machines = {host_of(address) for address in members_of(status).values()}
         listed = [host for host in machines.intersection(hosts.get(status.server_id, ())) if not is_loopback(host)]
@@ -93,7 +94,7 @@ def _may_name_removed_servers(hosts: Mapping[ServerId, list[str]], statuses: Seq
 
 
 def _missing_hosts(hosts: Mapping[ServerId, list[str]], own_names: set[str]) -> Iterator[ServerProblem]:
-    """A problem for each server whose certificate lacks a host that most have, such as that of a load balancer."""
+    """A problem for each server whose certificate lacks a host that most certificates have, such as a load balancer."""
     for host in sorted(set(chain.from_iterable(hosts.values())) - own_names):
         lacking = [server for server in hosts if not _covers(hosts[server], host)]
         if is_loopback(host) or 2 * len(lacking) >= len(hosts):

@@ -1,4 +1,6 @@
-"""Compares the state of a server with that of its peers, and stops the server if a majority disagrees with it."""
+"""Compares the state of a server with that of its peers, and stops the server if a majority disagrees with it.
+
+States are compared by *fingerprints*: hashes of the state at certain log indexes (see `divergence.py`)."""
 
 import asyncio
 import logging
@@ -35,7 +37,7 @@ class UncomparedEntries:
         self._due_since: float | None = None
 
     def update(self, others: Iterable[NodeStatus], now: float) -> None:
-        """Note a comparison with the fingerprints of these voters."""
+        """Record the result of comparing our fingerprints with those of the voters in `others`."""
         own = self._node.status()
         matching_indexes = [
             index

@@ -1,4 +1,4 @@
-"""What the servers of a cluster report about themselves, found from the address of any one of them."""
+"""Collects the statuses of all servers of a cluster, starting from *seeds*: the addresses of any of its servers."""
 
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
@@ -14,7 +14,7 @@ from tfraft.server.health.cluster_status import ClusterStatus, members_of
 
 STATUS_TIMEOUT_S = 1.0
 FIRST_CONTACT_TIMEOUT_S = 5.0
-"""The timeout for answers without which a command would fail. A server may be busy, or its machine overloaded."""
+"""The timeout for answers that a command cannot do without. It is long, because a server may be busy or overloaded."""
 
 
 class Survey:
@@ -23,16 +23,16 @@ class Survey:
 
     def __init__(self, seeds: Sequence[str], cluster_id: str = "", credentials: Credentials = NO_CREDENTIALS) -> None:
         self._seeds = tuple(seeds)
-        self._by_seed: dict[ServerId, str] = {}
-        self._known: dict[ServerId, str] = {}
+        self._seed_by_server: dict[ServerId, str] = {}
+        self._member_addresses: dict[ServerId, str] = {}
         self._admins: dict[str, AdminClient] = {}
         self._cluster_id = cluster_id
         self._credentials = credentials
         self.obstacles: dict[str, NotLetIn | StillStarting] = {}
-        """Why the latest query got no status, for each address at which a server has shown the reason."""
+        """The errors of the latest query, by address, from servers that have refused us or are still starting."""
         self.starting_addresses: set[str] = set()
         """Addresses whose servers were loading their data or catching up at the latest query. They get more time."""
-        self._rivals: dict[str, str] = {}
+        self._other_cluster_ids: dict[str, str] = {}
         """The cluster id at each seed where another cluster with a leader has answered."""
         self.foreign_addresses: frozenset[str] = frozenset()
         """Addresses at which a node of another cluster has answered."""
@@ -53,13 +53,13 @@ class Survey:
     @property
     def ambiguity(self) -> str:
         """A message that lists the seeds at which another cluster with a leader answers; empty if there are none."""
-        if not self._rivals:
+        if not self._other_cluster_ids:
             return ""
-        others = ", ".join(f"{cluster_id[:8]} at {seed}" for seed, cluster_id in self._rivals.items())
+        others = ", ".join(f"{cluster_id[:8]} at {seed}" for seed, cluster_id in self._other_cluster_ids.items())
         return f"the addresses lead to several clusters: first to {self._cluster_id[:8]}, but also to {others}"
 
     def require_one_cluster(self) -> None:
-        """Raise SettingError if another cluster may be the one that is meant."""
+        """Raise SettingError if the seeds lead to more than one cluster with a leader."""
         if self.ambiguity:
             raise SettingError(f"{self.ambiguity}. Give only those of one; tf-raft doctor tells more")
 
@@ -81,20 +81,20 @@ class Survey:
     async def query(self, timeout_s: float | None = None) -> ClusterStatus:
         """Query all known servers at the same time; by default, it takes about a second if one does not answer."""
         timeout_s = timeout_s or STATUS_TIMEOUT_S
-        queried = {*self._seeds, *self._known.values()}
+        queried = {*self._seeds, *self._member_addresses.values()}
         by_address = await self._request_statuses(queried, timeout_s)
         for address in self._seeds:
             if address in by_address:
-                self._by_seed[by_address[address].server_id] = address
+                self._seed_by_server[by_address[address].server_id] = address
         self._update_members(by_address)
-        new_addresses = set(self._known.values()) - queried
+        new_addresses = set(self._member_addresses.values()) - queried
         if new_addresses:
             by_address |= await self._request_statuses(new_addresses, timeout_s)
             self._update_members(by_address)
-        return ClusterStatus(dict(self._known), {status.server_id: status for status in by_address.values()})
+        return ClusterStatus(dict(self._member_addresses), {status.server_id: status for status in by_address.values()})
 
     def is_ours(self, status: NodeStatus) -> bool:
-        """Whether the node belongs to this cluster, as far as its id is known."""
+        """Whether the node belongs to this cluster. Also True if either cluster id is unknown."""
         return not self._cluster_id or status.cluster_id in ("", self._cluster_id)
 
     async def close(self) -> None:
@@ -108,7 +108,9 @@ class Survey:
         latest = ClusterStatus({}, {status.server_id: status for status in by_address.values()}).latest
         if latest is not None:
             members = members_of(latest)
-            self._known = {name: self._by_seed.get(name, members[name]) for name in sorted(members, key=_by_number)}
+            self._member_addresses = {
+                name: self._seed_by_server.get(name, members[name]) for name in sorted(members, key=_by_number)
+            }
 
     async def _request_statuses(self, addresses: Collection[str], timeout_s: float) -> dict[str, NodeStatus]:
         """The status of each node that answers at these addresses."""
@@ -129,7 +131,7 @@ class Survey:
         self.foreign_addresses = self.foreign_addresses.difference(ours).union(foreign)
         for seed in self._seeds:
             if seed in self.foreign_addresses and seed in by_address and by_address[seed].leader_id:
-                self._rivals[seed] = by_address[seed].cluster_id
+                self._other_cluster_ids[seed] = by_address[seed].cluster_id
         return ours
 
     async def _status(self, address: str, timeout_s: float) -> NodeStatus | None:
@@ -160,15 +162,15 @@ class Presence:
 
     def __init__(self) -> None:
         self._silent: set[ServerId] = set()
-        """Servers whose end has been reported, by this object or by the server."""
+        """The servers that have already been reported as stopped, by this object or by an event of their own."""
 
     def observe(self, event: Event) -> None:
-        """Process an event of a server, so that an end which it has reported itself is not reported again."""
+        """Process an event of a server, so that a stop that the server has reported is not reported a second time."""
         if event.kind in STOP_KINDS:
             self._silent.add(event.server_id)
 
     def changes(self, status: ClusterStatus, at_s: float) -> Sequence[Event]:
-        """Events for all servers that have stopped or started to answer since the last survey."""
+        """Record a new survey, and return an event for each server that has stopped or started to answer."""
         silent = {server_id for server_id in status.addresses if server_id not in status.statuses}
         term = status.latest.current_term if status.latest else 0
         lost = [

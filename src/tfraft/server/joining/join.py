@@ -35,8 +35,10 @@ from tfraft.server.logs import untrusted
 async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_ready: Callable[[], None]) -> str | None:
     """The id of the cluster that another founder already belongs to. None if this server must create the cluster.
 
+    The founder with the lowest address creates the cluster, once all founders are running. The others wait for it.
+
     Raises SettingError if this server has no data but its id is that of a member."""
-    first = min(settings.founders)
+    first_founder = min(settings.founders)
     others = settings.other_founders
     if not others:
         return None
@@ -49,10 +51,10 @@ async def find_cluster_of_founders(settings: ServeSettings, guards: Guards, on_r
                 if any(rounds.answers.values()):
                     return await find_cluster(others, settings.id, guards.credentials)
                 silent = [address for address in others if address not in rounds.answers]
-                if first == settings.address and not silent:
+                if first_founder == settings.address and not silent:
                     return None
                 missing = f"no answer from {', '.join(silent)}" if silent else "all are running"
-                await retry_pauses.next(f"{first} creates the cluster when all founders are running; {missing}")
+                await retry_pauses.next(f"{first_founder} creates the cluster when all founders are running; {missing}")
         finally:
             await rounds.reset()
 
@@ -95,7 +97,7 @@ FIRST_PAUSE_S: Final = 0.1
 LONGEST_PAUSE_S: Final = 5.0
 """The pause between two attempts doubles from the first value to the second."""
 FOUNDER_PAUSE_S: Final = 0.25
-"""The longest pause of founders. Until the others have joined, the first one accepts writes alone."""
+"""The longest pause of a founder. It is short, because the first founder accepts writes alone until others join."""
 
 CHANGE_TIMEOUT_S: Final = 30.0
 """How long the leader may take for one change, since it first brings the server up to date."""
@@ -131,8 +133,8 @@ async def find_cluster(seeds: Sequence[str], server_id: ServerId, credentials: C
 class JoinProcess:
     """Makes the server `server_id` at `address` a voter of the cluster at `seeds`.
 
-    A server that `is_new` must not be a member yet; one that continues an interrupted join may be. With a `cluster_id`,
-    seeds of other clusters are ignored."""
+    If `is_new` is set, the server must not be a member yet. A server that continues an interrupted join may already be
+    a member. With a `cluster_id`, seeds of other clusters are ignored."""
 
     def __init__(
         self,
@@ -153,7 +155,7 @@ class JoinProcess:
         self._has_asked = not is_new
 
     async def run(self) -> None:
-        """Return once this server votes. Raises SettingError if it never can with this id or address."""
+        """Return once this server is a voter. Raises SettingError if it cannot become one with this id or address."""
         try:
             while True:
                 status = await self._search.query()
@@ -246,7 +248,7 @@ def refusal_reason(answer: Answer) -> str:
 
 
 ASK_AFTER_TIMEOUTS: Final = 5
-"""A server asks the others after this many election timeouts without a leader, and again after the same time."""
+"""After each period of this many election timeouts without a leader, a server asks whether it was removed."""
 
 
 async def removed_while_away(
@@ -257,7 +259,8 @@ async def removed_while_away(
     Accepts the answer only from a leader of this cluster that has committed a later configuration than ours:
     configurations are committed one after the other, and the id of a removed server is never used again.
 
-    Asks the members that we know, and at the `known` addresses, in case all members have moved."""
+    The members in our configuration are asked, and also the servers at the `known` addresses, in case all members have
+    moved."""
     addresses = [raft.configuration.address_of(server) for server in raft.configuration.members]
     own = raft.configuration.address_of(raft.server_id)
     others = [address for address in dict.fromkeys((*addresses, *known)) if address != own]

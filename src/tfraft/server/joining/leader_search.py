@@ -1,7 +1,8 @@
-"""Asks servers while joining or founding a cluster, without being blocked by a busy or a dead server.
+"""Queries servers while joining or founding a cluster, without being blocked by a busy or a dead server.
 
-With one timeout, either a busy server never answers in time, or each attempt waits long for a dead one. So there are
-two: a round of requests waits only briefly, and a request that is still open then stays open for the next rounds.
+A single timeout would not work: if it is short, a busy server never answers in time; if it is long, each attempt waits
+for a dead server. So a *round* of requests waits only for `ROUND_S`, but an unanswered request stays open during the
+next rounds, for up to `ANSWER_TIMEOUT_S`.
 """
 
 import asyncio
@@ -23,35 +24,40 @@ ANSWER_TIMEOUT_S: Final = 30.0
 
 
 class Rounds(Generic[T]):
-    """Rounds of requests. `ask` returns None for no answer; `answers` has the latest one from each address."""
+    """Sends rounds of requests with `ask`, which returns None if a server does not answer.
+
+    `answers` has the latest answer from each address."""
 
     def __init__(self, ask: Callable[[str], Awaitable[T | None]]) -> None:
         self.answers: dict[str, T] = {}
         self._ask = ask
-        self._open: dict[str, asyncio.Task[None]] = {}
+        self._open_requests: dict[str, asyncio.Task[None]] = {}
 
     async def run(self, addresses: Callable[[], Iterable[str]], is_enough: Callable[[], bool]) -> None:
-        """Ask at each address once, also at those that an answer adds. Returns when all have answered or failed, when
-        the answers are enough, or after ROUND_S."""
+        """Run one round: ask once at each address, including the addresses that new answers add.
+
+        Returns when all requests have ended, when `is_enough()`, or after ROUND_S."""
         loop = asyncio.get_running_loop()
         end_at = loop.time() + ROUND_S
-        asked = set(self._open)
+        asked = set(self._open_requests)
         while not is_enough():
             for address in set(addresses()) - asked:
                 asked.add(address)
-                self._open[address] = asyncio.create_task(self._record_answer(address))
-            if not self._open or loop.time() >= end_at:
+                self._open_requests[address] = asyncio.create_task(self._record_answer(address))
+            if not self._open_requests or loop.time() >= end_at:
                 return
-            await asyncio.wait(self._open.values(), timeout=end_at - loop.time(), return_when=asyncio.FIRST_COMPLETED)
-            for address, request in list(self._open.items()):
+            await asyncio.wait(
+                self._open_requests.values(), timeout=end_at - loop.time(), return_when=asyncio.FIRST_COMPLETED
+            )
+            for address, request in list(self._open_requests.items()):
                 if request.done():
-                    del self._open[address]
+                    del self._open_requests[address]
                     request.result()
 
     async def reset(self) -> None:
         """Cancel the open requests, and forget the answers."""
-        requests = list(self._open.values())
-        self._open.clear()
+        requests = list(self._open_requests.values())
+        self._open_requests.clear()
         for request in requests:
             request.cancel()
         await asyncio.gather(*requests, return_exceptions=True)
@@ -111,7 +117,7 @@ class LeaderFinder:
         return [*self._seeds, *self._status().addresses.values()]
 
     def _has_found_leader(self) -> bool:
-        """Without a cluster id, the round continues: a further answer may change the choice of the cluster."""
+        """Whether the round can end. Never without a cluster id: a further answer may change the choice of cluster."""
         return bool(self._cluster_id) and self._status().leader is not None
 
     def _status(self) -> ClusterStatus:
@@ -144,8 +150,9 @@ class LeaderFinder:
 def choose_cluster(statuses: Sequence[NodeStatus], server_id: ServerId) -> str:
     """The id of the cluster that the new server `server_id` should join; empty if there is none, or if that is unclear.
 
-    It is that of the first status, without servers that are left over from before a restore. Another cluster with a
-    leader and as many voters makes the choice unclear: a wrong one would create a majority with the wrong data."""
+    It is the cluster of the first status, ignoring servers that are left over from before a restore. The choice is
+    unclear if another cluster has a leader and at least as many voters: a wrong choice would create a majority with the
+    wrong data."""
     current = [status for status in statuses if not any(_is_left_over(status, other, server_id) for other in statuses)]
     if not current:
         return ""

@@ -1,17 +1,17 @@
 """Notices that an address in `founders` or `join` leads to another cluster, as after a restore on each machine.
 
-A load balancer takes these servers for one cluster, so a write that one of them has answered is missing at the next.
+A load balancer treats these servers as one cluster, so a write that one server has answered is missing at another.
 Each server therefore keeps asking at these addresses. A server of another cluster that can accept writes is a *rival*,
 and is reported in the log and in the status.
 
 A server is ready only if its cluster has more voters than it has rivals. So a stray server takes only itself out of
 service, and of two clusters of equal size neither is ready. After the start, each address counts as a rival until the
-first request to it has ended. Servers listen before they ask, so of two that start together, one sees the other.
+first request to it has ended. Servers listen before they ask, so if two start together, at least one sees the other.
 
-A server that was started with `--bootstrap` after it has lost its data has no addresses to ask at. So the members of
-its former cluster send it their addresses when they find it.
+A server that has lost its data and was started with `--bootstrap` has no addresses to query. So when the members of its
+former cluster find it, they send it their addresses.
 
-An address without an answer is no rival, since its machine may be gone for good.
+An address that does not answer is not a rival, since its machine may be gone permanently.
 """
 
 import asyncio
@@ -38,7 +38,7 @@ MAX_ADDRESSES: Final = 32
 """No further addresses are accepted from other servers once there are this many."""
 FORGET_AFTER_S: Final = 10.0
 """A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting.
-That does not apply to one that is left over from before a restore or a recovery."""
+That does not apply to a rival that is left over from before a restore or a recovery."""
 
 _REMEDY: Final = (
     "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop all servers of "
@@ -54,47 +54,48 @@ class OtherClusters:
         self._server_id = server_id
         self._cluster_id = cluster_id
         self._own_address = own_address
-        self._unasked = set(addresses)
-        self._foreign: dict[str, Identification] = {}
+        self._unchecked_addresses = set(addresses)
+        self._rivals: dict[str, Identification] = {}
         self._seen_at: dict[str, float] = {}
 
     def record(self, address: str, answer: Identification | None, now: float) -> None:
         """Record the answer at `address`, or that there was none."""
-        self._unasked.discard(address)
+        self._unchecked_addresses.discard(address)
         if answer is not None and answer.cluster_id in ("", self._cluster_id):
-            self._foreign.pop(address, None)
+            self._rivals.pop(address, None)
         elif answer is not None and _may_accept_writes(answer):
-            self._foreign[address] = answer
+            self._rivals[address] = answer
             self._seen_at[address] = now
         elif not self._may_be_restarting_rival(address, answer, now):
-            self._foreign.pop(address, None)
+            self._rivals.pop(address, None)
 
     def is_lost_member(self, address: str, configuration: Configuration) -> bool:
         """Whether the server at this address is a member in `configuration`, but runs in another cluster."""
-        return address in self._foreign and configuration.address_of(self._foreign[address].server_id) == address
+        return address in self._rivals and configuration.address_of(self._rivals[address].server_id) == address
 
     def is_foreign(self, address: str) -> bool:
         """Whether this address leads to another cluster."""
-        return address in self._foreign
+        return address in self._rivals
 
     def why_not_ready(self, configuration: Configuration) -> str:
         """Why clients must not use this server, which has this configuration; empty if they may."""
-        rivals = len(self._foreign)
-        voters = len([address for _, address in configuration.voters if address not in self._foreign])
+        rivals = len(self._rivals)
+        voters = len([address for _, address in configuration.voters if address not in self._rivals])
         if rivals and rivals >= voters:
             return f"{self._describe()} {_REMEDY}"
-        if self._unasked and rivals + len(self._unasked) >= voters:
-            return f"{self._server_id} is checking that no other cluster runs at {', '.join(sorted(self._unasked))}"
+        if self._unchecked_addresses and rivals + len(self._unchecked_addresses) >= voters:
+            addresses = ", ".join(sorted(self._unchecked_addresses))
+            return f"{self._server_id} is checking that no other cluster runs at {addresses}"
         return ""
 
     def problems(self) -> list[SetupProblem]:
         """The problem for the status, if another cluster was found."""
-        if not self._foreign:
+        if not self._rivals:
             return []
         return [SetupProblem("two-clusters", "finds another cluster", self._describe(), _REMEDY)]
 
     def _may_be_restarting_rival(self, address: str, answer: Identification | None, now: float) -> bool:
-        if address not in self._foreign or self._is_left_over(answer or self._foreign[address]):
+        if address not in self._rivals or self._is_left_over(answer or self._rivals[address]):
             return False
         return now - self._seen_at[address] < FORGET_AFTER_S
 
@@ -106,7 +107,7 @@ class OtherClusters:
     def _describe(self) -> str:
         others = ", and ".join(
             f"{untrusted(answer.server_id)} at {address} to cluster {printable(answer.cluster_id[:8])}"
-            for address, answer in sorted(self._foreign.items())
+            for address, answer in sorted(self._rivals.items())
         )
         return (
             f"{self._server_id} belongs to cluster {self._cluster_id[:8]}, but {others}. A write to one cluster is "
@@ -127,7 +128,7 @@ class OtherClusterWatch:
         self._addresses = addresses
         self._host = host
         self._found = OtherClusters(node.server_id, host.cluster_id, host.advertise, addresses)
-        self._logged = ""
+        self._logged_message = ""
         node.reports.setup_checks.append(self._found.problems)
         node.reports.why_not_ready = self._why_not_ready
 
@@ -136,8 +137,8 @@ class OtherClusterWatch:
         asked: set[str] = set()
         async with asyncio.TaskGroup() as tasks:
             while True:
-                room = max(0, MAX_ADDRESSES - len(asked))
-                reported = sorted(self._host.rivals - asked)[:room]
+                max_new_addresses = max(0, MAX_ADDRESSES - len(asked))
+                reported = sorted(self._host.rivals - asked)[:max_new_addresses]
                 self._host.rivals.clear()
                 for address in {*self._addresses, *reported} - asked:
                     asked.add(address)
@@ -171,9 +172,9 @@ class OtherClusterWatch:
         for problem in self._found.problems():
             readiness = ", and is not ready" if self._why_not_ready() else ""
             message = f"{self._node.server_id} {problem.summary}{readiness}: {problem.why} {problem.remedy}"
-        if message == self._logged:
+        if message == self._logged_message:
             return
-        self._logged = message
+        self._logged_message = message
         if message:
             logger.error("%s", message)
         else:
