@@ -195,7 +195,7 @@ def test_each_command_is_executed_once_despite_killed_nodes_and_partitions(tmp_p
             for moment in range(1500):
                 cluster.pass_time(TICK_S)
                 await asyncio.sleep(0)
-                if moment % 10 == 0 and cluster._leading():
+                if moment % 10 == 0 and cluster._current_leader():
                     commands.append(asyncio.ensure_future(execute(cluster, "INCR", "count")))
                 if moment % 100 == 50:
                     await cluster.kill_node(names[moment // 100 % 3])

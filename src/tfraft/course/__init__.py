@@ -6,8 +6,8 @@ source      the text of the student's file, and what its lines do
 student     loads that file, calls its functions, and records which lines ran
 world       a cluster that performs one action at a time
 guarantees  what is checked in this cluster after every call, whichever function ran
-progress    the check that it does not get stuck
-runs        runs of this cluster: scenes made for the step, random actions by seed, and the reduction of a failing run
+liveness    the check that this cluster does not get stuck
+runs        plays scripted scenes and random runs on this cluster, and shrinks a failing run
 election, log, persistence, snapshots, membership
             the five steps, each with its rules, the scenes that show typical mistakes, and its hints
 steps       these steps in their order
@@ -23,13 +23,18 @@ printed     collects what the student's code prints
 time_limit  ends a process whose student's code takes too long
 observers   record a run as sentences and as a trace
 edits       small edits of the student's code
-diagnosis   finds the harm of a mistake, and with those edits its line
+diagnosis   finds the harm of a mistake, and uses those edits to find the line that causes it
 check       checks a file with all of these, and explains the first mistake
 check_process
             does the same in a separate process, with time limits
 node        a server that runs the real store with the student's functions
-cluster     a running cluster of these, for the prompt and the dashboard
+cluster     a running cluster of such servers, for the prompt and the dashboard
 files/      what students start with, and a solution for each step
+
+Terms: A *step* is one lesson of the course. A *starter* is the file that a student begins a step with. A *run* is one
+execution of a cluster, and a *scene* is a scripted situation with one or more runs. A *rule* is a statement that the
+check enforces, and a *guarantee* is a property of Raft that depends on rules. A *mistake* is a broken rule. Its *harm*
+is what then happens to the cluster: two leaders, a lost write, or no progress.
 
 The checks imitate raft.tla: a cluster is a list of servers and the messages in flight, and any message may arrive next,
 twice, or never. There is no clock, so a failing plan is short, and the same on every machine. Nothing here needs a

@@ -15,30 +15,35 @@ def continued_by(step: str) -> list[str]:
 
 
 def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str, str]) -> str:
-    """The starter of a step, followed by the student's code for earlier steps, or else by their starters.
+    """The starter of a step, followed by the student's code for earlier steps.
 
-    If two files define the same name differently, the later one gets its step as a suffix."""
-    taken = _definitions(_parsed(start))
+    `start` is the starter. `codes` has the student's code by step; a missing step gets its starter from `starts`. If
+    two files define the same name differently, the name in the later file gets its step as a suffix."""
+    defined_so_far = _definitions(_parsed(start))
     parts = [start]
     futures: dict[str, None] = {}
     for name in continued_by(step):
         code = codes[name] if name in codes else starts[name]
         definitions = _definitions(_parsed(code))
-        different = {identifier for identifier, text in definitions.items() if taken.get(identifier, text) != text}
-        # A definition that is the same in both files differs, too, if it uses one that differs.
+        different = {
+            identifier for identifier, text in definitions.items() if defined_so_far.get(identifier, text) != text
+        }
+        # Two definitions with the same text also differ if they use a name whose definitions differ.
         # Each round follows one more step of such a chain.
         for _ in range(len(definitions)):
             if not different:
                 break
             uses = re.compile(rf"\b({'|'.join(different)})\b")
             different |= {
-                identifier for identifier, text in definitions.items() if identifier in taken and uses.search(text)
+                identifier
+                for identifier, text in definitions.items()
+                if identifier in defined_so_far and uses.search(text)
             }
         code = _without_docstring(_renamed(code, different, f"_{name}"))
-        taken = definitions | taken
+        defined_so_far = definitions | defined_so_far
         futures |= dict.fromkeys(_FUTURE.findall(code))
         parts.append(f"{_HEADING}{name}.py ---\n\n\n{_FUTURE.sub('', code).strip()}\n")
-    if futures:  # Python accepts them only at the beginning.
+    if futures:  # Python accepts `from __future__` imports only at the top of a file.
         parts[0] = start.replace('"""\n\n', f'"""\n\n{"".join(futures)}\n', 1)
     return "\n\n".join(parts)
 
@@ -49,7 +54,7 @@ def without_carried(start: str) -> str:
 
 
 def _parsed(code: str) -> ast.Module:
-    """The syntax tree; an empty one for code with errors, which is carried forward as it is."""
+    """The syntax tree. It is empty if the code has syntax errors, so such code is carried forward unchanged."""
     try:
         return ast.parse(code)
     except (SyntaxError, ValueError):

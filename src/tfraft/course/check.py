@@ -1,4 +1,7 @@
-"""Checks the file of a student: the scenes of the step, then random clusters. Explains the first failure."""
+"""Checks the file of a student: the scenes of the step, then random clusters. Explains the first failure.
+
+`__init__.py` defines step, scene, run, mistake and harm.
+"""
 
 import re
 import textwrap
@@ -18,10 +21,11 @@ from tfraft.course.student import Mistake, Rule, Student
 from tfraft.record import inspected, record
 
 SEEDS: Final = 200
+"""The default number of random clusters."""
 MAX_LINES: Final = 15
-"""Maximum number of lines of an explanation up to the mistake. The beginning of a longer one is left out."""
+"""Maximum number of lines of an explanation up to the mistake. A longer story loses its first lines."""
 MAX_LINES_AFTER: Final = 12
-"""The same for the story from the mistake to its harm."""
+"""Maximum number of lines of the story from the mistake to its harm."""
 _MAX_FAILURES: Final = 8
 """The number of failed runs after which the other runs of a scene are left out."""
 _WIDTH: Final = 100
@@ -55,14 +59,15 @@ class WriteCost:
 @inspected
 @record
 class Report:
-    """The result of a check. `passed` and `failed` have the titles of scenes.
+    """The result of a check. `passed` and `failed` list the titles of scenes.
 
-    `seeds` is the number of random clusters that have passed. They are only tried if all scenes have passed.
-    `broken_rules` lists each broken rule once, beginning with the rule of `failure`. If `failure` does not violate
-    safety but another run does, `unsafe_failure` may describe that run.
+    `seeds` is the number of random clusters that have passed, out of `wanted_seeds`. They are only tried if all scenes
+    have passed. `broken_rules` lists each broken rule once, beginning with the rule of `failure`. If `failure` does not
+    violate safety but another run does, `unsafe_failure` may describe that run.
 
-    Only for a whole node: `searched` is the number of runs of the search for failures. `not_shown` has "log" and
-    "vote" if the node must have had a log or a vote, but has never shown it."""
+    Three fields are set only in the final step. `cost` is the traffic of one write. `searched` is the number of runs of
+    the fault search (`final/search/`). `not_shown` contains "log" or "vote" if the node must have had a log or a vote,
+    but has never reported it to the check."""
 
     passed: list[str]
     failed: list[str]
@@ -82,9 +87,9 @@ class Report:
 
     @property
     def grade(self) -> int:
-        """From 0 to 100: the share of scenes that passed, where all other runs together count as one more.
+        """From 0 to 100: the percentage of scenes that passed. All other runs together count as one more scene.
 
-        An unsafe file gets 0, because it must not outscore a safe one, however incomplete that is."""
+        An unsafe file gets 0, because it must not outscore a safe file, even a very incomplete one."""
         if self.is_unsafe:
             return 0
         points = len(self.passed)
@@ -139,12 +144,14 @@ def _check(step: CourseStep, student: Student, seeds: int, on_result: OnResult, 
 
 
 def _explained(step: CourseStep, student: Student, failed: dict[str, list[Run]]) -> tuple[FailedRun, Sequence[Rule]]:
-    """Play the first mistake on to its harm, shorten the run, and record it. Also returns the rules that it breaks."""
+    """Continue the first failed run until harm is done, shrink it, and record its story.
+
+    Returns the failure, and the rules that the run breaks."""
     world = step.world
     first = next(iter(failed.values()))[0]
-    alike = [(title, run) for title, runs in failed.items() for run in runs if run.rules[0] == first.rules[0]]
-    place, run = with_harm(world, student, [run for _, run in alike])
-    title = alike[place][0]
+    same_rule = [(title, run) for title, runs in failed.items() for run in runs if run.rules[0] == first.rules[0]]
+    position, run = with_harm(world, student, [run for _, run in same_rule])
+    title = same_rule[position][0]
     run = shrink(world, student, run)
     story = CourseStory()
     with capturing() as output:
@@ -152,14 +159,15 @@ def _explained(step: CourseStep, student: Student, failed: dict[str, list[Run]])
         printed = output.take()
     if again.mistake is not None:  # The mistake may not repeat if the student's code depends on the clock.
         run = again
-    # An edit must repair the scenes that have failed. For the others, a sample shows that it breaks nothing.
+    # `with_cause` looks for an edit that repairs the failed scenes. To save time, it plays only every fifth variant of
+    # the passed scenes.
     scenes = [scene for scene in step.scenes if scene.title in failed]
     scenes += [replace(scene, also=scene.also[::5]) for scene in step.scenes if scene.title not in failed]
     mistake = with_cause(world, scenes, student, run)
     reports = run.evidence.reports if run.evidence else 0
     before, after = story.split(reports)
-    if run.harmed is None or not run.harmed.is_safety:
-        after = []  # The same attempts, again and again.
+    if run.fatal_rule is None or not run.fatal_rule.is_safety:
+        after = []  # A stuck cluster only repeats the same attempts, which makes no useful story.
     trace = story.trace(f"{step.name}: {title}", mistake, reports).decode()
     return FailedRun(title, story=before, mistake=mistake, printed=printed, trace=trace, aftermath=after), run.rules
 
@@ -176,8 +184,8 @@ def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str
     elif mistake.function and mistake.rule.guarantee is not None:
         where = f"{mistake.helper}(), called by " if mistake.helper else ""
         lines += wrapped("Look at:   ", f"{where}{mistake.function}(). Something seems to be missing there.", width)
-    room = len(failure.story) if mistake.symptom else MAX_LINES - len(lines) - 1
-    story = _shortened(failure.story, room)
+    max_lines = len(failure.story) if mistake.symptom else MAX_LINES - len(lines) - 1
+    story = _shortened(failure.story, max_lines)
     heading = f"What happened in “{failure.title}”:" if story else f"In “{failure.title}”:"
     lines = [heading, *story, *lines]
     if failure.aftermath:
@@ -191,7 +199,7 @@ def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str
 
 
 def advice_lines(advice: str, width: int = _WIDTH) -> list[str]:
-    """Each sentence begins a line, and the rest of a long one is indented."""
+    """The advice, wrapped for a terminal. Each sentence begins a line, and its further lines are indented."""
     indent = " " * (len(_LOOK_AT) + 2)
     lines: list[str] = []
     for sentence in re.split(r"(?<=[.?]) (?=[A-Z])", advice):
@@ -200,10 +208,10 @@ def advice_lines(advice: str, width: int = _WIDTH) -> list[str]:
     return lines
 
 
-def _shortened(story: Sequence[str], room: int) -> list[str]:
+def _shortened(story: Sequence[str], max_lines: int) -> list[str]:
     """The indented lines of a story. If they do not fit, "…" replaces the first ones."""
-    if len(story) > room:
-        kept = max(room, 3) - 1
+    if len(story) > max_lines:
+        kept = max(max_lines, 3) - 1
         story = ["…", *story[-kept:]]
     return [f"  {line}" for line in story]
 

@@ -1,9 +1,9 @@
-"""Checks a student's file in a separate process, so that code that never ends, or ends the process, does no harm.
+"""Checks a student's file in a separate process, in case the code never returns or ends its process.
 
 This is no sandbox: the file is the student's own, and has the same permissions as the student.
 
-`tf-raft learn check` calls `check_apart`. That runs this module as a program, whose arguments are the step, the file,
-the number of seeds, the time limits and a directory for its files: the progress, the report, and where it was stopped.
+`tf-raft learn check` calls `check_apart`. That function runs this module as a program, with the arguments of `main`.
+The child process writes three files into a temporary directory: its progress, its report, and its stack if it hangs.
 """
 
 import os
@@ -29,11 +29,11 @@ from tfraft.system.workers import running_worker
 RUN_TIMEOUT_S: Final = 5.0
 """The CPU time for one run, which needs some milliseconds. Time in which the code sleeps counts, too."""
 TIMEOUT_S: Final = 90.0
-"""The same for all runs together with the default number of random clusters. They need a few seconds."""
+"""The CPU time for all runs together, with the default number of random clusters. They need a few seconds."""
 _POLL_S: Final = 0.25
 NEVER_RETURNS: Final = "one call was still running when the time was up"
 RUN_SHARE: Final = 0.1
-"""The share of a chosen time limit that one run may use, so that an endless loop does not use all of it."""
+"""The fraction of `--time-limit` that one run may use, so that an endless loop does not use up the whole limit."""
 
 
 def check_apart(
@@ -45,14 +45,14 @@ def check_apart(
     time_limit_s: float | None = None,
     on_progress: OnProgress = lambda text: None,
 ) -> Report:
-    """Check a student's file in a separate process. With `time_limit_s`, one run may use a tenth of that."""
+    """Check a student's file in a separate process. With `time_limit_s`, one run may use a tenth of that limit."""
     if time_limit_s is None:
         run_s = time_factor_of(step) * run_timeout_s
         time_limit_s = time_factor_of(step) * TIMEOUT_S * max(seeds / seeds_of(step), 1)
     else:
         run_s = time_limit_s * RUN_SHARE
     with tempfile.TemporaryDirectory(prefix="tf-raft-learn-", ignore_cleanup_errors=True) as name:
-        # -P: the file of a student may be called random.py.
+        # -P keeps the current directory off sys.path, because a student's file may be called random.py.
         command = [sys.executable, "-P", "-m", "tfraft.course.check_process"]
         arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_s), str(time_limit_s), str(first_seed)]
         if step is NODE_WITH_SNAPSHOTS:
@@ -60,11 +60,12 @@ def check_apart(
         report = Path(name, "report")
         stacks = Path(name, "stacks")
         errors = Path(name, "errors")
-        code = _exit_code([*command, *arguments], stacks, errors, Path(name, "progress"), on_progress)
+        code = _run_until_exit([*command, *arguments], stacks, errors, Path(name, "progress"), on_progress)
         if report.exists():
             return msgspec.json.decode(report.read_bytes(), type=Report)
         if code == TOO_SLOW:
             return _stopped_report(step, seeds, "code that is too slow", too_slow(time_limit_s))
+        # A traceback through this module is a bug of the check, not a mistake of the student.
         assert code == HANGS or "check_process.py" not in _text(errors), _text(errors)
         return ended_report(step, path, seeds, _text(stacks) if code == HANGS else "", code)
 
@@ -76,7 +77,8 @@ def too_slow(time_limit_s: float) -> Mistake:
     return Mistake(IS_FAST_ENOUGH, facts, advice=advice, is_fatal=True)
 
 
-def _exit_code(command: list[str], stacks: Path, errors: Path, progress: Path, on_progress: OnProgress) -> int:
+def _run_until_exit(command: list[str], stacks: Path, errors: Path, progress: Path, on_progress: OnProgress) -> int:
+    """Run the child process, and pass its progress on. Returns its exit code, or HANGS if it is stuck."""
     quiet = subprocess.DEVNULL
     # With a fixed hash seed, sets of names have the same order in each check.
     environ = {**os.environ, "PYTHONHASHSEED": "0"}
@@ -100,13 +102,15 @@ def _text(path: Path) -> str:
 
 
 def ended_report(step: AnyStep, path: Path, seeds: int, stopped: str, code: int) -> Report:
-    """The report if the process has not written one, because the student's code has hung or ended the process."""
+    """The report if the process has not written one, because the student's code has hung or ended the process.
+
+    `stopped` is the stack of a process that has hung, or else empty. `code` is the exit code."""
     # The form in which faulthandler writes file names.
     file = re.escape(str(path.absolute()).encode("ascii", "backslashreplace").decode())
-    place = re.search(rf'File "{file}", line (\d+)', stopped)
+    frame = re.search(rf'File "{file}", line (\d+)', stopped)
     facts = NEVER_RETURNS if stopped else f"it has ended the process with exit code {code}"
     advice = "Is there an endless loop, a sleep or an input()?"
-    line = None if place is None else int(place[1])
+    line = None if frame is None else int(frame[1])
     mistake = Mistake(ENDS, facts, line, advice=advice if stopped else "", is_fatal=True)
     return _stopped_report(step, seeds, "a function that does not return", mistake)
 

@@ -36,12 +36,14 @@ from tfraft.trace.traced_raft import OnStep
 
 TICK_S: Final = 0.02
 TRAVEL_S: Final = 0.02
+"""The time that a message needs without faults."""
 HEARTBEAT_S: Final = 0.25
 ELECTION_TIMEOUT_S: Final = 1.0
-"""The minimum. Each timeout is random, and at most twice as long."""
+"""The minimum election timeout. Each timeout is random, and at most twice as long."""
 
 SAME_ENTRIES: Final = Rule("Servers apply the same entry at the same index.", "§3.6")
 _MAX_REMEMBERED: Final = 1_000
+"""The number of applied entries that are kept to check that all nodes apply the same ones."""
 _EVENTS: Final = {
     "BecomeLeader": EventKind.LEADER,
     "Restart": EventKind.STARTED,
@@ -49,10 +51,11 @@ _EVENTS: Final = {
     "StepDown": EventKind.FOLLOWER,
     "Timeout": EventKind.CANDIDATE,
 }
+"""The actions that are also reported as events of the cluster."""
 
 
 class StudentCluster(FaultInjection, Cluster):
-    """A cluster of `nodes` nodes with the functions in these files, by the name of their step.
+    """A cluster of `nodes` nodes that run a student's functions. `files` has the file of each step by its name.
 
     If the code of a node breaks a rule, raises or does not end, the node has failed, and its `detail` has the reason.
     Raises SettingError if a file cannot be loaded."""
@@ -73,11 +76,12 @@ class StudentCluster(FaultInjection, Cluster):
         self._pace = 1.0
         self._now_s = 0.0
         self._in_flight: list[tuple[float, int, Sent]] = []
+        """A heap of messages, each with its arrival time and its number."""
         self._messages = 0
         self._timeouts_s: dict[ServerId, float] = {}
         self._heartbeat_at_s = 0.0
         self._heard_at_s: dict[ServerId, float] = {}
-        """For each node: when a message from it last arrived at another one."""
+        """For each node: when a message from it last arrived at any other node."""
         self._waiting: dict[int, list[tuple[int, asyncio.Future[bytes | None]]]] = {}
         """For each index, the waiting requests: the term of the entry, and a future for the reply. The result is None
         if another entry is committed at this index."""
@@ -183,7 +187,7 @@ class StudentCluster(FaultInjection, Cluster):
         try:
             async with asyncio.timeout(timeout_s):
                 while True:
-                    leader = self._leading()
+                    leader = self._current_leader()
                     if leader is None:
                         await asyncio.sleep(TICK_S)
                         continue
@@ -204,7 +208,7 @@ class StudentCluster(FaultInjection, Cluster):
                 raise OutcomeUnknown(f"no answer in time: {reason}. The command may still take effect.") from None
             raise Refused(f"it was not executed: {reason}") from None
 
-    def _leading(self) -> StudentNode | None:
+    def _current_leader(self) -> StudentNode | None:
         nodes = [self._nodes[server_id] for server_id in self._roster.running]
         leaders = [node for node in nodes if node.server.role == LEADER]
         return max(leaders, key=lambda node: node.server.current_term, default=None)

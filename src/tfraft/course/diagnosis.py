@@ -1,9 +1,9 @@
 """Finds the harm of a mistake, and the line that causes it.
 
-The harm: the run goes on from the mistake, with elections, writes and restarts in random parts of the cluster, until
-there are two leaders, a write is lost, or the cluster is stuck.
+To find the harm, the run continues from the mistake, with elections, writes and restarts in random parts of the
+cluster, until there are two leaders, a write is lost, or the cluster is stuck.
 
-The line: each rule names a suspect among the lines that ran, such as the last one that wrote the wrong field. But a
+Each rule names a suspect among the lines that ran, such as the last line that wrote the wrong field. But a
 wrong value may come from an earlier line, or from another call. So small edits of the lines are tried, and if one
 makes all scenes pass, its line is the cause. The student is told only the line, not the edit.
 
@@ -16,14 +16,14 @@ from dataclasses import replace
 from typing import Final
 
 from tfraft.course.edits import CodeEdit, edits_of
-from tfraft.course.progress import GROUPS
+from tfraft.course.liveness import PARTICIPANT_SETS
 from tfraft.course.runs import CourseScene, Run, random_move, replayed, run_actions, run_scene
 from tfraft.course.student import ENDS, Mistake, Student
 from tfraft.course.world import Action, CourseWorld
 
 _MAX_ACTIONS: Final = 10_000
 """Maximum number of actions in the search for harm."""
-_MOVES: Final = 10
+_MOVES_PER_CONTINUATION: Final = 10
 _MAX_EDITS: Final = 300
 _MAX_SCENE_RUNS: Final = 150
 """Maximum number of runs of scenes in the search for an edit."""
@@ -37,26 +37,29 @@ def with_harm(world: type[CourseWorld], student: Student, failed: Sequence[Run])
     if rule.guarantee is None:
         return 0, failed[0]
     is_unsafe = any(run.rules[-1].is_safety for run in failed)
-    harmed = [(place, run) for place, run in enumerate(failed) if run.harmed is not None]
-    for place, run in harmed:
-        if not is_unsafe or (run.harmed is not None and run.harmed.is_safety):
-            return place, run
+    harmful_runs = [(position, run) for position, run in enumerate(failed) if run.fatal_rule is not None]
+    for position, run in harmful_runs:
+        if not is_unsafe or (run.fatal_rule is not None and run.fatal_rule.is_safety):
+            return position, run
     rng = random.Random(0)
     actions = 0
     max_actions = _MAX_ACTIONS if is_unsafe else _MAX_ACTIONS / 5
     while actions < max_actions:
-        place = rng.randrange(len(failed))
-        run = _continued(world, student, failed[place], rng)
-        if run.harmed is not None and run.harmed.is_safety and run.rules[0] == rule:
-            return place, run
-        actions += len(run.actions) + _MOVES
-    for place, run in enumerate(failed[:5]):
-        # Checks of progress, with one entry in each request.
-        checks = [Action(number, "recover", (group, "1")) for number, group in enumerate(GROUPS, len(run.actions) + 1)]
+        position = rng.randrange(len(failed))
+        run = _continued(world, student, failed[position], rng)
+        if run.fatal_rule is not None and run.fatal_rule.is_safety and run.rules[0] == rule:
+            return position, run
+        actions += len(run.actions) + _MOVES_PER_CONTINUATION
+    for position, run in enumerate(failed[:5]):
+        # No safety violation was found. Try to get the cluster stuck: run the liveness checks, one entry per request.
+        checks = [
+            Action(number, "recover", (group, "1"))
+            for number, group in enumerate(PARTICIPANT_SETS, len(run.actions) + 1)
+        ]
         stuck = replayed(world, student, run.logs, [*_until_mistake(run), *reversed(checks)])
-        if stuck.harmed is not None and stuck.rules[0] == rule:
-            return place, stuck
-    return harmed[0] if harmed else (0, failed[0])
+        if stuck.fatal_rule is not None and stuck.rules[0] == rule:
+            return position, stuck
+    return harmful_runs[0] if harmful_runs else (0, failed[0])
 
 
 def _until_mistake(run: Run) -> Sequence[Action]:
@@ -67,7 +70,7 @@ def _until_mistake(run: Run) -> Sequence[Action]:
 def _continued(world: type[CourseWorld], student: Student, run: Run, rng: random.Random) -> Run:
     def play(cluster: CourseWorld) -> None:
         cluster.replay(_until_mistake(run))
-        for _ in range(_MOVES):
+        for _ in range(_MOVES_PER_CONTINUATION):
             random_move(cluster, rng)
 
     return run_actions(world, student, run.logs, play)
@@ -77,6 +80,7 @@ def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student:
     """The mistake of a run, with the line that a small edit shows to be its cause. `scenes` begins with failed ones."""
     assert run.mistake is not None
     mistake = run.mistake
+    # Facts that end with a question already name the cause, as in "did you mean voted_for?".
     if run.evidence is None or mistake.rule == ENDS or mistake.facts.endswith("?"):
         return mistake
     ran = set(run.evidence.call.ran)

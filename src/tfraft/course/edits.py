@@ -1,7 +1,9 @@
 """Small edits of a student's code, such as `>` for `>=`, another field, or a deleted statement.
 
-They are the typical slips, and also undo them. So they serve to find the line of a mistake (see diagnosis.py), and to
-make wrong solutions from correct ones, which tests the check itself.
+Such an edit can make a typical slip, and can also undo one. So `diagnosis.py` uses edits to find the line of a mistake,
+and the tests of the check use them to turn correct solutions into wrong ones.
+
+Each edit has a rank from 0 to 4. Edits with a low rank are tried first.
 """
 
 import ast
@@ -20,6 +22,7 @@ _OPERATORS: Final[tuple[tuple[type[Any], ...], ...]] = (
     (ast.Add, ast.Sub),
     (ast.BitAnd, ast.BitOr, ast.BitXor, ast.Sub),
 )
+"""Families of operators that can be mixed up."""
 _ROLES: Final = ("follower", "candidate", "leader")
 _INDEXES: Final = (
     "me.commit_index",
@@ -38,7 +41,7 @@ _FIELDS: Final = (
     ("me.next_index", "me.match_index"),
     ("me.state", ".state"),
 )
-"""Fields that can be mixed up. Those without an owner belong to the message."""
+"""Families of fields that can be mixed up. A field that begins with a dot belongs to the message."""
 _MESSAGES: Final = {
     "on_request_vote": ("term", "candidate_id", "last_log_index", "last_log_term"),
     "on_request_vote_reply": ("term", "server_id"),
@@ -46,11 +49,14 @@ _MESSAGES: Final = {
     "on_append_entries_reply": ("server_id", "match_index"),
     "on_install_snapshot": ("last_index", "last_term", "state"),
 }
+"""For each function of the student, the fields of the message that it gets."""
 
 
 @record
 class CodeEdit:
-    """Sets `field` of `node` to `value`. If the edit fixes the code, a low `rank` is strong evidence against `line`."""
+    """Sets `field` of `node` to `value`.
+
+    If the edit fixes the code, `line` is probably the cause. The lower `rank` is, the more likely."""
 
     line: int
     rank: int
@@ -87,9 +93,9 @@ def _edits_below(node: ast.AST, fields: list[list[ast.expr]]) -> Iterator[CodeEd
         elif isinstance(value, list) and value and isinstance(value[0], ast.stmt):
             yield from _edits_of_block(node, name)
         elif isinstance(value, list):
-            for place, old in enumerate(value):
-                before = value[:place]
-                after = value[place + 1 :]
+            for position, old in enumerate(value):
+                before = value[:position]
+                after = value[position + 1 :]
                 for rank, new in _replacements(old, fields, is_test=False, is_number=_holds_number(node, name)):
                     yield CodeEdit(old.lineno, rank, node, name, [*before, _placed(new, old), *after])
     if isinstance(node, ast.AugAssign):
@@ -98,17 +104,20 @@ def _edits_below(node: ast.AST, fields: list[list[ast.expr]]) -> Iterator[CodeEd
 
 
 def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
+    """The edits that fix, delete or move a statement in the block `name` of a node."""
     block: list[ast.stmt] = getattr(node, name)
-    for place, statement in enumerate(block):
+    for position, statement in enumerate(block):
         line = statement.lineno
-        before = block[:place]
-        after = block[place + 1 :]
+        before = block[:position]
+        after = block[position + 1 :]
         match statement:
             case ast.Pass() | ast.Expr(value=ast.Constant()):
                 continue
+            # `me.x == y` instead of `me.x = y`.
             case ast.Expr(value=ast.Compare(left=ast.Attribute(value=owner, attr=field), comparators=[value])):
                 assignment = ast.Assign([ast.Attribute(owner, field, ast.Store())], value)
                 yield CodeEdit(line, 0, node, name, [*before, _placed(assignment, statement), *after])
+            # A method without the parentheses of a call.
             case ast.Expr(value=ast.Attribute() as method):
                 yield CodeEdit(line, 0, statement, "value", _placed(ast.Call(method, [], []), method))
         # If it helps to remove a whole `if`, or all that is in it, the condition is the more likely cause.
@@ -117,10 +126,11 @@ def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
         if isinstance(statement, ast.Break | ast.Continue):
             other = ast.Continue() if isinstance(statement, ast.Break) else ast.Break()
             yield CodeEdit(line, 1, node, name, [*before, _placed(other, statement), *after])
-        for passed in range(1, min(len(after), 4) + 1):
-            if isinstance(after[passed - 1], ast.Return):
+        # Move the statement down by up to four statements, but not past a `return`.
+        for distance in range(1, min(len(after), 4) + 1):
+            if isinstance(after[distance - 1], ast.Return):
                 break
-            yield CodeEdit(line, 3, node, name, [*before, *after[:passed], statement, *after[passed:]])
+            yield CodeEdit(line, 3, node, name, [*before, *after[:distance], statement, *after[distance:]])
         if isinstance(statement, ast.Expr) and not after:
             yield CodeEdit(line, 3, node, name, [*before, _placed(ast.Return(statement.value), statement)])
 
@@ -128,7 +138,7 @@ def _edits_of_block(node: ast.AST, name: str) -> Iterator[CodeEdit]:
 def _replacements(
     node: object, fields: list[list[ast.expr]], *, is_test: bool, is_number: bool
 ) -> Iterator[tuple[int, ast.expr]]:
-    """Other expressions for the place of this one, each with its rank."""
+    """The expressions that could replace this one, each with its rank."""
     if not isinstance(node, ast.expr) or not isinstance(getattr(node, "ctx", ast.Load()), ast.Load):
         return
     match node:
@@ -136,8 +146,8 @@ def _replacements(
             yield from ((1, ast.Compare(node.left, [other], node.comparators)) for other in _others(operator))
         case ast.BoolOp(op=operator, values=values):
             yield from ((1, ast.BoolOp(other, values)) for other in _others(operator))
-            for place in range(len(values)):
-                rest = [*values[:place], *values[place + 1 :]]
+            for position in range(len(values)):
+                rest = [*values[:position], *values[position + 1 :]]
                 yield 1, ast.BoolOp(operator, rest) if len(rest) > 1 else rest[0]
         case ast.BinOp(left=left, op=operator, right=right):
             yield 1, left
@@ -166,6 +176,7 @@ def _replacements(
     if is_number and _may_be_number(node):
         rank = 4 if isinstance(node, ast.Name) else 3  # The line that has computed the variable comes first.
         yield from ((rank, ast.BinOp(node, operator, ast.Constant(1))) for operator in (ast.Add(), ast.Sub()))
+    # A set of votes that lacks the server's own vote.
     if isinstance(node, ast.SetComp) or (isinstance(node, ast.Call) and ast.unparse(node) == "set()"):
         yield 0, ast.BinOp(node, ast.BitOr(), ast.Set([ast.Attribute(_name("me"), "server_id", ast.Load())]))
 
@@ -195,7 +206,7 @@ def _fields_in(function: ast.FunctionDef, fields_of_me: set[str]) -> list[list[a
 
 
 def _holds_number(node: ast.AST, field: str) -> bool:
-    """Whether a number can be in this place."""
+    """Whether this field of a node can hold an expression whose value is a number."""
     if isinstance(node, ast.Attribute | ast.Expr | ast.BoolOp | ast.FormattedValue):
         return False
     if isinstance(node, ast.Subscript) and field == "value":
@@ -224,7 +235,7 @@ def _name(name: str) -> ast.Name:
 
 
 def _placed(new: Any, old: ast.AST) -> Any:
-    """The new node, with the position of the old one unless it is a part of it."""
+    """The new node, with the source position of the old node. A child of the old node keeps its own position."""
     if any(new is child for child in ast.iter_child_nodes(old)):
         return new
     return ast.fix_missing_locations(ast.copy_location(new, old))

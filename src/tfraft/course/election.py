@@ -1,10 +1,14 @@
-"""Step 1, election: what a student's server must do when it times out, is asked for its vote, and gets votes."""
+"""Step 1, election: what a student's server must do when it times out, is asked for its vote, and gets votes.
+
+The file has the step's rules, the cluster that checks them, the scenes and the hints. `__init__.py` defines these
+terms, and `guarantees.py` has `violates` and `suspects`.
+"""
 
 from collections.abc import Collection
 from typing import ClassVar, Final
 
 from tfraft.course.guarantees import REMEMBERS_VOTE, CheckedWorld, StateBefore
-from tfraft.course.progress import listed
+from tfraft.course.liveness import listed
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, Message, RequestVote, RequestVoteReply, Server
 from tfraft.course.student import Call, Guarantee, Rule
@@ -106,7 +110,7 @@ class Election(CheckedWorld):
             answer = "vote" if reply.vote_granted else "refusal"
             text = f"{name} receives the {answer} of {reply.server_id} from term {reply.term}"
             self.report_action("HandleRequestVoteResponse", server, text, "§3.4", sent)
-            if before.role == CANDIDATE or term != before.term:  # Others have no use for the reply.
+            if before.role == CANDIDATE or term != before.term:  # Other roles may ignore the reply.
                 self._check_term(server, before, reply, call)
             if before.role == CANDIDATE and server.role == FOLLOWER and term == before.term:
                 facts = f"{name} was a candidate in term {term}, and is a follower in it now"
@@ -118,7 +122,7 @@ class Election(CheckedWorld):
                 self.violates(call, MAJORITY_LEADS, f"{facts}, and does not lead", line)
 
     def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
-        """Also checks the votes that a candidate has collected. A new leader then begins its work."""
+        """Also check the votes that a candidate has collected, and initialize a new leader."""
         votes: Collection[object] = server.votes_granted or ()
         if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
             voters = self.voters(server)
@@ -140,7 +144,7 @@ class Election(CheckedWorld):
     def _check_term(
         self, server: Server, before: StateBefore, message: RequestVote | RequestVoteReply, call: Call
     ) -> None:
-        """§3.3: a higher term is adopted, by a follower."""
+        """§3.3: a server that sees a higher term adopts it, and becomes a follower."""
         name = server.server_id
         term = server.current_term
         if before.term <= term < message.term:
@@ -160,9 +164,13 @@ class Election(CheckedWorld):
         self._record_vote(call, server, term, candidate)
         candidate_log_end = (request.last_log_term, request.last_log_index)
         if candidate_log_end < server.log_end:
-            facts = f"{name}, whose log ends with {_end(server.log_end)}, votes for {candidate}, whose log ends with "
+            voter_end = _log_end_text(server.log_end)
+            facts = f"{name}, whose log ends with {voter_end}, votes for {candidate}, whose log ends with "
             self.violates(
-                call, COMPARES_LOGS, facts + _end(candidate_log_end), call.tested("last_log_term", "last_log_index")
+                call,
+                COMPARES_LOGS,
+                facts + _log_end_text(candidate_log_end),
+                call.tested("last_log_term", "last_log_index"),
             )
         if server.voted_for != candidate:
             facts = f"{name} votes for {candidate} in term {term}, and its voted_for is {server.voted_for}"
@@ -198,7 +206,7 @@ class Election(CheckedWorld):
             self.violates(call, VOTES_IF_IT_CAN, facts, call.decided() if call.can_say_yes() else None)
 
 
-def _end(log_end: tuple[int, int]) -> str:
+def _log_end_text(log_end: tuple[int, int]) -> str:
     term, index = log_end
     return f"entry {index} of term {term}" if index else "no entry"
 
@@ -235,7 +243,7 @@ def _a_rival_of_the_leader(world: Election) -> None:
 
 
 def _a_voter_times_out(world: Election) -> None:
-    """The same request arrives before and after that."""
+    """The same request reaches s2 before and after s2 times out."""
     world.timeout("s1")
     world.deliver_twice("s1", "s2")
     world.elect("s2", "s3")
@@ -259,7 +267,7 @@ def _a_late_request(world: Election) -> None:
 
 
 def _a_request_from_the_past(world: Election) -> None:
-    """It reaches a leader, and a follower that has not voted in its term."""
+    """A request of an old term reaches a leader, and a follower that has not voted in its current term."""
     world.timeout("s1")
     world.timeout("s2")
     world.elect("s2", "s3", "s4")
@@ -309,7 +317,7 @@ def _a_vote_twice(world: Election) -> None:
 
 
 def _a_request_between_two_votes(world: Election) -> None:
-    """s1 refuses a request of an old term and one of its own, and must keep the vote that it has."""
+    """The candidate s1 refuses a request of an old term and one of its own term, and must keep its votes."""
     world.timeout("s5")
     world.timeout("s1")
     world.elect("s1", "s2")
@@ -335,7 +343,7 @@ def _an_old_leader(world: Election) -> None:
 
 
 def _an_answer_with_a_higher_term(world: Election) -> None:
-    """It is one term ahead, and then many."""
+    """The reply is one term ahead of the candidate, and the second time many terms."""
     for timeouts in (2, 8):
         for _ in range(timeouts):
             world.timeout("s2")
@@ -344,7 +352,7 @@ def _an_answer_with_a_higher_term(world: Election) -> None:
 
 
 def _logs(world: Election) -> None:
-    """Each server asks each other one."""
+    """Each server asks every other server for its vote."""
     for candidate in world.servers:
         world.timeout(candidate)
         for other in world.servers:

@@ -2,16 +2,16 @@
 
 There are two kinds of checks. `CommitHistory` notices harm: two leaders in a term, a committed entry that is lost, two
 servers that apply different entries. That ends a run. But harm needs bad luck, and comes long after its cause. So
-`CheckedWorld` also checks after each call that the server claims nothing that it cannot know: no leadership without
-the votes, no commit without the acknowledgements. It compares with the messages that have really arrived, not with a
-solution. A broken rule is recorded, and the run goes on to the harm.
+`CheckedWorld` also checks after each call that the messages that have arrived justify the server's state: no
+leadership without the votes, no commit without the acknowledgements. The state is never compared with a solution. A
+broken rule is recorded, and the run continues, so that the harm can show.
 """
 
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from tfraft.course.progress import ProgressCheck, listed
+from tfraft.course.liveness import ProgressCheck, listed
 from tfraft.course.server import (
     LEADER,
     AppendEntries,
@@ -76,9 +76,9 @@ NEXT_IS_VALID: Final = Rule(
     "§3.5",
     Guarantee.PROGRESS,
 )
-_RAISE_THE_TERM: Final = ("on_election_timeout", "on_restart")
-_CHANGE_THE_LOG: Final = ("on_append_entries", "on_install_snapshot", "on_restart", "take_snapshot")
-"""The functions whose steps have their own rules for the log."""
+_MAY_RAISE_THE_TERM: Final = ("on_election_timeout", "on_restart")
+_MAY_CHANGE_THE_LOG: Final = ("on_append_entries", "on_install_snapshot", "on_restart", "take_snapshot")
+"""The student's functions whose changes of the log are checked by the rules of their own steps."""
 
 
 class CommitHistory:
@@ -113,6 +113,7 @@ class CommitHistory:
                     self._check_lost(server, index)
 
     def _check_lost(self, leader: Server, index: int) -> None:
+        # A leader of an older term than the commit may lack the entry: it is only out of date.
         if self._committed_by[index][1] <= leader.current_term:
             without = f"{leader.server_id} leads term {leader.current_term} without it"
             raise harm(LEADERS_ARE_COMPLETE, f"a write is lost: {self._described(index)}, and {without}")
@@ -152,14 +153,14 @@ class CheckedWorld(CourseWorld):
         """The servers whose votes have reached a candidate in a term."""
         self._acknowledged: dict[tuple[str, int], dict[str, int]] = {}
         """For a leader and its term, the highest index of each follower's replies that have reached it."""
-        self._mes: dict[str, Me] = {}
+        self._me_by_server: dict[str, Me] = {}
         super().__init__(student, logs, observer)
 
     def do(self, what: str, *arguments: str) -> None:
         """Perform an action, and check the server at which it has happened."""
         sent = self.in_flight.get(int(arguments[0])) if what in ("arrival", "copy") else None
         if sent is not None:
-            self._note(sent)
+            self._record_reply(sent)
         super().do(what, *arguments)
         server_id = arguments[0] if sent is None else sent.target
         if server := self.servers.get(server_id):
@@ -169,7 +170,7 @@ class CheckedWorld(CourseWorld):
         """Raises Broken if the server shows that harm is done."""
         self.history.observe(server)
 
-    def _note(self, sent: Sent) -> None:
+    def _record_reply(self, sent: Sent) -> None:
         message = sent.message
         if isinstance(message, AppendEntriesReply) and message.success:
             known = self._acknowledged.setdefault((sent.target, message.term), {})
@@ -190,24 +191,27 @@ class CheckedWorld(CourseWorld):
         own_copies = 1 if index <= leader.last_index else 0
         return own_copies + sum(match >= index for match in self.acknowledged(leader).values())
 
-    def _recover(self, group: str, most: str = "1000") -> None:
-        ProgressCheck(self, group, most).check()
+    def _recover(self, group: str, max_entries: str = "1000") -> None:
+        ProgressCheck(self, group, max_entries).check()
 
     # --- Calls ---
 
     def me(self, server: Server) -> Any:
         """`me` for a server: the same object until it restarts."""
-        me = self._mes.get(server.server_id)
+        me = self._me_by_server.get(server.server_id)
         if me is None or me._server is not server:
             me = self.api(server)
-            self._mes[server.server_id] = me
+            self._me_by_server[server.server_id] = me
         return me
 
     @contextmanager
     def calling(
         self, function: str, server: Server, *arguments: Any, message: Message | None = None
     ) -> Iterator[tuple[Call, StateBefore]]:
-        """Call a function of the student. The block checks the rules of that function; those for all calls follow."""
+        """Call a function of the student.
+
+        The `with` block checks the rules of that function. After the block, `check_call` checks the rules for all
+        calls."""
         before = StateBefore(
             term=server.current_term,
             role=server.role,
@@ -223,13 +227,15 @@ class CheckedWorld(CourseWorld):
         self.check_call(server, before, call, message)
 
     def violates(self, call: Call, rule: Rule, facts: str, line: int | None = None, near: int | None = None) -> None:
-        """Record a mistake, which is in `line` or, if something is missing, in the function of the line `near`."""
-        if not self.mistakes or (rule.is_safety and not self.mistakes[-1].mistake.rule.is_safety):
+        """Record a mistake, if it is the first one, or the first that endangers safety. The run continues.
+
+        `line` is the wrong line. If code is missing, `near` is a line of the incomplete function."""
+        if not self.evidence or (rule.is_safety and not self.evidence[-1].mistake.rule.is_safety):
             mistake = call.mistake(rule, facts, line, near)
-            self.mistakes.append(Evidence(mistake, call, len(self.performed), self.reports))
+            self.evidence.append(Evidence(mistake, call, len(self.performed), self.reports))
 
     def suspects(self, call: Call, rule: Rule, facts: str, line: int | None = None, near: int | None = None) -> None:
-        """Record what the code has left undone, in case the cluster gets stuck."""
+        """Record a suspicion: something that the code has left undone. It counts only if the cluster gets stuck."""
         first = next((earlier for earlier in self.suspicions if earlier.mistake.rule is rule), None)
         if first is None:
             first = Evidence(call.mistake(rule, facts, line, near), call, actions=0, reports=self.reports)
@@ -241,7 +247,7 @@ class CheckedWorld(CourseWorld):
         """Check what any function may have changed."""
         if (server.current_term, server.role, server.voted_for) != (before.term, before.role, before.voted_for):
             self._check_term_and_role(server, before, call, message)
-        if server.log != before.log and call.function not in _CHANGE_THE_LOG:
+        if server.log != before.log and call.function not in _MAY_CHANGE_THE_LOG:
             self._check_log(server, before, call)
         if server.commit_index < before.commit_index:
             self._check_lower_commit(server, before, call, message)
@@ -257,7 +263,7 @@ class CheckedWorld(CourseWorld):
             facts = f"{name} goes back from term {before.term} to term {term}"
             self.violates(call, TERM_GROWS, facts, call.wrote("current_term"))
         message_term = message.term if message else 0
-        if term > max(before.term, message_term) and call.function not in _RAISE_THE_TERM:
+        if term > max(before.term, message_term) and call.function not in _MAY_RAISE_THE_TERM:
             facts = f"{name} goes from term {before.term} to term {term}, which no message had"
             self.violates(call, KEEPS_TERM, facts, call.wrote("current_term"))
         vote = self.votes.get((name, term))
@@ -286,7 +292,8 @@ class CheckedWorld(CourseWorld):
             self.violates(call, LEADER_APPENDS, facts, call.wrote("log"))
 
     def _check_lower_commit(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
-        # The rule in Figure 3.1 assumes that a request has all entries. With fewer, it lowers the commit index.
+        # The rule in Figure 3.1 assumes that a request has all remaining entries of the leader. With fewer entries,
+        # that rule lowers the commit index, which is no mistake of the student.
         follows_figure = (
             isinstance(message, AppendEntries)
             and message.leader_commit > before.commit_index

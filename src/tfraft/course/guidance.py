@@ -1,4 +1,7 @@
-"""What a student writes next: the functions of a step that is not begun, or those of the first unfinished milestone."""
+"""Tells a student what to write next: the functions of a new step, or of the first unfinished milestone.
+
+The milestones are the parts of the final step (see `final/symptoms.py`).
+"""
 
 import ast
 import re
@@ -13,14 +16,15 @@ from tfraft.course.syllabus import AnyStep, FinalStep
 from tfraft.record import record
 
 _NEARLY_ALL: Final = 0.75
-"""If this share of its scenes pass, a milestone is written, and has a mistake at most."""
+"""If this fraction of its scenes pass, a milestone counts as written, although it may have a mistake."""
 
 
 @record
 class Guidance:
-    """The task in words. Unless the student has begun it, a failure only says that it is missing, and is not shown.
+    """The next task, as lines of text.
 
-    There are no `lines` if the code is past the milestone: then it has a mistake, and nothing is left to write."""
+    Unless `is_begun`, the failure of the check only reflects the missing code, and is not shown. `lines` is empty if
+    the code is past the milestone: then the code has a mistake, and nothing is left to write."""
 
     lines: list[str]
     is_begun: bool
@@ -73,7 +77,7 @@ def title_of(milestone: Milestone) -> str:
 
 
 def _step_task(starter: str, width: int) -> list[str]:
-    """The rules are in the docstrings of the starter's functions, after the first paragraph."""
+    """The functions of a step and their rules. The rules are the list items in the docstrings of the starter."""
     lines = ["You have not written any code for this step yet. These are its functions, and their rules:"]
     for function in ast.parse(without_carried(starter)).body:
         if isinstance(function, ast.FunctionDef):

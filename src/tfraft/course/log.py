@@ -1,4 +1,8 @@
-"""Step 2, the log: how a student's followers store entries, and which of them the leader commits."""
+"""Step 2, the log: how a student's followers store entries, and which of them the leader commits.
+
+The file has the step's rules, the cluster that checks them, the scenes and the hints. `__init__.py` defines these
+terms, and `guarantees.py` has `violates` and `suspects`.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -93,15 +97,16 @@ class Replication(CheckedWorld):
     def _check_accepted(self, server: Server, before: StateBefore, request: AppendEntries, call: Call) -> None:
         name = server.server_id
         index = request.prev_log_index
-        if not _fits(before.log, request):
-            facts = f"{_has(name, before.log, index)}, and it accepts what follows entry {index} of term "
+        if not _has_previous_entry(before.log, request):
+            facts = f"{_entry_text(name, before.log, index)}, and it accepts what follows entry {index} of term "
             line = call.tested("prev_log_term") or call.compared("prev_log_index")
             self.violates(call, NEEDS_ENTRY_BEFORE, f"{facts}{request.prev_log_term}", line)
             return
         expected = log_after(before.log, request)
         end = index + len(request.entries)
         if server.log != expected:
-            facts = f"{name}'s log {changed(before.log, server.log)}, and {request.leader_id} has sent {_sent(request)}"
+            entries = _entries_text(request)
+            facts = f"{name}'s log {changed(before.log, server.log)}, and {request.leader_id} has sent {entries}"
             rule, line = _wrong_log(server.log, expected, end, call)
             self.violates(call, rule, facts, line)
         if server.commit_index < min(request.leader_commit, end):
@@ -115,15 +120,21 @@ class Replication(CheckedWorld):
         log = before.log
         # A follower that refuses may delete its entries from a conflict on. It must keep those before.
         kept = min(len(log), index - 1)
-        if _fits(log, request):
+        if _has_previous_entry(log, request):
             conflicts = (
-                place for place, entry in enumerate(request.entries, index) if log[place : place + 1] != [entry]
+                position
+                for position, entry in enumerate(request.entries, index)
+                if log[position : position + 1] != [entry]
             )
             kept = min(len(log), next(conflicts, len(log)))
-            has = f"{_has(name, log, index)}, as {request.leader_id}'s is" if index else "no entry is before entry 1"
+            has = (
+                f"{_entry_text(name, log, index)}, as {request.leader_id}'s is"
+                if index
+                else "no entry is before entry 1"
+            )
             line = call.decided() if call.can_say_yes() else None
             self.suspects(call, ACCEPTS_WHAT_FITS, f"{has}, and {name} refuses", line)
-        allowed = (log, log_after(log, request)) if _fits(log, request) else (log,)
+        allowed = (log, log_after(log, request)) if _has_previous_entry(log, request) else (log,)
         is_allowed_prefix = any(server.log == whole[: len(server.log)] for whole in allowed)
         if len(server.log) < kept or not is_allowed_prefix:
             self.violates(
@@ -152,7 +163,7 @@ class Replication(CheckedWorld):
 
 
 def _wrong_log(log: list[Entry], expected: list[Entry], end: int, call: Call) -> tuple[Rule, int | None]:
-    """The rule that a follower's log breaks after a request that ends at `end`, and the line."""
+    """The rule that a follower's wrong log breaks, and the suspected line. The request ends at index `end`."""
     deleted = call.tested("delete_from")
     appended = call.tested("append")
     if log[:end] == expected[:end] and len(log) <= len(expected):
@@ -164,18 +175,18 @@ def _wrong_log(log: list[Entry], expected: list[Entry], end: int, call: Call) ->
     return STORES_ENTRIES, deleted or call.skipped("delete_from")
 
 
-def _fits(log: list[Entry], request: AppendEntries) -> bool:
+def _has_previous_entry(log: list[Entry], request: AppendEntries) -> bool:
     index = request.prev_log_index
     return index == 0 or (0 < index <= len(log) and log[index - 1].term == request.prev_log_term)
 
 
-def _has(name: str, log: list[Entry], index: int) -> str:
+def _entry_text(name: str, log: list[Entry], index: int) -> str:
     if 0 < index <= len(log):
         return f"{name}'s entry {index} is of term {log[index - 1].term}"
     return f"{name} has no entry {index}"
 
 
-def _sent(request: AppendEntries) -> str:
+def _entries_text(request: AppendEntries) -> str:
     if not request.entries:
         return "no entries"
     first = request.prev_log_index + 1
@@ -231,8 +242,8 @@ def _a_part_of_the_entries(world: Replication) -> None:
     world.write("s1")
     world.write("s1")
     world.catch_up("s1", "s2")
-    for most in (0, 0, 0, 0, 1, 0, 1, 1, 0, 1, 1):
-        world.send("s1", "s3", most)
+    for max_entries in (0, 0, 0, 0, 1, 0, 1, 1, 0, 1, 1):
+        world.send("s1", "s3", max_entries)
         world.deliver_all()
 
 
@@ -260,7 +271,7 @@ def _commit_beyond_the_request(world: Replication) -> None:
 
 
 def _late_heartbeat(world: Replication) -> None:
-    """It is older than the commit index."""
+    """A late heartbeat has a lower commit index than the follower has by then."""
     world.elect("s1")
     world.send("s1", "s2", 0)
     world.write("s1")
@@ -286,7 +297,7 @@ def _late_commit_index(world: Replication) -> None:
 
 
 def _heartbeat_before_old_entries(world: Replication) -> None:
-    """s2 has old entries at indexes that the leader has committed with others."""
+    """s2 has old entries at indexes where the leader has committed different entries."""
     world.elect("s1")
     world.write("s1")
     world.replicate("s1", "s3")
@@ -308,7 +319,7 @@ def _late_reply(world: Replication) -> None:
 
 
 def _late_refusal(world: Replication) -> None:
-    """Copies of it arrive when the follower has acknowledged all entries."""
+    """Copies of a refusal arrive after the follower has acknowledged all entries."""
     world.elect("s1")
     world.send("s1", "s2")
     world.deliver("s1", "s2")
@@ -319,7 +330,7 @@ def _late_refusal(world: Replication) -> None:
 
 
 def _more_than_was_sent(world: Replication) -> None:
-    """The leader has a second entry when the first is acknowledged. Then the followers have different numbers."""
+    """The leader has a second entry when the first is acknowledged. The followers' logs then differ in length."""
     world.elect("s1")
     for follower in ("s2", "s3", "s4", "s2", "s3"):
         world.write("s1")
@@ -366,7 +377,7 @@ def _a_leader_again(world: Replication) -> None:
 
 
 def _a_new_leader(world: Replication) -> None:
-    """It knows that the first entry is committed, and has a second one of the old term."""
+    """The new leader has committed the first entry, and has a second entry of the old term."""
     world.elect("s1")
     for _ in range(2):
         world.write("s1")
@@ -376,30 +387,34 @@ def _a_new_leader(world: Replication) -> None:
 
 
 def _all_requests() -> Iterator[CourseScene]:
-    """For many logs of s3, each request that fits, and all that do not. The leader has committed its whole log."""
+    """For many logs of s3, play each request whose previous entry s3 has, and each that s3 must refuse.
+
+    The leader has committed its whole log."""
     leader = (1, 2, 2, 4)
 
-    def play(fitting: int, first: int, most: int, world: Replication) -> None:
+    def play(matching: int, first: int, max_entries: int, world: Replication) -> None:
         world.elect("s1", "s2")
         world.write("s1")
         world.catch_up("s1", "s2")
-        # Those that do not fit come once before any other, and once after a heartbeat has committed an entry.
-        unfitting = range(fitting + 2, 7)
-        if first == 1 and most == 1:
-            first_indexes = [*unfitting, first]
-        elif first == 2 and most == 0:
-            first_indexes = [first, *unfitting]
+        # The requests that s3 must refuse come once at the start, and once after a heartbeat has committed an entry.
+        refused = range(matching + 2, 7)
+        if first == 1 and max_entries == 1:
+            first_indexes = [*refused, first]
+        elif first == 2 and max_entries == 0:
+            first_indexes = [first, *refused]
         else:
             first_indexes = [first]
         for first_index in first_indexes:
-            world.act("send_from", "s1", "s3", str(most), str(first_index))
+            world.act("send_from", "s1", "s3", str(max_entries), str(first_index))
             world.deliver_last("s1", "s3")
 
     for terms in ("1", "11", "111111", "133", "12", "1222", "12333", "122333", "1224", "122444"):
         log = tuple(map(int, terms))
-        fitting = sum(ours == theirs for ours, theirs in zip(leader, log, strict=False))
-        for first, most in product(range(1, fitting + 2), (0, 1, 2, 9)):
-            yield CourseScene("", partial(play, fitting, first, most), (leader, leader, log), checks_progress=False)
+        matching = sum(ours == theirs for ours, theirs in zip(leader, log, strict=False))
+        for first, max_entries in product(range(1, matching + 2), (0, 1, 2, 9)):
+            yield CourseScene(
+                "", partial(play, matching, first, max_entries), (leader, leader, log), checks_progress=False
+            )
 
 
 SCENES: Final = (

@@ -66,7 +66,7 @@ MAJORITY_IS_ENOUGH: Final = Rule(
 REMOVED_LEADER_ENDS: Final = Rule(
     "A leader that is removed goes on until its removal is committed, and no longer.", "§4.2.2", Guarantee.PROGRESS
 )
-_FEWEST: Final = 2
+_MIN_SERVERS: Final = 2
 
 
 class Membership(CheckedWorld):
@@ -97,10 +97,10 @@ class Membership(CheckedWorld):
         return "change", leader.server_id, "".join(changes)
 
     def may_campaign(self, server: Server) -> bool:
-        """A server that is being removed may still be needed as a leader, until that is committed (§4.2.2)."""
+        """Whether the server is a member, or its removal is not committed. Until then it may have to lead (§4.2.2)."""
         before = (entry.servers for entry in server.log if entry.servers)
         was_member = any(server.server_id in servers for servers in (server.first_servers, *before))
-        return server.server_id in server.servers or (was_member and _latest(server) > server.commit_index)
+        return server.server_id in server.servers or (was_member and _configuration_index(server) > server.commit_index)
 
     def broadcast(self, server: Server, messages: Sequence[Message]) -> None:
         """A candidate also asks servers that are not in its configuration."""
@@ -114,23 +114,23 @@ class Membership(CheckedWorld):
         changes = [(sign, server) for sign, server in re.findall(r"([+-])(\w+)", what) if server in self.servers]
         servers = set(leader.servers) | {server for sign, server in changes if sign == "+"}
         servers -= {server for sign, server in changes if sign == "-"}
-        if leader.role != LEADER or len(servers) < _FEWEST or servers == set(leader.servers):
+        if leader.role != LEADER or len(servers) < _MIN_SERVERS or servers == set(leader.servers):
             return
         self.report_action("Tell", leader, f"{leader_id} is asked to change the servers to {_names(servers)}", "§4.1")
-        if self._may_change(leader, servers):
+        if self._checked_may_change(leader, servers):
             leader.log.append(Entry(leader.current_term, f"servers {_names(servers)}", tuple(sorted(servers))))
-            self._use_latest(leader)
+            self._update_configuration(leader)
 
     # --- Questions to the student's code ---
 
     def _ask(self, server: Server, function: str, *arguments: Any) -> Call:
-        """`me` has nothing that the function could change."""
+        """Call a function that only answers a question. No checks follow, because this step's `me` is read-only."""
         return self.student.call(function, self.me(server), *arguments)
 
-    def _use_latest(self, server: Server) -> None:
+    def _update_configuration(self, server: Server) -> None:
         """Update the configuration of a server after a change of its log."""
         name = server.server_id
-        latest = _latest(server)
+        latest = _configuration_index(server)
         call = self._ask(server, "configuration")
         expected = server.log[latest - 1].servers if latest else server.first_servers
         assert expected is not None
@@ -144,9 +144,10 @@ class Membership(CheckedWorld):
             facts = f"{name}'s latest configuration is {_names(expected)}, and configuration() returns {_names(result)}"
             self.violates(call, USES_LATEST, facts, call.tested("commit_index") or call.decided())
 
-    def _may_change(self, leader: Server, servers: set[str]) -> bool:
+    def _checked_may_change(self, leader: Server, servers: set[str]) -> bool:
+        """Return the answer of the student's may_change(). Records a mistake if the answer is wrong."""
         name = leader.server_id
-        latest = _latest(leader)
+        latest = _configuration_index(leader)
         call = self._ask(leader, "may_change", set(servers))
         change = f"a change from {_names(leader.servers)} to {_names(servers)}"
         if len(servers ^ set(leader.servers)) > 1:
@@ -162,13 +163,14 @@ class Membership(CheckedWorld):
             reason = f", and has committed nothing in its term {leader.current_term}"
             line = call.tested("current_term", "term_at")
         else:
-            # A careful leader may wait until all is committed and a new server has caught up, and may keep three.
+            # The change is safe, but a careful leader may still refuse it: until its log is committed and a new server
+            # has caught up, or to keep at least three servers.
             up_to_date = {name} | {
                 follower for follower, match in leader.match_index.items() if match == leader.last_index
             }
             added = servers - set(leader.servers)
             is_ready = added <= up_to_date and 2 * len(servers & up_to_date) > len(servers)
-            must_accept = is_ready and leader.commit_index == leader.last_index and len(servers) > _FEWEST
+            must_accept = is_ready and leader.commit_index == leader.last_index and len(servers) > _MIN_SERVERS
             if not call.answer and must_accept:
                 self.violates(
                     call, ALLOWS_CHANGES, f"{name} has committed its whole log, and refuses {change}", call.decided()
@@ -179,8 +181,8 @@ class Membership(CheckedWorld):
             self.violates(call, rule, f"{name} begins {change}{reason}", line)
         return call.answer
 
-    def _is_majority(self, server: Server, call: Call, agreeing: set[str], rule: Rule, facts: str) -> bool:
-        """Return the student's answer. Records a mistake unless it says whether `agreeing` is a majority."""
+    def _checked_majority_answer(self, server: Server, call: Call, agreeing: set[str], rule: Rule, facts: str) -> bool:
+        """Return the student's answer to whether `agreeing` is a majority. Records a mistake if it is wrong."""
         if call.answer != server.is_majority(len(agreeing & set(server.servers))):
             facts += f", {server.server_id}'s configuration is {_names(server.servers)}, and {call.function}() returns "
             self.violates(call, rule if call.answer else MAJORITY_IS_ENOUGH, f"{facts}{call.result}", call.decided())
@@ -193,7 +195,9 @@ class Membership(CheckedWorld):
             return
         server.votes_granted.add(reply.server_id)
         facts = f"{server.server_id} has the votes of {_names(server.votes_granted)}"
-        if self._is_majority(server, self._ask(server, "has_won"), server.votes_granted, MAJORITY_WINS, facts):
+        if self._checked_majority_answer(
+            server, self._ask(server, "has_won"), server.votes_granted, MAJORITY_WINS, facts
+        ):
             server.role = LEADER
             self.become_leader(server, sent)
 
@@ -207,7 +211,7 @@ class Membership(CheckedWorld):
     def store_entries(self, server: Server, request: AppendEntries, sent: Sent) -> bool:
         """Store entries, which may add or remove a configuration."""
         success = super().store_entries(server, request, sent)
-        self._use_latest(server)
+        self._update_configuration(server)
         return success
 
     def new_commit_index(self, server: Server) -> int:
@@ -217,7 +221,9 @@ class Membership(CheckedWorld):
                 break
             owners = {other for other, match in server.match_index.items() if match >= index} | {server.server_id}
             facts = f"entry {index} is on {_names(owners)}"
-            if self._is_majority(server, self._ask(server, "is_committed", index), owners, MAJORITY_COMMITS, facts):
+            if self._checked_majority_answer(
+                server, self._ask(server, "is_committed", index), owners, MAJORITY_COMMITS, facts
+            ):
                 return index
         return server.commit_index
 
@@ -226,9 +232,9 @@ class Membership(CheckedWorld):
         super().process_reply(server, reply, sent)
         name = server.server_id
         call = self._ask(server, "steps_down")
-        is_committed = _latest(server) <= server.commit_index
+        is_committed = _configuration_index(server) <= server.commit_index
         is_removed = is_committed and name not in server.servers
-        # It may first commit the entries that it has accepted meanwhile.
+        # A removed leader may first commit the entries that it has accepted since its removal.
         is_too_early = call.answer and not is_removed
         is_too_late = not call.answer and is_removed and server.commit_index == server.last_index
         if is_too_early or is_too_late:
@@ -247,8 +253,8 @@ class Membership(CheckedWorld):
             self.report_action("StepDown", server, f"{name} steps down: it is removed", "§4.2.2")
 
 
-def _latest(server: Server) -> int:
-    """The index of the latest configuration in the log; 0 for the first one."""
+def _configuration_index(server: Server) -> int:
+    """The index of the latest configuration in the log; 0 for the initial configuration."""
     return next((index for index in range(server.last_index, 0, -1) if server.log[index - 1].servers is not None), 0)
 
 
@@ -322,7 +328,7 @@ def _two_removed_at_once(world: Membership) -> None:
 
 
 def _two_in_a_row(world: Membership) -> None:
-    """Also when the first change is not the last entry, and for removals."""
+    """A second addition or removal follows the first change, also when that change is not the last entry."""
     _lead(world)
     world.change("s1", "+s4")
     for _ in range(2):
@@ -332,7 +338,9 @@ def _two_in_a_row(world: Membership) -> None:
 
 
 def _a_new_leader(world: Membership) -> None:
-    """It has committed entries, but none of its own term: first it has none, then one that is not committed."""
+    """The new leader has committed only entries of older terms.
+
+    At first it has no entry of its own term, and then an uncommitted one."""
     _lead(world)
     world.replicate("s1", "s2")
     world.change("s1", "+s5")

@@ -1,7 +1,8 @@
-"""A node of a running cluster whose Raft is the student's, with everything that the student's functions need.
+"""A node of a live cluster that runs the real store, with the student's functions as its Raft.
 
-The file of step 3 continues those of the first two, so its functions replace theirs. They were written for a log that
-begins with entry 1, so `server.log` always does. For entries that a snapshot covers, it has only the term.
+The file of step 3 continues the files of steps 1 and 2, so its functions replace theirs. All these functions assume a
+log that begins with entry 1, so `server.log` always begins there. An entry that a snapshot covers is replaced by a
+placeholder without a command. `StudentNode.view` gives the log without these placeholders.
 """
 
 import json
@@ -39,11 +40,12 @@ from tfraft.store.store import Store
 FILES: Final = tuple(STEPS)
 """The steps whose functions a node runs."""
 FIXED_CLUSTER: Final = Path(__file__).with_name("files") / "fixed_cluster.py"
+"""Default functions for a student who has not written the steps about snapshots and membership."""
 COMPACTED_AFTER: Final = 20
 """The number of committed entries in the log at which a server takes a snapshot. Small, so that students see one."""
 _MAX_ENTRIES: Final = 100
 """Maximum number of entries in a message."""
-_SERVERS: Final = "servers "
+_CONFIGURATION_PREFIX: Final = "servers "
 
 
 class Functions:
@@ -89,7 +91,7 @@ class TimedCommand:
 
     @staticmethod
     def decode(text: str) -> "TimedCommand | None":
-        """The inverse; None for entries without a command of the store."""
+        """The inverse of `encode`. None for entries without a command of the store."""
         time_ms, _, words = text.partition(" ")
         if not time_ms.isdecimal():
             return None
@@ -117,7 +119,7 @@ class StudentNode:
     ) -> None:
         self.server = Server(server_id, servers, [], 0, first_servers=servers)
         self.base_index = 0
-        """The last entry that is discarded."""
+        """The index of the last entry that was discarded."""
         self.leader_id: str | None = None
         self.store = Store(script_clock=process_time)
         self.has_contact = False
@@ -140,6 +142,7 @@ class StudentNode:
     def restart(self) -> None:
         """Restart from the disk, which has the value that the student's code has saved, and the snapshot."""
         old = self.server
+        # `me.voted_for` accepts only known servers, so include the vote that on_restart will restore.
         servers = tuple({*old.first_servers, *old.servers, old.voted_for or old.server_id})
         server = Server(old.server_id, servers, log=[], current_term=0, first_servers=old.first_servers)
         self.server = server
@@ -163,10 +166,10 @@ class StudentNode:
             self._compact_to(snapshot.last_index, snapshot.last_term, tuple(snapshot.state["servers"]))
             server.commit_index = snapshot.last_index
             self._applied = snapshot.last_index
-        self._use_latest()
+        self._update_configuration()
         self.report_action("Restart", f"{server.server_id} starts in term {server.current_term}", "§3.8")
 
-    # --- What the clock and the clients start ---
+    # --- Timers and client requests ---
 
     def time_out(self) -> None:
         """The election timeout has elapsed."""
@@ -201,7 +204,7 @@ class StudentNode:
             server.log.append(Entry(server.current_term, command))
         server.log[-1] = _with_servers(server.log[-1])
         text = f"{server.server_id} appends {described(server.log[-1])} as entry {expected}"
-        self._use_latest()
+        self._update_configuration()
         self.report_action("ClientRequest", text, "§3.5")
         self.send_entries()
         return expected
@@ -210,7 +213,7 @@ class StudentNode:
         """Change the configuration, and return the index of the entry; None if the student's code refuses that."""
         if not self._functions.call("may_change", MembershipMe(self.server), set(servers)).result:
             return None
-        return self.write(_SERVERS + " ".join(sorted(servers)))
+        return self.write(_CONFIGURATION_PREFIX + " ".join(sorted(servers)))
 
     # --- Messages ---
 
@@ -222,7 +225,7 @@ class StudentNode:
                 # The candidate may have been added by an entry that is not here yet.
                 server.servers = tuple({*server.servers, request.candidate_id})
                 granted = self._functions.call("on_request_vote", Durable(server), Received(request)).answer
-                self._use_latest()
+                self._update_configuration()
                 self.has_contact |= granted
                 verb = "votes for" if granted else "refuses its vote to"
                 text = f"{server.server_id} {verb} {request.candidate_id} in term {request.term}"
@@ -274,13 +277,13 @@ class StudentNode:
             self.report_action(
                 "BecomeLeader", f"{server.server_id} becomes the leader of term {server.current_term}", "§3.4"
             )
-            # Only an entry of its own term commits those of earlier ones (§3.6.2).
+            # Append a no-op: only an entry of the leader's own term commits the entries of earlier terms (§3.6.2).
             self.write("")
 
     def _on_entries(self, request: AppendEntries, sent: Sent) -> AppendEntriesReply:
         server = self.server
         base = self.base_index
-        if (covered := base - request.prev_log_index) > 0:  # The snapshot has them.
+        if (covered := base - request.prev_log_index) > 0:  # Skip the entries that the snapshot covers.
             request = replace(
                 request,
                 prev_log_index=base,
@@ -291,7 +294,7 @@ class StudentNode:
         success = call.answer
         server.commit_index = max(server.commit_index, self._applied)  # The rule in Figure 3.1 can lower it.
         last = request.prev_log_index + len(request.entries)
-        self._use_latest()
+        self._update_configuration()
         what = f"entries up to {last}" if request.entries else "a heartbeat"
         verb = "accepts" if success else "refuses"
         text = f"{server.server_id} {verb} {what} of {request.leader_id}"
@@ -304,7 +307,8 @@ class StudentNode:
         before = server.commit_index
         self._functions.call("on_append_entries_reply", Durable(server), Received(reply))
         self._functions.call("advance_commit_index", Durable(server))
-        # The functions of step 3 count all servers alike; those of step 5 know which of them count.
+        # The functions of step 3 count all servers. Lower the commit index until step 5, which counts only members,
+        # agrees.
         while server.commit_index > before and not self._is_committed(server.commit_index):
             server.commit_index -= 1
         self.report_action("HandleAppendEntriesResponse", "", "§3.5", sent)
@@ -373,7 +377,7 @@ class StudentNode:
         is_own = server.term_at(index) == server.current_term
         return is_own and self._functions.call("is_committed", MembershipMe(server), index).answer
 
-    def _use_latest(self) -> None:
+    def _update_configuration(self) -> None:
         """Use the configuration that the student's code finds in the log."""
         server = self.server
         call = self._functions.call("configuration", MembershipMe(server))
@@ -422,7 +426,7 @@ class StudentNode:
         if view.base_index > self.base_index and view.snapshot is not None:
             keeps_entries = view.base_index < view.snapshot.last_index
             self._compact_to(view.base_index, view.base_term if keeps_entries else view.snapshot.last_term, servers)
-        self._use_latest()
+        self._update_configuration()
 
     def _compact_to(self, index: int, term: int, servers: tuple[str, ...]) -> None:
         """Reduce the entries up to `index` to what later entries need: the last term, and the configuration."""
@@ -449,6 +453,6 @@ def described(entry: Entry) -> str:
 
 def _with_servers(entry: Entry) -> Entry:
     """The entry with its configuration, if it has one. The student's code gets and saves only the command."""
-    if entry.servers or not entry.command.startswith(_SERVERS):
+    if entry.servers or not entry.command.startswith(_CONFIGURATION_PREFIX):
         return entry
-    return replace(entry, servers=tuple(entry.command.removeprefix(_SERVERS).split()))
+    return replace(entry, servers=tuple(entry.command.removeprefix(_CONFIGURATION_PREFIX).split()))

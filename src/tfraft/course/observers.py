@@ -1,4 +1,7 @@
-"""Observers of a run: a story for the explanation, and a trace for `tf-raft replay` (docs/trace.md)."""
+"""Records a run as a story for the explanation, and as a trace for `tf-raft replay` (docs/trace.md).
+
+In this file, a step is one line of a trace, not a step of the course.
+"""
 
 from collections.abc import Callable
 from dataclasses import fields
@@ -20,7 +23,7 @@ class CourseHeader(Header, kw_only=True):
 
 
 class OwnTracedMessage(TracedMessage):
-    """A message whose kind and fields are a student's, so that the page must not interpret them."""
+    """A message of the student's own design. The page must not interpret its kind or its fields."""
 
     routine: bool
     own: bool = True
@@ -85,7 +88,7 @@ class CourseStory:
 
     def on_action(self, action: str, server: Server, text: str, section: str, message: Sent | None) -> None:
         """Add what happened at this server."""
-        # A follower that adopts a term needs no sentence, because the next one contains the reason.
+        # A follower that adopts a term needs no sentence, because the next sentence gives the reason.
         is_implied = action == "UpdateTerm" and self._maker.role_of(server.server_id) == FOLLOWER
         if text and not is_implied:
             self.sentences.append(text)

@@ -1,7 +1,8 @@
 """Gives each server its own copy of a student's modules, and copies values from one server to another.
 
-All servers run in one process. A server is a module with the student's file, and the helper modules that this imports
-from its folder. `switch_to` puts them into `sys.modules`, where `import`, `pickle` and `dataclasses` look for them.
+All servers run in one process. Each server has a module for the student's file, and the helper modules that the file
+imports from its folder. `switch_to` puts one server's modules into `sys.modules`, where `import`, `pickle` and
+`dataclasses` look for them.
 """
 
 import ast
@@ -21,35 +22,38 @@ from tfraft.course.server import Entry
 from tfraft.course.source import Outline, outline_of
 
 MODULE: Final = "students_raft"
+"""The module name of the student's file."""
 _HELPERS: Final = "__helpers__"
-"""The attribute of a server's module that has its helper modules by name: None until it has imported one."""
+"""The attribute of a server's module that maps names to helper modules. A helper is None until it is imported."""
 _ATOMS: Final = frozenset((type(None), bool, int, float, str, bytes, Entry))
+"""The immutable types, whose values need no copy."""
 
 
 def allow_imports_beside(path: Path) -> None:
-    """Let a student's file import the modules in its folder. They do not hide others."""
+    """Let a student's file import the modules in its folder. Installed modules of the same name take precedence."""
     if (folder := str(path.absolute().parent)) not in sys.path:
         sys.path.append(folder)
 
 
 def modules_with_state(outline: Outline, folder: Path) -> set[str]:
-    """The modules that each server loads for itself, with MODULE for the file. Servers share the others, because a
-    check has thousands of restarts."""
+    """The names of the modules that may have global state, with MODULE for the student's file.
+
+    Each server loads these modules for itself. Servers share all others, because a check has thousands of restarts."""
     files = {MODULE: outline, **_helpers_of(outline, folder)}
     if any(file.assigns_shared for file in files.values()):
         return set(files)
     passed_on = set[str]().union(*(file.passed_on for file in files.values()))
-    own = {name.partition(".")[0] for name, file in files.items() if file.has_global_state(passed_on)}
+    with_state = {name.partition(".")[0] for name, file in files.items() if file.has_global_state(passed_on)}
     for _ in files:  # A module that imports one with state has state, too. Each round follows one more import.
-        own |= {name.partition(".")[0] for name, file in files.items() if file.imported & own}
-    return {name for name in files if name.partition(".")[0] in own}
+        with_state |= {name.partition(".")[0] for name, file in files.items() if file.imported & with_state}
+    return {name for name in files if name.partition(".")[0] in with_state}
 
 
 def _helpers_of(outline: Outline, folder: Path) -> dict[str, Outline]:
     """The modules in a folder that a file imports, directly or not, by their names."""
     helpers: dict[str, Outline] = {}
     names = list(outline.imported)
-    for name in names:
+    for name in names:  # The loop also visits the names that it appends.
         for path in _files_of(name, folder):
             parts = path.relative_to(folder).with_suffix("").parts
             for depth in range(1, len(parts)):  # A package needs no __init__.py.
@@ -74,7 +78,7 @@ def _files_of(name: str, folder: Path) -> list[Path]:
 
 
 def switch_to(module: ModuleType, helpers: Iterable[str] | None = None) -> None:
-    """Make these the modules of the process. A new module comes with the names of its helpers."""
+    """Put a server's module and its helpers into `sys.modules`. For a new module, pass the names of its helpers."""
     if helpers is not None:
         vars(module)[_HELPERS] = dict.fromkeys(helpers)
     before = sys.modules.get(MODULE)
@@ -97,6 +101,7 @@ _CONSTANTS: Final[dict[int, tuple[Any, ...]]] = {}
 
 
 def _is_constant(value: tuple[Any, ...]) -> bool:
+    """Whether a tuple contains only immutable values. If so, it is also added to `_CONSTANTS`."""
     for item in value:
         if type(item) in _ATOMS:
             continue
@@ -116,9 +121,10 @@ def copied(value: Any) -> Any:
 
 
 class SaveCopier(dict[int, tuple[Any, Any]]):
-    """Copies what a server saves. A log that has only grown shares its entries with the copy before.
+    """Copies what a server saves. If a log has only grown, its copy shares the old entries with the previous copy.
 
-    Without that, a log of a thousand objects takes half a minute to grow. The dict is the `seen` of `_copied`."""
+    Without this sharing, a log of a thousand objects takes half a minute to grow. The object also serves as the `seen`
+    dict of `_copied`."""
 
     _log: Sequence[Any] = ()
 
@@ -138,7 +144,7 @@ class SaveCopier(dict[int, tuple[Any, Any]]):
 
 
 def _attributes(entries: Sequence[Any]) -> list[Any]:
-    """For comparing objects whose class has no `__eq__`."""
+    """The type and the attributes of each entry, for comparing objects whose class has no `__eq__`."""
     return [(type(entry), getattr(entry, "__dict__", None) or entry) for entry in entries]
 
 
@@ -163,7 +169,7 @@ def _copied(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
     if kind in (tuple, set, frozenset):
         return kind([item if type(item) in _ATOMS else _copied(item, seen) for item in value])
     if isinstance(value, type | Enum | FunctionType):
-        return _own(value)
+        return _local_version(value)
     if id(value) in seen:
         _original, copy = seen[id(value)]
         return copy
@@ -200,10 +206,10 @@ def _is_students(named: Any) -> bool:
     return named.__module__ == MODULE or named.__module__ in getattr(sys.modules.get(MODULE), _HELPERS, ())
 
 
-def _own(named: Any) -> Any:
+def _local_version(named: Any) -> Any:
     """The present server's version of a class, a function or a member of an enum."""
     if isinstance(named, Enum):
-        kind = _own(type(named))
+        kind = _local_version(type(named))
         return kind.__members__[named.name] if named.name in kind.__members__ else kind(named.value)
     if not _is_students(named):
         return named

@@ -45,7 +45,9 @@ _SAVES: Final = {"current_term": SAVES_TERM, "voted_for": SAVES_VOTE, "log": SAV
 
 @dataclass(slots=True)
 class _Promises:
-    """What others rely on, and the calls that last changed and saved it."""
+    """The term and the entries of a server that others rely on.
+
+    `appended_by` is the last call that changed the log, and `saved_by` the last call that saved."""
 
     term: int = 0
     entries: list[Entry] = field(default_factory=list)
@@ -67,7 +69,7 @@ class Persistence(Election, Replication):
     def __init__(self, student: Student, logs: Logs = EMPTY, observer: Observer | None = None) -> None:
         super().__init__(student, logs, observer)
         self._promises = {name: _Promises() for name in self.servers}
-        self._own_of_copy: dict[str, Any] = {}
+        self._attributes_of_copy: dict[str, Any] = {}
 
     def restart(self, server_id: str) -> None:
         """Restart a server, which loses everything that was only in memory."""
@@ -106,9 +108,9 @@ class Persistence(Election, Replication):
     # --- Promises ---
 
     def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
-        """After the rules of the first two steps: the disk has all that the server has promised."""
+        """Check the rules of the first two steps, and then that the disk has all that the server has promised."""
         super().check_call(server, before, call, message)
-        if any(self.logs):
+        if any(self.logs):  # The student's code has never saved the logs that the run began with.
             return
         name = server.server_id
         term = server.current_term
@@ -146,16 +148,18 @@ class Persistence(Election, Replication):
             self._check_disk(server, server.disk, promise or f"{name} saves", call)
 
     def _counts_itself(self, server: Server) -> bool:
-        """Like a follower's, the leader's copy of an entry counts only when it is saved (§10.2.1)."""
+        """Whether this is a leader that needs its own copy for the majority at its commit index.
+
+        Like a follower's copy, the leader's copy of an entry counts only when it is saved (§10.2.1)."""
         return server.role == LEADER and not server.is_majority(self.copies(server, server.commit_index) - 1)
 
     def _restarted_copy(self, server: Server, disk: Any) -> tuple[Server, Call | None]:
         """The server as it would be after a restart from this disk, and the call of on_restart."""
         promises = self._promises[server.server_id]
-        # Most solutions save the same again after each heartbeat.
+        # Reuse the last result if the disk is unchanged: most solutions save the same value after each heartbeat.
         if promises.copy is None or type(disk) not in (dict, list, tuple, str) or disk != promises.copy[0].disk:
-            self._own_of_copy.clear()
-            restarted = replace(_empty(server, self._own_of_copy), disk=disk)
+            self._attributes_of_copy.clear()
+            restarted = replace(_empty(server, self._attributes_of_copy), disk=disk)
             me = Durable(restarted)
             call = None if disk is None else self.student.call("on_restart", me, self.student.read_back(disk, me))
             promises.copy = restarted, call
@@ -240,7 +244,7 @@ def _a_voter_restarts(world: Persistence) -> None:
 
 
 def _entries_are_replaced(world: Persistence) -> None:
-    """s1 gets one entry in place of one, in a term that it has saved. Then s2 gets one in place of two."""
+    """One entry of s1 is replaced, in a term that s1 has already saved. Then two entries of s2 are replaced by one."""
     world.elect("s1")
     for leader, follower, writes in (("s1", "s2", 1), ("s2", "s3", 2)):
         for _ in range(writes):
@@ -294,7 +298,7 @@ def _restarts(world: Persistence) -> None:
 
 
 def _restarts_twice(world: Persistence) -> None:
-    """The disk must stay complete after a restart, and what was not committed must not become so."""
+    """The disk must stay complete after a restart, and uncommitted entries must stay uncommitted."""
     world.elect("s1")
     world.write("s1")
     world.catch_up("s1", "s2", "s2")

@@ -20,16 +20,16 @@ class Printed(io.BytesIO):
         return data.decode(errors="replace").replace("\r\n", "\n")
 
     def close(self) -> None:
-        """No effect: the student's code may wrap it in a stream of its own, which closes it."""
+        """No effect: the student's code may wrap this buffer in a stream of its own, which would close it."""
 
 
 PRINTED: Final = Printed()
-"""There is only one, because the student's code may keep the stream, as a handler of `logging` does."""
+"""The only buffer. The student's code may keep a reference to the stream, as a handler of `logging` does."""
 
 
 @contextmanager
 def capturing() -> Iterator[Printed]:
-    """Replace both standard streams by one that has all methods of a real one, such as `reconfigure`."""
+    """Redirect stdout and stderr to PRINTED, through a real text stream with methods such as `reconfigure`."""
     PRINTED.take()
     stream = io.TextIOWrapper(PRINTED, "utf-8", "backslashreplace", write_through=True)
     with redirect_stdout(stream), redirect_stderr(stream):

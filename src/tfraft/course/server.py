@@ -58,7 +58,7 @@ class AppendEntries:
 
 @record
 class AppendEntriesReply:
-    """The answer to an AppendEntries. After a success `match_index` is the last index that it has confirmed."""
+    """The answer to an AppendEntries. After a success, `match_index` is the last index that the follower confirms."""
 
     term: int
     server_id: str

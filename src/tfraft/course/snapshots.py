@@ -1,4 +1,8 @@
-"""Step 4, snapshots: how a student's servers compact their logs, and install the snapshot of a leader."""
+"""Step 4, snapshots: how a student's servers compact their logs, and install the snapshot of a leader.
+
+The file has the step's rules, the cluster that checks them, the scenes and the hints. `__init__.py` defines these
+terms, and `guarantees.py` has `violates` and `suspects`.
+"""
 
 import random
 from collections.abc import Iterator
@@ -86,7 +90,7 @@ class Snapshots(CheckedWorld):
         return "snapshot", rng.choice(list(self.servers))
 
     def finish(self, *groups: str) -> None:
-        """Before the checks of progress, the log of the leader gets long while a follower is away."""
+        """Make the leader's log long while a follower is away, take snapshots, and then run the liveness checks."""
         leader = max(self.servers.values(), key=lambda server: (server.current_term, server.role == LEADER))
         self.act("writes", leader.server_id)
         followers = leader.others[: len(self.servers) // 2]
@@ -112,14 +116,14 @@ class Snapshots(CheckedWorld):
         with self.calling("take_snapshot", server) as (call, before):
             self.report_action("Snapshot", server, text, "§5.1")
         # A leader may keep what a follower still needs.
-        needless = min([server.commit_index, *(index - 1 for index in server.next_index.values())])
+        discardable_index = min([server.commit_index, *(index - 1 for index in server.next_index.values())])
         has_discarded = server.base_index != before.base_index
-        if not has_discarded and needless - before.base_index >= LONG_LOG:
+        if not has_discarded and discardable_index - before.base_index >= LONG_LOG:
             facts = f"{server_id} has {len(server.log)} entries in its log, and has discarded none"
             self.violates(call, DISCARDS, facts, call.wrote("log") or call.decided())
             raise harm(DISCARDS, f"the log of {server_id} grows until its disk is full")
 
-    def _send(self, leader_id: str, target: str, most: str) -> None:
+    def _send(self, leader_id: str, target: str, max_entries: str) -> None:
         leader = self.servers[leader_id]
         if leader.role != LEADER or target == leader_id:
             return
@@ -142,10 +146,10 @@ class Snapshots(CheckedWorld):
                 ),
             )
         elif not is_needed:
-            super()._send(leader_id, target, most)
+            super()._send(leader_id, target, max_entries)
 
     def _send_snapshot(self, leader_id: str, target: str, last_index: str) -> None:
-        """A leader sends a snapshot as it could have taken it, whether or not the student's code has."""
+        """Send a correct snapshot up to `last_index`, whether or not the student's code has taken one."""
         leader = self.servers[leader_id]
         index = int(last_index)
         if leader.role == LEADER and index <= leader.commit_index:
@@ -237,7 +241,7 @@ class Snapshots(CheckedWorld):
             wrong_field = "commit_index" if is_state_right else "state"
             self.violates(call, REPLACES_STATE, facts, call.wrote(wrong_field))
         if server.log != before.log:
-            self._check_rest(server, before, call, message)
+            self._check_later_entries(server, before, call, message)
         super().check_call(server, before, call, message)
 
     def _check_snapshot(self, server: Server, snapshot: Snapshot, call: Call) -> None:
@@ -256,7 +260,7 @@ class Snapshots(CheckedWorld):
         elif snapshot.state != _state_at(index):
             self.violates(call, STATE_FITS, f"{ends}, x={index}, and has the state {snapshot.state!r:.60}", line)
 
-    def _check_rest(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def _check_later_entries(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
         """The entries after the snapshot stay, unless the snapshot shows that they are of an old leader."""
         name = server.server_id
         old = replace(server, log=before.log, base_index=before.base_index)
@@ -346,7 +350,7 @@ def _a_late_snapshot(world: Snapshots) -> None:
 
 
 def _a_snapshot_after_entries(world: Snapshots) -> None:
-    """s3 has committed more than the snapshot has when that arrives again, and has no newer snapshot."""
+    """The snapshot arrives again when s3 has committed later entries, but has no newer snapshot."""
     world.elect("s1")
     world.write("s1")
     world.catch_up("s1", "s2")
@@ -405,7 +409,7 @@ def _other_entries(world: Snapshots) -> None:
 
 
 def _a_follower_leads(world: Snapshots) -> None:
-    """The snapshots end with an entry of an older term than the last entry has."""
+    """The last entry of each snapshot has an older term than the last entry of the log."""
     _a_slow_follower(world)
     world.catch_up("s1", "s2")
     world.elect("s3", "s2")
@@ -417,7 +421,9 @@ def _a_follower_leads(world: Snapshots) -> None:
 
 
 def _all_snapshots() -> Iterator[CourseScene]:
-    """For many logs of s3, each snapshot of the leader and then all older ones. s3 may have committed entries first."""
+    """For many logs of s3, send each snapshot of the leader, and then all older ones.
+
+    In half of the runs, s3 has first committed the entries that match the leader's."""
     leader = (1, 2, 2, 4)
 
     def play(committed: int, index: int, world: Snapshots) -> None:
@@ -436,8 +442,8 @@ def _all_snapshots() -> Iterator[CourseScene]:
 
     for terms in ("1", "111111", "133", "1222", "122222", "12333", "1224", "122444"):
         log = tuple(map(int, terms))
-        fitting = sum(ours == theirs for ours, theirs in zip(leader, log, strict=False))
-        for committed, index in product((0, fitting), range(1, 6)):
+        matching = sum(ours == theirs for ours, theirs in zip(leader, log, strict=False))
+        for committed, index in product((0, matching), range(1, 6)):
             yield CourseScene("", partial(play, committed, index), (leader, leader, log), checks_progress=False)
 
 

@@ -1,7 +1,8 @@
 """The text of a student's file, and what its lines do: which of them write a field, test it, or choose a branch.
 
-A rule that is broken asks the `Trail` of the call for the line that is responsible. The answer is None if no line that
-ran has anything to do with it: then something is missing, and no line should be marked.
+An `Outline` is the syntax tree of a file. A `Trail` has the lines that ran in one call. When a rule is broken, the
+check asks the trail for the responsible line. The answer is None if no line that ran is related to the rule: then
+code is missing, and no line should be marked.
 """
 
 import ast
@@ -16,8 +17,10 @@ from pathlib import Path
 from typing import Final
 
 _MUTATING: Final = {"add", "append", "clear", "discard", "extend", "insert", "pop", "remove", "update"}
+"""The methods that change a list, a set or a dict in place."""
 _CONTAINERS: Final = (ast.Dict, ast.DictComp, ast.List, ast.ListComp, ast.Set, ast.SetComp)
 _STATELESS: Final = {"NewType", "TypeVar", "auto", "field", "frozenset", "getLogger", "namedtuple", "print"}
+"""The functions whose calls at the top level of a file create no global state."""
 
 
 def source_of(path: Path) -> str:
@@ -74,7 +77,7 @@ class Outline:
 
     @cached_property
     def passed_on(self) -> set[str]:
-        """The names and attributes that are used for more than to look something up, so that they may change."""
+        """The names and attributes whose values may change, because the file uses them for more than lookups."""
         names = set()
         for parent in ast.walk(self.tree):
             for node in ast.iter_child_nodes(parent):
@@ -87,7 +90,7 @@ class Outline:
     def has_global_state(self, passed_on: set[str]) -> bool:
         """Whether the file may keep anything from one call to the next, other than in `me`.
 
-        A table is no state, unless its name is among those that any of the student's files passes on."""
+        A global list, set or dict counts as a constant table, unless its name is in `passed_on` (see that property)."""
         for node in ast.walk(self.tree):
             match node:
                 case ast.Global() | ast.Nonlocal() | ast.Name(id="cache" | "lru_cache" | "globals" | "cls"):
@@ -134,50 +137,52 @@ class Trail:
         self.assigned = assigned
 
     def wrote(self, *fields: str) -> int | None:
-        """The line that last wrote the first of these fields that was written, in place or not."""
+        """The line that last wrote a field, by assignment or in place. Uses the first of `fields` that was written."""
         for field in fields:
-            place = self._last(lambda node, field=field: _changes(node, field))  # type: ignore[misc]
-            line = self.assigned.get(field) if place is None else self.ran[place]
+            position = self._last(lambda node, field=field: _changes(node, field))  # type: ignore[misc]
+            line = self.assigned.get(field) if position is None else self.ran[position]
             if line:
                 return line if line in self.ran else None  # Otherwise it is a line of another file.
         return None
 
     def computed(self, field: str) -> int | None:
         """The line that computed the value of a field, which another line may only have stored."""
-        place = self._last(lambda node: _changes(node, field))
-        return self.wrote(field) if place is None else self._origin(place)
+        position = self._last(lambda node: _changes(node, field))
+        return self.wrote(field) if position is None else self._origin(position)
 
     def compared(self, *fields: str) -> int | None:
         """The last line that compared one of these fields with something."""
-        place = self._last(lambda node: isinstance(node, ast.Compare) and reads(node, *fields))
-        return None if place is None else self.ran[place]
+        position = self._last(lambda node: isinstance(node, ast.Compare) and reads(node, *fields))
+        return None if position is None else self.ran[position]
 
     def tested(self, *fields: str) -> int | None:
         """The last line that compared one of these fields with something, or else the last that read one."""
-        place = self._last(lambda node: isinstance(node, ast.Attribute) and reads(node, *fields))
-        return self.compared(*fields) or (None if place is None else self.ran[place])
+        position = self._last(lambda node: isinstance(node, ast.Attribute) and reads(node, *fields))
+        return self.compared(*fields) or (None if position is None else self.ran[position])
 
     def skipped(self, field: str) -> int | None:
-        """The last condition that ran, and under which a field would have been written or a method called."""
+        """The last `if` that ran and that guards a write to `field`, or a call of the method of that name."""
 
         def does_it(node: ast.AST) -> bool:
             return _changes(node, field) or (isinstance(node, ast.Call) and getattr(node.func, "attr", "") == field)
 
-        place = self._last(lambda node: isinstance(node, ast.If) and any(map(does_it, ast.walk(node))))
-        return None if place is None else self.ran[place]
+        position = self._last(lambda node: isinstance(node, ast.If) and any(map(does_it, ast.walk(node))))
+        return None if position is None else self.ran[position]
 
     def allowed(self, field: str) -> int | None:
-        """The condition under which a field was written, or else the line that wrote it."""
+        """The line of the `if` around the last write to a field. Without an `if`, the line of that write."""
         line = self.wrote(field)
         return self.outline.condition_of(line) or line
 
     def decided(self) -> int | None:
-        """The line that computed the result or, if that is a constant, the last condition before it."""
-        own = [place for place in range(len(self.ran)) if self._function_name(place) == self.function]
-        for place in reversed(own):
-            nodes = self.outline.nodes[self.ran[place]]
+        """The line that computed the result. If the result is a constant, the last condition before the `return`."""
+        own_positions = [
+            position for position in range(len(self.ran)) if self._function_name(position) == self.function
+        ]
+        for position in reversed(own_positions):
+            nodes = self.outline.nodes[self.ran[position]]
             if any(isinstance(node, ast.If) or _returns_expression(node) for node in nodes):
-                return self._origin(place)
+                return self._origin(position)
         return None
 
     def can_say_yes(self) -> bool:
@@ -188,12 +193,14 @@ class Trail:
 
     def _last(self, matches: Callable[[ast.AST], bool], before: int | None = None) -> int | None:
         """The index in `ran` of the last line that has a matching node."""
-        places = reversed(range(len(self.ran) if before is None else before))
-        return next((place for place in places if any(map(matches, self.outline.nodes[self.ran[place]]))), None)
+        positions = reversed(range(len(self.ran) if before is None else before))
+        return next(
+            (position for position in positions if any(map(matches, self.outline.nodes[self.ran[position]]))), None
+        )
 
-    def _origin(self, place: int) -> int | None:
+    def _origin(self, position: int) -> int | None:
         """Follow a line that only passes a value on to the line that computed it."""
-        line = self.ran[place]
+        line = self.ran[position]
         statement = next((node for node in self.outline.nodes[line] if isinstance(node, ast.stmt)), None)
         value = getattr(statement, "test", None) or getattr(statement, "value", None)
         if isinstance(value, ast.UnaryOp):
@@ -201,20 +208,20 @@ class Trail:
         earlier = None
         match value:
             case ast.Name(id=name):
-                earlier = self._last(lambda node: _assigns(node, name), place)
+                earlier = self._last(lambda node: _assigns(node, name), position)
             case ast.Call(func=ast.Name(id=name)):
                 # The line is recorded before the called function runs and, if it returns a value, also after that.
-                end = place + 1
-                while end < len(self.ran) and self._function_name(end) != self._function_name(place):
+                end = position + 1
+                while end < len(self.ran) and self._function_name(end) != self._function_name(position):
                     end += 1
                 if name != self.function:
                     return Trail(self.outline, name, self.ran[:end], {}).decided() or line
             case ast.BoolOp(values=values) if all(isinstance(operand, ast.Name) for operand in values):
-                return None  # Any of several lines.
+                return None  # The value combines several variables, so no single line is responsible.
         return line if earlier is None else self._origin(earlier)
 
-    def _function_name(self, place: int) -> str:
-        function = self.outline.function_at(self.ran[place])
+    def _function_name(self, position: int) -> str:
+        function = self.outline.function_at(self.ran[position])
         return function.name if function else ""
 
 
@@ -273,7 +280,7 @@ def _may_create_state(node: ast.AST) -> bool:
 
 
 def _run_on_import(node: ast.AST) -> Iterator[ast.AST]:
-    """All nodes but decorators and the bodies of functions."""
+    """The nodes that run when the file is imported: all except decorators and the bodies of functions."""
     yield node
     if isinstance(node, ast.FunctionDef | ast.Lambda):
         yield from _run_on_import(node.args)

@@ -1,4 +1,8 @@
-"""Recognises a starter, or a part of it, in which a student has not written any code yet."""
+"""Recognises a starter, or a part of it, in which a student has not written any code yet.
+
+A starter is the file that a student begins a step with. The starter of the final step has a section for each milestone
+(see `final/symptoms.py`).
+"""
 
 import hashlib
 import re
@@ -20,7 +24,7 @@ _EARLIER_NODE_STARTERS: Final = frozenset(
 
 
 def fingerprint(text: str) -> str:
-    """Identifies the code in a text, whatever its spacing, line endings, docstrings and lines of comments are."""
+    """A hash of the code in a text. It ignores spacing, line endings, docstrings and comment lines."""
     words = _COMMENT.sub("", text.removeprefix("\ufeff")).split()
     return hashlib.sha256(" ".join(words).encode(errors="replace")).hexdigest()[:16]
 

@@ -1,4 +1,4 @@
-"""The steps in which students write single functions of Raft, in their order."""
+"""The first five steps of the course, in their order. In these steps, students write single functions of Raft."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -35,7 +35,7 @@ class StepFiles:
         return self._file("start").read_text(encoding="utf-8")
 
     def start_with(self, codes: Mapping[str, str]) -> str:
-        """The file that a student begins with, who has this code for earlier steps."""
+        """The file that a student begins with. `codes` has the student's code for earlier steps, by step."""
         return carried(self.name, self.new_part, codes, {name: step.new_part for name, step in STEPS.items()})
 
     @property

@@ -49,8 +49,8 @@ class Guarantee(StrEnum):
 class Rule:
     """What must hold, in one or two sentences, and the section of the dissertation that explains it.
 
-    The rule is the kind of a mistake: equal rules can be counted across files. `guarantee` is what depends on it, or
-    None if the code cannot run at all without it."""
+    Mistakes are classified by their rules, so they can be counted across files. `guarantee` is the property of Raft
+    that depends on the rule. It is None if code that breaks the rule cannot run at all."""
 
     text: str
     section: str = ""
@@ -77,7 +77,7 @@ class Mistake:
     helper: str = ""
     harm: str = ""
     symptom: str = ""
-    """In the final step: the name of what was seen from outside, with which `facts` begins."""
+    """Only in the final step: the name of the symptom (see final/symptoms.py). `facts` begins with this name."""
     advice: str = ""
     is_fatal: bool = False
     """Whether the check cannot go on, because the code hangs or cannot be started. Then no scene has a result."""
@@ -114,10 +114,10 @@ class Call(Trail):
             raise self.breaks(ANSWERS_YES_OR_NO, f"{self.function}() has returned {self.result!r:.60}")
         return bool(self.result)
 
-    def used_argument(self, place: int) -> int | None:
-        """The last line of the function itself that used the argument at this place."""
+    def used_argument(self, position: int) -> int | None:
+        """The last line of the called function, not of a helper, that used the argument at this position."""
         function = self.outline.function_at(self.ran[-1]) if self.ran else None
-        names = [argument.arg for argument in function.args.args[place : place + 1]] if function else []
+        names = [argument.arg for argument in function.args.args[position : position + 1]] if function else []
         lines = (line for line in reversed(self.ran) if self.outline.function_at(line) is function)
         for line in lines:
             if any(getattr(node, "id", "") in names for node in self.outline.nodes[line]):
@@ -125,14 +125,16 @@ class Call(Trail):
         return None
 
     def mistake(self, rule: Rule, facts: str, line: int | None = None, near: int | None = None) -> Mistake:
-        """The mistake of this call. If no line is wrong, `near` is in the function that lacks something."""
-        for name, place in self.assigned.items():
+        """The mistake of this call.
+
+        If code is missing, `line` is None, and `near` is a line of the incomplete function."""
+        for name, assigned_line in self.assigned.items():
             # A new attribute that is never read, and whose name resembles a field, is probably misspelt.
             fields = self._me._writable if self._me else ()
             meant = difflib.get_close_matches(name, fields, n=1, cutoff=0.8)
             if meant and name in vars(self._me) and not reads(self.outline.tree, name):
                 facts = f"{facts}. The code sets me.{name}; did you mean {meant[0]}?"
-                line = place
+                line = assigned_line
         function = self.outline.function_at(line or near or 0)
         helper = function.name if function and function.name != self.function else ""
         return Mistake(rule, facts, line, self.function, helper)
@@ -150,7 +152,7 @@ class _TooManyLines(BaseException):
 
 
 class Student:
-    """The functions in a file. `before_run` is called each time they begin a new run."""
+    """Loads a student's file and calls its functions. `before_run` is called at the start of each run."""
 
     def __init__(self, path: Path, functions: Sequence[str], before_run: Callable[[], None] = lambda: None) -> None:
         self._file = str(path.absolute())
@@ -159,10 +161,11 @@ class Student:
         self._functions = functions
         self._code: CodeType | None = None
         self._ran: list[int] = []
-        self._first: ModuleType | None = None
-        self._with_state: set[str] = set()
+        self._first_module: ModuleType | None = None
+        self._modules_with_state: set[str] = set()
         self._modules: dict[int, tuple[object, ModuleType]] = {}
-        """The module of each server, by the identity of its own attributes, which a restart replaces."""
+        """The module of each server, by the `id` of its `Server.own`. A restart replaces that dict, and so the
+        module."""
         self.outline = Outline(ast.Module([], []))
         self.last_call = Call("", None, None, self.outline, [])
 
@@ -170,7 +173,7 @@ class Student:
         """The same student with the code that the syntax tree in `outline` has now. Raises SyntaxError."""
         student = copy(self)
         student._code = self._compiled(self.outline.tree)
-        student._first = None
+        student._first_module = None
         return student
 
     def begin(self) -> None:
@@ -186,15 +189,15 @@ class Student:
         """The module for a server that has just started, with this seed for `random`. Raises like `begin`."""
         first = self._load()
         random.seed(seed)
-        return self.new_module() if self._with_state else first
+        return self.new_module() if self._modules_with_state else first
 
     def _load(self) -> ModuleType:
-        if self._first is None:
-            self._first = self.new_module()
+        if self._first_module is None:
+            self._first_module = self.new_module()
         for name in self._functions:
-            if not callable(getattr(self._first, name, None)):
+            if not callable(getattr(self._first_module, name, None)):
                 raise Broken(Mistake(HAS_FUNCTIONS, f"there is no function {name}()"))
-        return self._first
+        return self._first_module
 
     def call(self, name: str, me: Me, *arguments: Any) -> Call:
         """Call a function of the file. Raises Broken if it raises, or does not end."""
@@ -216,8 +219,8 @@ class Student:
 
     def _module_of(self, me: Me) -> ModuleType:
         # Most files are only functions and classes. Loading them for each server would double the time of a check.
-        if self._first is not None and not self._with_state:
-            return self._first
+        if self._first_module is not None and not self._modules_with_state:
+            return self._first_module
         own = me._server.own
         if id(own) not in self._modules:
             self._modules[id(own)] = own, self.new_module()
@@ -229,16 +232,16 @@ class Student:
         module = module_from_spec(self._spec)
         # Functions in C that import a module, such as `strftime`, look for `__import__` there.
         vars(module)["__builtins__"] = vars(builtins)
-        # Tracing is slow, and the first copy has shown that the file ends.
-        self._call_traced("the file", self._run_file, module, is_traced=self._first is None)
+        # Tracing is slow, and the first load has shown that the top level of the file has no endless loop.
+        self._call_traced("the file", self._run_file, module, is_traced=self._first_module is None)
         return module
 
     def _run_file(self, module: ModuleType) -> None:
         if self._code is None:
             self.outline = outline_of(Path(self._file))
-            self._with_state = modules_with_state(self.outline, Path(self._file).parent)
+            self._modules_with_state = modules_with_state(self.outline, Path(self._file).parent)
             self._code = self._compiled(self.outline.tree)
-        switch_to(module, self._with_state - {MODULE})
+        switch_to(module, self._modules_with_state - {MODULE})
         FunctionType(self._code, vars(module))()
 
     def _compiled(self, tree: ast.Module) -> CodeType:

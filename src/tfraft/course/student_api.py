@@ -22,10 +22,10 @@ class UnknownField(WrongUse, AttributeError):
 
 
 Expected = str | None
-"""What a field expects, if a value is invalid; otherwise None."""
+"""The result of a validator: None for a valid value, or else a description of what the field expects."""
 
 
-def expect_term(value: Any, server: Server) -> Expected:
+def expect_whole_number(value: Any, server: Server) -> Expected:
     """Terms and indexes are whole numbers."""
     return None if type(value) is int and value >= 0 else "a whole number"
 
@@ -52,7 +52,9 @@ def expect_indexes(value: Any, server: Server) -> Expected:
 
 
 Writable = Mapping[str, Callable[[Any, Server], Expected]]
+"""The fields of `me` that a student may assign, each with its validator."""
 Readable = Mapping[str, Callable[[Server], Any]]
+"""The read-only fields of `me`, each with the function that computes it."""
 
 
 class Me:
@@ -103,6 +105,7 @@ class Me:
 
     def _record_line(self, name: str) -> None:
         """Record the line of the student's code that has set this field or called this method."""
+        # Frame 1 is the method of `me`, and frame 2 is the student's code that has called it.
         self._lines[name] = sys._getframe(2).f_lineno
 
     def _names(self) -> list[str]:
@@ -115,7 +118,7 @@ class Voter(Me):
 
     __slots__ = ("_requests",)
     _writable: ClassVar[Writable] = {
-        "current_term": expect_term,
+        "current_term": expect_whole_number,
         "role": expect_role,
         "voted_for": expect_server,
         "votes_granted": expect_set,
@@ -144,7 +147,7 @@ class Replica(Me):
 
     __slots__ = ()
     _writable: ClassVar[Writable] = {
-        "commit_index": expect_term,
+        "commit_index": expect_whole_number,
         "next_index": expect_indexes,
         "match_index": expect_indexes,
     }
@@ -233,7 +236,7 @@ class Compactor(Me):
     """`me` in the step about snapshots."""
 
     __slots__ = ()
-    _writable: ClassVar[Writable] = {"commit_index": expect_term, "state": expect_state}
+    _writable: ClassVar[Writable] = {"commit_index": expect_whole_number, "state": expect_state}
     _readable: ClassVar[Readable] = {
         "server_id": lambda server: server.server_id,
         "last_log_index": lambda server: server.last_index,

@@ -53,13 +53,15 @@ def step_named(name: str, snapshots: bool = False) -> AnyStep:
 
 
 def files_to_run(own: Mapping[str, Path], solutions: Mapping[str, Path]) -> dict[str, Path]:
-    """The student's files of the first five steps, and solutions for missing ones. Raises SettingError if too few.
+    """The files for a live cluster: the student's own for the first five steps, and solutions for missing steps.
+
+    Raises SettingError if there is no code for elections or for the log.
 
     The solution of step 3 is left out, because it would replace the student's code of the first two steps."""
-    first = () if "persistence" in own else ("election", "log")
-    files = {step: solutions[step] for step in (*first, "snapshots", "membership") if step in solutions}
+    required = () if "persistence" in own else ("election", "log")
+    files = {step: solutions[step] for step in (*required, "snapshots", "membership") if step in solutions}
     files |= {step: path for step, path in own.items() if step in STEPS}
-    if missing := [step for step in first if step not in files]:
+    if missing := [step for step in required if step not in files]:
         raise SettingError(f"a cluster needs your code for {' and '.join(missing)}")
     return files
 
@@ -79,7 +81,7 @@ def seeds_of(step: AnyStep) -> int:
 
 
 def time_factor_of(step: AnyStep) -> int:
-    """How much longer than usual the default time limits are. A whole node saves hundreds of entries for a write."""
+    """The factor for the default time limits of a step. A whole node saves hundreds of entries for a write."""
     if step is NODE_WITH_SNAPSHOTS:
         return 70
     return 5 if step is NODE else 1

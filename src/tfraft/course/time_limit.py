@@ -33,11 +33,12 @@ IS_FAST_ENOUGH: Final = Rule("The code is fast enough for all runs of the check.
 WHAT_TAKES_TIME: Final = (
     "The code or this machine is slow. Most time usually goes into printing, copying or sending the whole log."
 )
-_CALL_S: Final = 10.0
+_MAX_CALL_S: Final = 10.0
 """The time after which a single call counts as endless, however much is left for its run."""
 _PACKAGE: Final = f"{Path(__file__).parents[1]}{os.sep}"
 _POLL_S: Final = 0.1
 _STUCK_S: Final = 10
+"""A process is stuck after this many stack dumps in a row. There is one dump a second."""
 _HAS_CPU_TIMER: Final = hasattr(signal, "setitimer") and hasattr(faulthandler, "register")
 
 
@@ -54,7 +55,7 @@ class TimeLimit:
         self._run_ends_s = inf
         if stacks is not None and _HAS_CPU_TIMER:
             faulthandler.register(signal.SIGPROF, stacks)
-        self._postpone_stacks()
+        self._postpone_stack_dump()
         threading.Thread(target=self._watch, args=(threading.get_ident(),), daemon=True).start()
 
     def begin_run(self) -> None:
@@ -64,7 +65,7 @@ class TimeLimit:
     def _used_s(self) -> float:
         return time.process_time() + self._waited_s
 
-    def _postpone_stacks(self) -> None:
+    def _postpone_stack_dump(self) -> None:
         if self._stacks is not None:
             if _HAS_CPU_TIMER:
                 signal.setitimer(signal.ITIMER_PROF, 1.0, 1.0)
@@ -74,20 +75,20 @@ class TimeLimit:
             self._stacks.truncate()
 
     def _watch(self, main_thread: int) -> None:
-        last_place = None
+        last_instruction = None
         last_cpu_s = 0.0
         last_call = None
         call_began_s = 0.0
         call_s = 0.0
-        while self._used_s() <= min(self._run_ends_s, self._ends_s) and call_s < _CALL_S:
+        while self._used_s() <= min(self._run_ends_s, self._ends_s) and call_s < _MAX_CALL_S:
             time.sleep(_POLL_S)
-            self._postpone_stacks()
+            self._postpone_stack_dump()
             frame = sys._current_frames()[main_thread]
             cpu_s = time.process_time()
-            place = frame.f_code, frame.f_lasti
-            if place == last_place:
+            instruction = frame.f_code, frame.f_lasti
+            if instruction == last_instruction:
                 self._waited_s += max(_POLL_S - (cpu_s - last_cpu_s), 0.0)
-            last_place = place
+            last_instruction = instruction
             last_cpu_s = cpu_s
             call = _call_of_student(frame)
             if call is None or call is not last_call:
@@ -96,12 +97,12 @@ class TimeLimit:
             call_s = self._used_s() - call_began_s
         if self._stacks is not None:
             faulthandler.dump_traceback(self._stacks)
-        is_hanging = call_s >= min(self._run_s / 2, _CALL_S)
+        is_hanging = call_s >= min(self._run_s / 2, _MAX_CALL_S)
         os._exit(HANGS if is_hanging else TOO_SLOW)
 
 
 def _call_of_student(innermost: FrameType) -> FrameType | None:
-    """The outermost frame that tf-raft has called, and that is not its own."""
+    """The outermost frame of foreign code that tf-raft has called: the running call of the student's code."""
     call = None
     frame = innermost
     while frame.f_back is not None:

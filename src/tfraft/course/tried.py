@@ -1,4 +1,4 @@
-"""What a pass means: what the check has tried, what it has not, and what it could not judge."""
+"""Explains what a passed check means: what the check has tried, what it has not, and what it could not judge."""
 
 from typing import Final
 
@@ -11,6 +11,7 @@ _WITHOUT: Final = {
     "vote": "Your node does not show its vote, so a second vote in one term counts only once there are two leaders. "
     "Show it as me.voted_for in Python, or `voted_for` in each answer.",
 }
+"""A remark for each value in `Report.not_shown`."""
 
 
 def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100) -> list[str]:

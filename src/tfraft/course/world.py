@@ -31,7 +31,7 @@ from tfraft.record import record
 
 @record
 class Action:
-    """An action: a method of `CourseWorld` with the name `what`, and its `arguments`."""
+    """An action of the cluster. `CourseWorld` performs it by calling its method `_<what>` with `arguments`."""
 
     number: int
     what: str
@@ -50,7 +50,9 @@ class Sent:
 
 @record
 class Evidence:
-    """A mistake, the call that made it, and the number of actions and of reports to the observer until then."""
+    """A mistake, the call that made it, and when that happened.
+
+    `actions` counts the actions until then, and `reports` the calls of the observer."""
 
     mistake: Mistake
     call: Call
@@ -70,7 +72,7 @@ Logs = tuple[tuple[int, ...], ...]
 
 EMPTY: Final[Logs] = ((), (), ())
 _MAX_MESSAGES: Final = 10_000
-"""Maximum number of messages of an action, because their numbers are derived from that of the action."""
+"""Maximum number of messages that one action sends. Message numbers begin at the action's number times this."""
 
 
 class CourseWorld:
@@ -92,11 +94,13 @@ class CourseWorld:
         self.servers: dict[str, Server] = {}
         self.in_flight: dict[int, Sent] = {}
         self.performed: list[Action] = []
-        self.mistakes: list[Evidence] = []
-        """The first mistake, and the first that endangers safety if that is another one."""
+        self.evidence: list[Evidence] = []
+        """The evidence for the first mistake. If that mistake does not endanger safety, also for the first that
+        does."""
         self.suspicions: list[Evidence] = []
         """What the code has left undone. It is a mistake only if the cluster then makes no progress."""
         self.reports = 0
+        """The number of actions that were reported to the observer."""
         self._observer = observer
         self._next_message = 0
         for server_id, log in zip(ids, logs, strict=True):
@@ -134,7 +138,7 @@ class CourseWorld:
         getattr(self, f"_{what}")(*arguments)
 
     def finish(self, *groups: str) -> None:
-        """End a run: check that the cluster makes progress with each of these groups (see progress.py)."""
+        """End a run: check that the cluster makes progress with each of these sets of servers (see liveness.py)."""
         for group in groups:
             self.act("recover", group)
 
@@ -180,9 +184,9 @@ class CourseWorld:
         """A client sends a command to a leader."""
         self.act("write", server_id)
 
-    def send(self, leader_id: str, target: str, most: int = 9) -> None:
+    def send(self, leader_id: str, target: str, max_entries: int = 9) -> None:
         """A leader sends AppendEntries with at most this many entries; without any, it is a heartbeat."""
-        self.act("send", leader_id, target, str(most))
+        self.act("send", leader_id, target, str(max_entries))
 
     def replicate(self, leader_id: str, target: str, times: int = 1) -> None:
         """A leader sends AppendEntries this many times. All requests and replies arrive."""
@@ -191,7 +195,7 @@ class CourseWorld:
             self.deliver_all()
 
     def catch_up(self, leader_id: str, *targets: str) -> None:
-        """A leader sends to each of these servers until that has its whole log. Other messages stay in flight."""
+        """A leader sends entries to each target until the target has its whole log. Other messages stay in flight."""
         leader = self.servers[leader_id]
         for target in targets:
             for _ in range(leader.last_index + 2):
@@ -266,12 +270,12 @@ class CourseWorld:
         if server.role == LEADER:
             self.on_client_request(server, f"x={server.last_index + 1}")
 
-    def _send(self, leader_id: str, target: str, most: str) -> None:
+    def _send(self, leader_id: str, target: str, max_entries: str) -> None:
         leader = self.servers[leader_id]
         if leader.role == LEADER and target != leader_id:
-            self._send_from(leader_id, target, most, str(leader.next_index[target]))
+            self._send_from(leader_id, target, max_entries, str(leader.next_index[target]))
 
-    def _send_from(self, leader_id: str, target: str, most: str, first: str) -> None:
+    def _send_from(self, leader_id: str, target: str, max_entries: str, first: str) -> None:
         leader = self.servers[leader_id]
         next_index = int(first)
         if leader.role != LEADER or next_index > leader.last_index + 1:
@@ -281,7 +285,7 @@ class CourseWorld:
             leader_id=leader_id,
             prev_log_index=next_index - 1,
             prev_log_term=leader.term_at(next_index - 1) or 0,
-            entries=tuple(leader.log[next_index - 1 - leader.base_index :][: int(most)]),
+            entries=tuple(leader.log[next_index - 1 - leader.base_index :][: int(max_entries)]),
             leader_commit=leader.commit_index,
         )
         self.post(leader, target, request)
@@ -383,7 +387,7 @@ class CourseWorld:
 
     def new_commit_index(self, server: Server) -> int:
         """The new commit index of a leader."""
-        return committed(server)
+        return highest_committable_index(server)
 
     def adopt_term(self, server: Server, term: int) -> None:
         """§3.3: a higher term is adopted, and the server is a follower in it."""
@@ -461,20 +465,20 @@ def log_after(log: list[Entry], request: AppendEntries, base_index: int = 0) -> 
 
     The first entry of `log` follows `base_index`."""
     for number, entry in enumerate(request.entries):
-        place = request.prev_log_index + number - base_index
-        if place >= len(log) or log[place].term != entry.term:
-            return [*log[:place], *request.entries[number:]]
+        position = request.prev_log_index + number - base_index
+        if position >= len(log) or log[position].term != entry.term:
+            return [*log[:position], *request.entries[number:]]
     return log
 
 
-def committed(leader: Server) -> int:
+def highest_committable_index(leader: Server) -> int:
     """The new commit index of a leader: the last entry of its own term that a majority has (§3.6.2)."""
     for index in range(leader.last_index, leader.commit_index, -1):
-        if leader.is_majority(stored(leader, index)) and leader.term_at(index) == leader.current_term:
+        if leader.is_majority(replica_count(leader, index)) and leader.term_at(index) == leader.current_term:
             return index
     return leader.commit_index
 
 
-def stored(leader: Server, index: int) -> int:
+def replica_count(leader: Server, index: int) -> int:
     """The number of servers that have the entry at `index`, as far as the leader knows."""
     return 1 + sum(leader.match_index[server] >= index for server in leader.others)

@@ -24,7 +24,7 @@ from tests.course.final.mutants import Opened
 from tests.course.final.nodes import edited, failures_in
 from tfraft.course.final.failures import NodeRun, failures_of
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenarios.moves import PATIENCE_MS
+from tfraft.course.final.scenarios.moves import STALL_TIMEOUT_MS
 from tfraft.course.final.scenarios.scenes import SCENES
 
 CODE = Path(__file__).with_name("node_with_switches.py").read_text(encoding="utf-8")
@@ -198,7 +198,7 @@ def _worst_run(runs, program, seed):
     """The first run that violates safety, or else the first that fails, and whether it violates safety."""
     failed = None
     for scene, play in runs:
-        world = NodeRun(scene, play, seed, 2_000 if failed else PATIENCE_MS).played(program)
+        world = NodeRun(scene, play, seed, 2_000 if failed else STALL_TIMEOUT_MS).played(program)
         for failure in failures_of(scene, world):
             if failure.finding.rule.is_safety:
                 return (scene, play), True

@@ -92,7 +92,7 @@ def test_generated_answers_get_a_verdict(tmp_path, seed):
     scene = replace(scene, plays=[rng.choice(scene.plays)])
     report = msgspec.json.decode(msgspec.json.encode(check_node(program, 0, scenes=[scene])), type=Report)
     assert report.failure is None or explanation(report.failure, path)
-    timeline = RunTimeline(program, NodeRun(scene, scene.plays[0], patience_ms=1000))
+    timeline = RunTimeline(program, NodeRun(scene, scene.plays[0], stall_timeout_ms=1000))
     view = TimelineView(timeline)
     numbers = [*rng.choices(range(1, len(timeline.events) + 1), k=10), *(number for _, number in view.marks())]
     assert msgspec.json.encode([view.details(number) for number in numbers])

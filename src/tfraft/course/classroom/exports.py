@@ -1,21 +1,22 @@
 """Finds out which files belong to which student, in an export of Moodle or Canvas, or in a folder made by hand.
 
 Moodle (mod/assign/classes/downloader.php) names a folder after the student, their participant id and the part of the
-form. Before version 4.1, the name ends with an underscore. Without "Download submissions in folders", it is a prefix:
+form. Before version 4.1, the name ends with an underscore. Without "Download submissions in folders", that name
+becomes a prefix of the file's name:
 
     Ann Lee_2002_assignsubmission_file/election.py
     Ann Lee_2002_assignsubmission_onlinetext/onlinetext.html
     Ann Lee_2002_assignsubmission_file_election.py
 
-Canvas (lib/content_zipper.rb) has no folders. The prefix has the id of the user and that of the file, and a file gets
-a number if the student has uploaded one with that name before, or a UUID after many uploads:
+Canvas (lib/content_zipper.rb) has no folders. The prefix has the user's id and the file's id. If the student has
+uploaded a file of that name before, Canvas appends a number, or a UUID after many uploads:
 
     leeann_103_9003_election.py
     leeann_LATE_103_9004_helpers-1.py
     anon_x7Kq2_9003_election.py
     leeann_103_text.html
 
-The name is empty if it has no letters or digits, and older versions leave it out for anonymous grading:
+The student's name is empty if it has no letters or digits, and older versions leave it out for anonymous grading:
 
     _103_9003_election.py
     LATE_103_9003_election.py
@@ -36,8 +37,9 @@ from tfraft.course.syllabus import NODE, SYLLABUS
 from tfraft.record import record
 
 PYTHON: Final = re.compile(r"\.py(\.txt)?$", re.IGNORECASE)
-"""Notepad and some mail programs add .txt."""
+"""The suffix of a Python file. Notepad and some mail programs add .txt."""
 PROGRAM: Final = re.compile(r"\.(c|cpp|cs|go|java|[cm]?js|kt|py|rb|rs|ts)$", re.IGNORECASE)
+"""The suffix of a source file in any language."""
 _MOODLE: Final = re.compile(
     r"(?P<student>(?P<name>[^/]+?)(_(?P<id>\d+))?)_assign(?P<part>(submission|feedback)_[a-z0-9]+)(_?/|_)(?P<path>.*)"
 )
@@ -49,7 +51,9 @@ _CANVAS: Final = [
     )
     for number, path in ((r"_[1-9]\d*", r"[^/]+"), ("", r"(text|link)\.html"))
 ]
+"""A pattern for each layout in the module's docstring: an anonymous or named student, with a file or online text."""
 _CANVAS_NUMBER: Final = re.compile(r"(-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|-\d+)+(?=\.\w+$)")
+"""The numbers or UUIDs that Canvas appends to the name of a file that is uploaded again."""
 
 
 @record
@@ -68,7 +72,7 @@ class StudentUpload:
 def entries_of(
     source: Path, step: str, ignored: Collection[str] = (), *, in_any_language: bool = False
 ) -> tuple[list[StudentUpload], list[str]]:
-    """An entry for each student in a folder or an archive, and the names of the files that belong to none.
+    """The upload of each student in a folder or an archive, and the names of the files that belong to no student.
 
     `ignored` are paths in the folder. Raises OSError or BadZipFile if `source` cannot be read."""
     files = {path: file for path, file in files_at(source).items() if path not in ignored}
@@ -92,7 +96,7 @@ def steps_in(name: str) -> set[str]:
 
 
 def _unwrapped(files: Files, *, is_packed: bool) -> Files:
-    """The content of the only folder or archive, if that is the class and not a student."""
+    """Remove a single outer folder or archive, if it contains the whole class rather than one student's files."""
     tops = _by_top_name(files)
     if len(tops) != 1 or _is_export(files):
         return files
@@ -150,25 +154,25 @@ def _canvas_entries(files: Files) -> tuple[list[StudentUpload], Files]:
     # Each file has an id of its own, so names such as hw_2026_12_ann.py and hw_2026_12_bo.py are not from Canvas.
     prefixes = Counter(found["prefix"] for found in matches)
     matches = [found for found in matches if prefixes[found["prefix"]] == 1]
-    wanted = {found[0]: (found["id"], _CANVAS_NUMBER.sub("", found["path"])) for found in matches}
-    uses = Counter(wanted.values())
+    id_and_name = {found[0]: (found["id"], _CANVAS_NUMBER.sub("", found["path"])) for found in matches}
+    uses = Counter(id_and_name.values())
     entries: dict[str, StudentUpload] = {}
     for found in matches:
         name = found["name"] or f"student {found['id']}"
         new = StudentUpload(name, {}, f"{found['prefix']}_feedback.txt", found["id"], bool(found["late"]))
         entry = entries.setdefault(found["id"], new)
-        # Two versions of a file keep their full names, so that neither is taken for the only one.
+        # Two versions of a file keep their full names, so that neither is mistaken for the only version.
         full_name = found[0]
-        _student_id, short_name = wanted[full_name]
-        is_unique = uses[wanted[full_name]] == 1
+        _student_id, short_name = id_and_name[full_name]
+        is_unique = uses[id_and_name[full_name]] == 1
         entry.files[short_name if is_unique else full_name] = files[full_name]
-    return list(entries.values()), {path: file for path, file in files.items() if path not in wanted}
+    return list(entries.values()), {path: file for path, file in files.items() if path not in id_and_name}
 
 
 def _plain_entries(files: Files, step: str) -> tuple[list[StudentUpload], list[str]]:
     """An entry for each folder, archive and Python file, and the names of the other files."""
     tops = _by_top_name(files)
-    # If the names of files include the step, those that name only another step belong to that one.
+    # If some file names mention this step, skip the files whose names mention only other steps.
     has_steps = any(step in steps_in(top) for top in tops if PYTHON.search(top))
     entries = []
     others = []
@@ -191,7 +195,9 @@ def _in_own_folder(path: str, step: str) -> str:
 
 
 def _by_top_name(files: Files) -> dict[str, Files]:
-    """The content of each folder at the top, whose name ends with a slash. Files at the top have none."""
+    """Group the files by the first part of their paths.
+
+    A folder's key ends with a slash, and its value is its content. The value for a file at the top is empty."""
     tops: dict[str, Files] = {}
     for path in sorted(files):
         top, slash, below = path.partition("/")
@@ -202,4 +208,5 @@ def _by_top_name(files: Files) -> dict[str, Files]:
 
 
 def _name_in(file_name: str, step: str) -> str:
+    """The student's name in the name of a file, such as "ann" in ann_election.py."""
     return re.sub(rf"(?i)(?<=.)([-_ .]+{step})?(\.py(\.txt)?|\.zip)$", "", file_name)

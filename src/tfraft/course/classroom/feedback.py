@@ -1,4 +1,7 @@
-"""A text for each student, in an archive that Moodle and Canvas accept as feedback. It has no private seeds."""
+"""Writes a feedback text for each student, into an archive that Moodle and Canvas accept.
+
+The texts do not reveal the secret seeds of the random clusters.
+"""
 
 import io
 from collections.abc import Iterable
@@ -19,6 +22,7 @@ _MEANINGS = {
     "not shown": "This class requires a node to show its log and its vote. Without them it gets 0, whatever passes.",
     "broken": "The file is missing, cannot run, or exceeds a limit.",
 }
+"""An explanation for each value of `Graded.result`."""
 
 
 def as_archive(step: str, grades: Iterable[Graded]) -> bytes:

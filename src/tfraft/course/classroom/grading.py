@@ -1,4 +1,7 @@
-"""Grades the submissions of a class, several at a time. No submission can stop the others."""
+"""Grades the submissions of a class, several at a time. No submission can stop the others.
+
+Each submission gets two processes: one runs its code, and the other judges the transcript (see `worker.py`).
+"""
 
 import signal
 from collections.abc import Callable, Sequence
@@ -15,7 +18,7 @@ from tfraft.course.classroom.programs import language_in, read_program
 from tfraft.course.classroom.sandbox import ConfinedProcesses, Confinement
 from tfraft.course.classroom.submissions import read_submission
 from tfraft.course.classroom.transcript import PLAYS_FAIR
-from tfraft.course.classroom.worker import WAITING, Assignment, GradingSettings
+from tfraft.course.classroom.worker import WALL_TIME_FACTOR, Assignment, GradingSettings
 from tfraft.course.final.command import ANSWERS_EACH_EVENT
 from tfraft.course.student import ENDS, Mistake, Rule
 from tfraft.course.syllabus import NODE, step_named
@@ -32,13 +35,15 @@ _WORKER: Final = "tfraft.course.classroom.worker"
 
 
 def _exit_codes(*names: str) -> set[int]:
-    """The exit codes after these signals, without bubblewrap and with it."""
+    """The exit codes of a process that these signals kill: -N without bubblewrap, and 128 + N with it."""
     numbers = [member.value for member in signal.Signals if member.name in names]
     return {code for number in numbers for code in (-number, 128 + number)}
 
 
 _HANGS: Final = {None, HANGS, *_exit_codes("SIGPROF")}
+"""The exit codes of a submission that hangs. None stands for the timeout of `ConfinedProcesses.run`."""
 _TOO_SLOW: Final = {TOO_SLOW, *_exit_codes("SIGXCPU", "SIGKILL")}
+"""The exit codes of a submission that has used up its CPU time."""
 
 
 @record
@@ -56,7 +61,9 @@ class Graded:
 
     @property
     def grade(self) -> int:
-        """From 0 to 100. A node that hides its state may be unsafe, so it must not outscore one that is seen to be."""
+        """From 0 to 100.
+
+        A node that hides its state may be unsafe, so it gets 0, like a node that is known to be unsafe."""
         return 0 if SHOWS_STATE in self.report.broken_rules else self.report.grade
 
     @property
@@ -75,7 +82,7 @@ class Graded:
 def grade_all(
     entries: Sequence[StudentUpload],
     settings: GradingSettings,
-    how: Confinement,
+    confinement: Confinement,
     jobs: int,
     on_done: Callable[[Graded], None],
 ) -> list[Graded]:
@@ -83,7 +90,7 @@ def grade_all(
     processes = ConfinedProcesses()
     pool = ThreadPoolExecutor(jobs)
     try:
-        futures = [pool.submit(grade_one, entry, settings, how, processes) for entry in entries]
+        futures = [pool.submit(grade_one, entry, settings, confinement, processes) for entry in entries]
         for future in as_completed(futures):
             on_done(future.result())
         return [future.result() for future in futures]
@@ -95,36 +102,36 @@ def grade_all(
 def grade_one(
     entry: StudentUpload,
     settings: GradingSettings,
-    how: Confinement,
+    confinement: Confinement,
     processes: ConfinedProcesses,
     *,
     is_trusted: bool = False,
 ) -> Graded:
-    """The grade for one entry. Only one that is trusted fills Go's build cache."""
+    """The grade for one entry. Only a trusted entry may write to Go's shared build cache."""
     if settings.command or (settings.step == NODE.name and language_in(entry)):
         submission = read_program(entry, settings.command, settings.build)
     else:
         submission = read_submission(entry, settings.step)
     if submission.problem:
         return Graded(entry, submission.file, _failed(settings, Mistake(HAS_FILE, submission.problem)))
-    own = replace(settings, command=submission.command, build=submission.build)
+    own_settings = replace(settings, command=submission.command, build=submission.build)
     files = dict(submission.modules)
-    if not own.command:
-        files[f"{own.step}.py"] = submission.code
-    report = _report(Assignment(own, files, is_trusted=is_trusted), how, processes)
+    if not own_settings.command:
+        files[f"{own_settings.step}.py"] = submission.code
+    report = _report(Assignment(own_settings, files, is_trusted=is_trusted), confinement, processes)
     graded = Graded(entry, submission.file, report)
     if settings.requires_shown and report.not_shown and graded.result in ("passed", "incomplete"):
         return replace(graded, report=_with_hidden_state(report))
     return graded
 
 
-def _report(assignment: Assignment, how: Confinement, processes: ConfinedProcesses) -> Report:
+def _report(assignment: Assignment, confinement: Confinement, processes: ConfinedProcesses) -> Report:
     settings = assignment.settings
 
-    def run(given: Assignment, how: Confinement) -> tuple[int | None, bytes]:
-        return processes.run(how, _WORKER, msgspec.msgpack.encode(given), WAITING * settings.cpu_s)
+    def run(given: Assignment, confinement: Confinement) -> tuple[int | None, bytes]:
+        return processes.run(confinement, _WORKER, msgspec.msgpack.encode(given), WALL_TIME_FACTOR * settings.cpu_s)
 
-    code, transcript = run(assignment, how)
+    code, transcript = run(assignment, confinement)
     if code in _HANGS:
         return _failed(settings, Mistake(ENDS, NEVER_RETURNS))
     if code in _TOO_SLOW:
@@ -138,7 +145,7 @@ def _report(assignment: Assignment, how: Confinement, processes: ConfinedProcess
     if code != 0:
         return _failed(settings, Mistake(PLAYS_FAIR, "what it has done cannot be repeated"))
     result = msgspec.json.decode(report, type=Report)
-    # The check has ended at that point, so the rest may be unsafe.
+    # A node that stops answering ends the check, so the scenes that were not played may be unsafe.
     if ANSWERS_EACH_EVENT in result.broken_rules and not result.is_unsafe:
         return _failed(settings, Mistake(ANSWERS_EACH_EVENT, "it has not answered an event when the time was up"))
     return result

@@ -1,6 +1,6 @@
-"""Nodes that are known to build and to answer each event, for the tools of the usual languages.
+"""Probes: small nodes that are known to build and to answer each event. `self_test.py` tests compilers with them.
 
-They are the starters, or a few lines that stay a follower. A package for a class has no solutions, and a node that
+A probe is a starter, or a few lines that stay a follower. A package for a class has no solutions, and a node that
 does nothing shows within a second whether the tools work.
 """
 
@@ -46,7 +46,7 @@ _USUAL_IN_GO: Final = ("bufio", "container/heap", "container/list", "log", "math
 """Packages that students add to those of the starter. The probe imports them, so that they are in the build cache."""
 
 USUAL_TOOLS: Final = ("cargo", "rustc", "go", "javac", "java", "node", "python3", "cc", "c++")
-"""What a Makefile or a script may call."""
+"""The programs that a Makefile or a script may call."""
 
 
 @record
@@ -72,6 +72,7 @@ def starter_of(language: Language) -> Probe:
 
 def probe_for(tool: str) -> Probe | None:
     """A probe with the usual commands for a compiler or an interpreter, such as gcc-13."""
+    # Remove a target prefix and a version: x86_64-linux-gnu-gcc-13 becomes gcc.
     match re.sub(r".*-linux-\w+-|[-.\d]+$", "", PurePosixPath(tool).name):
         case "node" | "nodejs":
             return Probe("node.js", starter_of(JAVASCRIPT).text, (), (tool, "node.js"))

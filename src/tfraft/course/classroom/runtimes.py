@@ -1,7 +1,7 @@
 """Makes Java, Go and Node.js fit into the limits of a submission, and recognizes a program that does not.
 
-They size their heaps and thread pools by the machine, and do not look at the limit of their process. Without these
-settings, a correct node would reach that limit before it collects its garbage, the sooner the larger the machine is.
+These runtimes size their heaps and thread pools by the machine, not by the limit of their process. Without these
+settings, a correct node would reach that limit before it collects its garbage, especially on a large machine.
 """
 
 import io
@@ -35,8 +35,9 @@ def reserved_bytes(*commands: Sequence[str]) -> int:
 
 def environment_for(memory_bytes: int) -> dict[str, str]:
     """The variables for a process with this limit. Options in the teacher's command take precedence."""
-    heap_mb = memory_bytes // 2**21  # The other half is for stacks, compiled code and the collector.
-    # With one processor, Java chooses the serial collector. Naming that would conflict with one in the command.
+    heap_mb = memory_bytes // 2 // 2**20  # The other half is for stacks, compiled code and the collector.
+    # With one processor, Java chooses the serial collector. An option for that collector would conflict with a
+    # collector that the teacher's command selects.
     java = f"-Xms16m -Xmx{heap_mb}m -XX:ActiveProcessorCount=1 -XX:TieredStopAtLevel=1 -XX:-UsePerfData"
     return {
         "JAVA_TOOL_OPTIONS": f"{java} -XX:+DisplayVMOutputToStderr -Dfile.encoding=UTF-8",
@@ -50,7 +51,7 @@ def environment_for(memory_bytes: int) -> dict[str, str]:
 
 
 class LimitedProgram:
-    """A node whose failures say so if the cause is the memory limit. What it prints is discarded.
+    """Wraps a node, reports failures that the memory limit has caused as such, and discards what the node prints.
 
     If the node has used up its time while it kept answering, this process ends as it does for a node in Python."""
 

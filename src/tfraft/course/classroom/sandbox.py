@@ -27,8 +27,10 @@ from tfraft.record import record
 
 _PACKAGES: Final = (Path(__file__).parents[2], Path(msgspec.__file__).parent)
 _NOBODY: Final = 65534
-_PROBE_S: Final = 60.0
+"""The user id and group id of `nobody`."""
+_TRIAL_TIMEOUT_S: Final = 60.0
 _LEAVES_ROOT: Final = "TFRAFT_SANDBOX_LEAVES_ROOT"
+"""The environment variable that tells the sandboxed process to give up root (see `leave_root`)."""
 _AS_USER: Final = ("--unshare-all", "--cap-drop", "ALL")
 _AS_ROOT: Final = (
     "--unshare-ipc", "--unshare-pid", "--unshare-net", "--unshare-uts",
@@ -38,9 +40,9 @@ _AS_ROOT: Final = (
     "--cap-add", "CAP_SETGID",
 )  # fmt: skip
 GO_CACHE: Final = "TFRAFT_SANDBOX_GO_CACHE"
-"""The variable that has the folder with the Go packages that are compiled already."""
+"""The environment variable that names the folder with the compiled Go packages."""
 _INSTALL: Final = "Grade on Linux, and install it: sudo apt install bubblewrap"
-_OF_APPARMOR: Final = re.compile(r"setting up uid map|RTM_NEWADDR")
+_APPARMOR_ERROR: Final = re.compile(r"setting up uid map|RTM_NEWADDR")
 _ALLOW_IN_APPARMOR: Final = (
     "AppArmor forbids it, as on Ubuntu 24.04. Allow it until the next boot: "
     "sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0"
@@ -63,7 +65,7 @@ class Confinement:
     go_cache: str = ""
 
     def with_go_cache(self, folder: Path, *, is_writable: bool) -> "Confinement":
-        """The same, with access to a folder for Go's build cache."""
+        """A copy of this confinement that can access a folder for Go's build cache."""
         if self.lack:
             return replace(self, go_cache=str(folder))
         bwrap, *options = self.command
@@ -78,18 +80,20 @@ class ConfinedProcesses:
         self._running: set[int] = set()
         self._is_stopped = False
 
-    def run(self, how: Confinement, module: str, given: bytes, timeout_s: float) -> tuple[int | None, bytes]:
+    def run(
+        self, confinement: Confinement, module: str, input_data: bytes, timeout_s: float
+    ) -> tuple[int | None, bytes]:
         """Run a module with this input. Returns its exit code, or None after the timeout, and its output."""
         # With a fixed hash seed, sets of names have the same order in each process.
         environ = {"PYTHONHASHSEED": "0", "PYTHONUTF8": "1", "PYTHONPATH": os.environ.get("PYTHONPATH", "")}
-        environ["PATH"] = how.path
-        environ[GO_CACHE] = how.go_cache
-        environ["MALLOC_ARENA_MAX"] = "1"  # Or each thread reserves 64 MB of the memory limit.
+        environ["PATH"] = confinement.path
+        environ[GO_CACHE] = confinement.go_cache
+        environ["MALLOC_ARENA_MAX"] = "1"  # Otherwise each thread reserves 64 MB of the memory limit.
         with TemporaryFile() as stdin, TemporaryFile() as stdout, TemporaryDirectory(ignore_cleanup_errors=True) as cwd:
-            stdin.write(given)
+            stdin.write(input_data)
             stdin.seek(0)
             process = subprocess.Popen(
-                [*how.command, "-P", "-m", module],
+                [*confinement.command, "-P", "-m", module],
                 stdin=stdin,
                 stdout=stdout,
                 stderr=stdout,
@@ -122,7 +126,9 @@ def _kill_group(process_id: int) -> None:
 
 
 def best_confinement(tools: Sequence[Toolchain] | None = None) -> Confinement:
-    """Bubblewrap, if tf-raft can run in it. With `tools`, it also has these and all of /usr."""
+    """A bubblewrap sandbox if tf-raft can run in one on this machine, or else no sandbox.
+
+    With `tools`, the sandbox also contains these toolchains and all of /usr."""
     path = search_path(tools or ())
     bwrap = shutil.which("bwrap")
     if bwrap is None:
@@ -134,16 +140,18 @@ def best_confinement(tools: Sequence[Toolchain] | None = None) -> Confinement:
     # Java and Go find their own files through /proc, which many containers do not allow to mount.
     extras = [[]] if tools is None else [[*_mounts(tools), "--proc", "/proc"], _mounts(tools)]
     for user, size, extra in product(users, sizes, extras):
-        how = Confinement((bwrap, *user, *_options(size, extra)), path=path)
+        confinement = Confinement((bwrap, *user, *_options(size, extra)), path=path)
         try:
-            code, output = ConfinedProcesses().run(how, "tfraft.course.classroom.sandbox", b"", _PROBE_S)
+            code, output = ConfinedProcesses().run(
+                confinement, "tfraft.course.classroom.sandbox", b"", _TRIAL_TIMEOUT_S
+            )
         except OSError as error:
             code = None
             output = str(error).encode()
         if code == 0:
-            return how
+            return confinement
         reason = output.decode(errors="replace").strip().rpartition("\n")[2]
-    remedy = _ALLOW_IN_APPARMOR if _OF_APPARMOR.search(reason) else _ALLOW_NAMESPACES
+    remedy = _ALLOW_IN_APPARMOR if _APPARMOR_ERROR.search(reason) else _ALLOW_NAMESPACES
     return Confinement(lack=f"bubblewrap does not work here ({reason})", remedy=remedy, path=path)
 
 
@@ -157,7 +165,7 @@ def leave_root() -> None:
 
 
 def _mounts(tools: Sequence[Toolchain]) -> list[str]:
-    """The options that show the compilers and interpreters of this machine."""
+    """The options that make the compilers and interpreters of this machine visible in the sandbox."""
     paths = ["/usr", "/bin", "/etc/alternatives", *map(str, Path("/etc").glob("java*"))]
     parts = {part for tool in tools for part in tool.parts}
     paths += sorted(str(part) for part in parts if parts.isdisjoint(part.parents))
@@ -173,17 +181,19 @@ def _options(size: Sequence[str], extra: Sequence[str]) -> list[str]:
     python = os.path.realpath(sys.executable)
     libraries = (f"{prefix}/{name}" for prefix in ("", "/usr", sys.base_prefix) for name in ("lib", "lib64"))
     options = ["--die-with-parent", "--new-session", *size, "--tmpfs", "/tmp", *extra]
+    # Without --dir, only root could enter the parent folder of a mount.
     for path in dict.fromkeys((*libraries, "/etc/ld.so.cache", python)):
-        options += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]  # Or only root may enter the folder.
+        options += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]
     for package in _PACKAGES:
         options += ["--dir", "/packages", "--ro-bind", str(package), f"/packages/{package.name}"]
-    for hidden in ("/packages/tfraft/course/files", str(_PACKAGES[0])):  # It may be installed among the libraries.
+    # Hide the solutions, and also tf-raft's original folder, which may be inside a mounted library folder.
+    for hidden in ("/packages/tfraft/course/files", str(_PACKAGES[0])):
         options += ["--tmpfs", hidden, "--remount-ro", hidden]
     for device in ("/dev/null", "/dev/urandom"):
         options += ["--dir", "/dev", "--dev-bind", device, device]
     return [*options, "--remount-ro", "/", "--chdir", "/tmp", "--setenv", "PYTHONPATH", "/packages", python, "-S"]
 
 
-if __name__ == "__main__":  # The test of `best_confinement`.
+if __name__ == "__main__":  # `best_confinement` runs this to find out whether a sandbox works.
     leave_root()
     import_module("statistics")

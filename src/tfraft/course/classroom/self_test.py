@@ -1,7 +1,8 @@
-"""Keeps a fault of the grading machine from becoming a class of zeros.
+"""Keeps a fault of the grading machine from giving a whole class the grade 0.
 
-Before the class, known good code is graded with the same commands, limits and sandbox: a probe for each tool, and the
-teacher's solution if there is one. After the class, it is still suspicious if no submission in a language can run.
+Before the submissions, known good code is graded with the same commands, limits and sandbox: a probe for each tool (see
+`probes.py`), and the teacher's solution if there is one. After the submissions, `doubt_about` warns if no submission in
+a language could run.
 """
 
 import io
@@ -25,9 +26,9 @@ from tfraft.course.syllabus import NODE, step_named
 from tfraft.course.time_limit import IS_FAST_ENOUGH
 from tfraft.errors import SettingError
 
-_MUTE_NODE: Final = "on_start = on_timer = on_message = on_request = lambda me, *arguments: None\n"
-_MORE_MEMORY: Final = 8
-_WHERE: Final = (
+_IDLE_NODE: Final = "on_start = on_timer = on_message = on_request = lambda me, *arguments: None\n"
+_MEMORY_RETRY_FACTOR: Final = 8
+_ABOUT_THE_SANDBOX: Final = (
     "A submission has no network and no home folder. It sees /usr, and the installation of each program in the commands"
 )
 _USE_SOLUTION: Final = "If the commands need files of your own, pass a submission that has them as --solution"
@@ -44,11 +45,11 @@ def solution_at(path: Path, step: str) -> StudentUpload:
 
 
 class SelfTest:
-    """Its methods raise SettingError, with the cause and a remedy, if known good code fails."""
+    """Grades known good code. The methods raise SettingError, with the cause and a remedy, if that code fails."""
 
-    def __init__(self, settings: GradingSettings, how: Confinement) -> None:
+    def __init__(self, settings: GradingSettings, confinement: Confinement) -> None:
         self._settings = settings
-        self._how = how
+        self._how = confinement
 
     def try_languages(self, languages: Collection[Language | None]) -> None:
         """Try the tools that the grader chooses for these languages. None stands for Python."""
@@ -59,17 +60,17 @@ class SelfTest:
                 self._try_probe(starter_of(language), f"A node in {language.name} needs {language.tools}")
 
     def try_commands(self, *, has_solution: bool) -> bool:
-        """Try the teacher's tools. Returns whether that was possible with the very commands of the teacher."""
+        """Try the tools in the teacher's commands. Returns whether exactly these commands could be tried."""
         build = self._settings.build
         command = self._settings.command
         probe = probe_for((build or command)[0])
         if probe is None:
             return False
         language = language_of_file(probe.file)
-        remedy = f"A node in {language.name} needs {language.tools}" if language else _WHERE
-        # A solution may need other files than the probe has.
+        remedy = f"A node in {language.name} needs {language.tools}" if language else _ABOUT_THE_SANDBOX
+        # The commands may be made for a solution, and need files that the probe lacks.
         exact = None if has_solution else with_commands(probe, build, command)
-        # With an empty cache, `go run` would take longer than a first answer may.
+        # The plain probe also fills Go's build cache. Without the cache, `go run` would time out.
         if language is GO or (exact is None and not has_solution):
             self._try_probe(probe, remedy)
         if exact is not None:
@@ -82,14 +83,14 @@ class SelfTest:
         if graded.grade < 100:
             remedy = "Try it with `tf-raft learn check`"
             if graded.result == "broken":
-                remedy = f"{remedy}. {_WHERE}"
+                remedy = f"{remedy}. {_ABOUT_THE_SANDBOX}"
             raise _refusal(f"your solution gets {graded.grade} ({graded.result})", graded, remedy)
 
     def _try_python(self) -> None:
         step = step_named(self._settings.step)
         # The solution of the whole node would take too long, and a package for a class has no solutions.
         has_answer = step is not NODE and bool(step.answer)
-        code = step.answer if has_answer else _MUTE_NODE
+        code = step.answer if has_answer else _IDLE_NODE
         settings = self._settings if has_answer else self._for_probe(Probe("", ""))
         graded = self._graded(_entry({f"{settings.step}.py": code.encode()}), settings)
         if graded.result == "broken" or (has_answer and graded.grade < 100):
@@ -101,8 +102,8 @@ class SelfTest:
         graded = self._graded(_entry(files), settings)
         if graded.result != "broken":
             return
-        # Many tools do not say so when they lack memory.
-        generous = replace(settings, memory_bytes=_MORE_MEMORY * settings.memory_bytes)
+        # Many tools do not report that they lack memory, so try again with more.
+        generous = replace(settings, memory_bytes=_MEMORY_RETRY_FACTOR * settings.memory_bytes)
         if self._graded(_entry(files), generous).result != "broken":
             remedy = f"It works with --memory-limit {generous.memory_bytes // 2**20}"
         commands = " and ".join(f"`{join(words)}`" for words in (probe.build, probe.command) if words)

@@ -1,4 +1,4 @@
-"""The course without solutions and hints, as a wheel that a class installs."""
+"""Builds the wheel that a class installs: tf-raft without the solutions and hints of the course."""
 
 import ast
 import base64
@@ -32,9 +32,11 @@ def _without_hints(code: str) -> str:
 
 
 def write_wheel(folder: Path) -> Path:
-    """Write a wheel of this tf-raft without answers into a folder. Its version makes pip replace a complete one."""
+    """Write a wheel of this tf-raft without solutions into a folder.
+
+    Its version ends with "+class", so that pip replaces an installed tf-raft that has the solutions."""
     version = f"{__version__}+class"
-    about = f"tf_raft-{version}.dist-info"
+    dist_info = f"tf_raft-{version}.dist-info"
     installed = distribution("tf-raft")
     metadata = installed.read_text("METADATA") or ""
     with TemporaryDirectory() as name:
@@ -47,9 +49,9 @@ def write_wheel(folder: Path) -> Path:
         "entry_points.txt": installed.read_text("entry_points.txt"),
         "licenses/LICENSE": installed.read_text("licenses/LICENSE"),
     }
-    files |= {f"{about}/{name}": text.encode() for name, text in texts.items() if text}
+    files |= {f"{dist_info}/{name}": text.encode() for name, text in texts.items() if text}
     record = [f"{name},sha256={_digest(data)},{len(data)}\n" for name, data in files.items()]
-    files[f"{about}/RECORD"] = "".join([*record, f"{about}/RECORD,,\n"]).encode()
+    files[f"{dist_info}/RECORD"] = "".join([*record, f"{dist_info}/RECORD,,\n"]).encode()
     folder.mkdir(parents=True, exist_ok=True)
     wheel = folder / f"tf_raft-{version}-py3-none-any.whl"
     with ZipFile(wheel, "w", ZIP_DEFLATED) as archive:

@@ -14,32 +14,33 @@ from zipfile import ZipFile, ZipInfo
 from tfraft.record import record
 
 MAX_ARCHIVE_BYTES: Final = 2_000_000_000
-"""For an archive among the files, which may have all of .git and target in it."""
+"""Maximum size of a nested archive. It is high because the archive may include .git and build output."""
 _IN_MEMORY_BYTES: Final = 2**24
 _NOT_THE_STUDENTS: Final = ("__MACOSX", "__pycache__", "node_modules", "site-packages", "venv")
 _NAME_IS_UTF8: Final = 0x800
+"""The flag bit of a zip member whose name is encoded in UTF-8."""
 _READING: Final = threading.Lock()
 """Threads share the archive of the class, and a ZipFile counts its open members without a lock."""
 
 
 @record
 class StoredFile:
-    """A file that has not been read yet. `place` is its path in what the teacher has downloaded."""
+    """A file that has not been read yet. `upload_path` is its path in what the teacher has downloaded."""
 
-    place: str
+    upload_path: str
     open: Callable[[], AbstractContextManager[IO[bytes]]]
 
     def read(self, max_bytes: int) -> bytes:
-        """The content. Raises ValueError if it is longer, and nearly anything if its archive is damaged."""
+        """The content. Raises ValueError if it exceeds `max_bytes`, and nearly anything for a damaged archive."""
         with self.open() as stream:
             data = stream.read(max_bytes + 1)
         if len(data) > max_bytes:
-            raise ValueError(f"{self.place.rpartition('/')[2]} has more than {max_bytes:,} bytes")
+            raise ValueError(f"{self.upload_path.rpartition('/')[2]} has more than {max_bytes:,} bytes")
         return data
 
 
 Files = dict[str, StoredFile]
-"""Visible files by their paths, with forward slashes. The path of a folder ends with one."""
+"""Visible files by their paths, with forward slashes. The path of a folder ends with a slash."""
 
 
 def files_at(source: Path) -> Files:
@@ -52,10 +53,10 @@ def files_at(source: Path) -> Files:
         folders[:] = filter(_is_visible, folders)
         for name in (*folders, *filter(_is_visible, names)):
             path = Path(parent, name)
-            place = path.relative_to(source).as_posix()
+            upload_path = path.relative_to(source).as_posix()
             if name in folders and not path.is_symlink():
-                place += "/"
-            files[place] = StoredFile(place, partial(_opened, path))
+                upload_path += "/"
+            files[upload_path] = StoredFile(upload_path, partial(_opened, path))
     return files
 
 
@@ -65,11 +66,11 @@ def files_in(archive: StoredFile) -> Files:
         copy = stack.enter_context(SpooledTemporaryFile(_IN_MEMORY_BYTES))  # Seeking in an outer archive is slow.
         while copy.write(stream.read(2**20)):
             if copy.tell() > MAX_ARCHIVE_BYTES:
-                raise ValueError(f"{archive.place.rpartition('/')[2]} has more than {MAX_ARCHIVE_BYTES:,} bytes")
+                raise ValueError(f"{archive.upload_path.rpartition('/')[2]} has more than {MAX_ARCHIVE_BYTES:,} bytes")
         opened = ZipFile(copy)
         weakref.finalize(opened, stack.pop_all().close)
     return {
-        path: StoredFile(f"{archive.place}/{path}", partial(opened.open, member))
+        path: StoredFile(f"{archive.upload_path}/{path}", partial(opened.open, member))
         for path, member in _visible_members(opened).items()
     }
 
@@ -80,7 +81,8 @@ def is_archive(path: str) -> bool:
 
 
 def _members(source: Path) -> Files:
-    # It stays open as long as one of its files exists: with .git and node_modules, reading its directory takes long.
+    # The archive stays open while any of its StoredFiles exists. Opening it for each file would be slow, because .git
+    # and node_modules make its directory long.
     archive = ZipFile(source)
     return {
         path: StoredFile(path, partial(_member, archive, member)) for path, member in _visible_members(archive).items()

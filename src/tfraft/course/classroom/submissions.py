@@ -33,16 +33,16 @@ class Submission:
 def read_submission(entry: StudentUpload, step: str) -> Submission:
     """The submission in an entry. Never raises because of its content."""
     try:
-        # An archive beside the file itself has something else, such as an older version.
+        # If the step's file is at the top, ignore archives: they contain something else, such as an older version.
         has_file = any(_is_named(path, step) and "/" not in path for path in entry.files)
         files = entry.files if has_file else files_of(entry)
         chosen = _file_of_step(files, step)
         code = files[chosen].read(MAX_FILE_BYTES)
-        return Submission(entry.name, files[chosen].place, code, _modules_beside(chosen, files))
+        return Submission(entry.name, files[chosen].upload_path, code, _modules_beside(chosen, files))
     except Exception as error:  # A damaged archive can raise nearly anything.
-        places = [file.place for path, file in entry.files.items() if not path.endswith("/")]
+        upload_paths = [file.upload_path for path, file in entry.files.items() if not path.endswith("/")]
         problem = getattr(error, "strerror", None) or str(error) or repr(error)
-        return Submission(entry.name, min(places, default=""), b"", {}, problem)
+        return Submission(entry.name, min(upload_paths, default=""), b"", {}, problem)
 
 
 def files_of(entry: StudentUpload) -> Files:
@@ -86,12 +86,12 @@ def _remark_on_others(files: Files, step: str) -> str:
 
 
 def _modules_beside(chosen: str, files: Files) -> dict[str, bytes]:
-    """Also those in packages, by their paths from the folder of the chosen file."""
+    """The Python modules in the folder of the chosen file and in its packages, by their relative paths."""
     folder = chosen[: chosen.rfind("/") + 1]
     paths = [path.removeprefix(folder) for path in sorted(files) if path.startswith(folder) and path != chosen]
     beside = [path for path in paths if path.endswith(".py") and all(map(str.isidentifier, path[:-3].split("/")))]
     modules = {}
     for path in sorted(beside, key=lambda path: path.count("/"))[:_MAX_MODULES]:
-        with suppress(OSError, ValueError):  # It matters only if it is imported.
+        with suppress(OSError, ValueError):  # An unreadable module matters only if it is imported.
             modules[path] = files[folder + path].read(MAX_FILE_BYTES)
     return modules

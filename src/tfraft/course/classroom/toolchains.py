@@ -1,8 +1,9 @@
-"""Finds the real program behind a name on PATH, and the folders that it needs.
+"""Finds the real program behind a name on PATH, and the folders that the program needs.
 
-A version manager such as rustup or pyenv puts a stand-in on PATH, which reads settings in the home folder. A submission
-has no access to that. So the manager is asked once for the real program, and the sandbox shows only its installation.
-Managers that change PATH themselves, such as nvm, sdkman and conda, need only the second step.
+A version manager such as rustup or pyenv puts a shim on PATH, which reads settings in the home folder. A submission has
+no access to the home folder. So the manager is asked once for the real program, and only the installation of that
+program is mounted in the sandbox. Managers that change PATH themselves, such as nvm, sdkman and conda, have no shim and
+need not be asked.
 """
 
 import os
@@ -17,9 +18,9 @@ from tfraft.record import record
 
 _MANAGERS: Final = ("rustup", "pyenv", "rbenv", "nodenv", "goenv", "jenv", "asdf", "mise", "volta")
 """Each prints the real program for `MANAGER which NAME`."""
-_ASK_S: Final = 30.0
+_MANAGER_TIMEOUT_S: Final = 30.0
 _PARTS: Final = ("bin", "lib", "lib64", "libexec", "include", "*-linux-*")
-"""What a program needs of its installation. The rest may be private, such as the settings and environments of conda."""
+"""The folders of an installation that a program needs. The others may be private, such as conda's environments."""
 
 
 @record
@@ -44,7 +45,7 @@ def toolchain_of(found: str) -> Toolchain:
 
 
 def search_path(tools: Sequence[Toolchain]) -> str:
-    """PATH, with the folder of each real program before that of its stand-in."""
+    """PATH, with the folder of each real program before the folder of its shim."""
     folders = []
     for folder in os.get_exec_path():
         folders += [str(tool.program.parent) for tool in tools if tool.found.parent == Path(folder)]
@@ -57,13 +58,15 @@ def _behind_manager(program: Path) -> Path:
     if manager is not None:
         with suppress(OSError, subprocess.SubprocessError):  # The self-test then shows the manager's own message.
             command = [manager, "which", program.name]
-            answer = subprocess.run(command, capture_output=True, text=True, timeout=_ASK_S, check=True)
+            answer = subprocess.run(command, capture_output=True, text=True, timeout=_MANAGER_TIMEOUT_S, check=True)
             return Path(shutil.which(answer.stdout.strip()) or program)
     return program
 
 
 def _manager_of(program: Path) -> str | None:
-    """A stand-in is the manager under another name, or is in the manager's folder, as in ~/.pyenv/shims."""
+    """The version manager behind a shim, or None.
+
+    A shim is the manager under another name, or is in the manager's folder, as in ~/.pyenv/shims."""
     owner = program.parent.parent
     for name in _MANAGERS:
         beside = program.with_name(name)

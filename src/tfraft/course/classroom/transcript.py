@@ -1,7 +1,7 @@
-"""Records what a student's code does, and repeats that without the code.
+"""Records what a student's code does in a transcript, and replays the transcript without the code.
 
-A transcript has a line of JSON for each run, with an item for each call. It is repeated through the public names of
-`me`, so a forged one can do only what a solution can: to pass, it must be the transcript of a correct Raft.
+A transcript has a line of JSON for each run, with an item for each call. The replay uses only the public names of `me`,
+so a forged transcript can do only what a solution can: to pass, it must be the transcript of a correct Raft.
 """
 
 import json
@@ -32,8 +32,11 @@ from tfraft.course.student import (
 from tfraft.course.student_api import Me, WrongUse
 
 PLAYS_FAIR: Final = Rule("The code changes the cluster only through me, and leaves the check alone.")
-_OF_FILES: Final = (ENDS, HAS_FUNCTIONS, IS_PYTHON, RAISES_NOTHING, USES_WHAT_EXISTS)
-_RAISED: Final = {rule.text: rule for rule in (*_OF_FILES, STARTS, KEEPS_RUNNING, ANSWERS_EACH_EVENT, SPEAKS_PROTOCOL)}
+_RULES_FOR_FILES: Final = (ENDS, HAS_FUNCTIONS, IS_PYTHON, RAISES_NOTHING, USES_WHAT_EXISTS)
+_RAISED_RULES: Final = {
+    rule.text: rule for rule in (*_RULES_FOR_FILES, STARTS, KEEPS_RUNNING, ANSWERS_EACH_EVENT, SPEAKS_PROTOCOL)
+}
+"""The rules that a failed call in a transcript may name, by their texts."""
 _METHODS: Final = {
     "append",
     "append_command",
@@ -65,7 +68,7 @@ class TranscriptWriter:
         self._calls.append((function, *values))
 
     def add_failure(self, mistake: Mistake) -> None:
-        """Add a call that has raised."""
+        """Add a call that has raised. In the transcript, it has an empty function name."""
         line = f" (line {mistake.line})" if mistake.line else ""
         self.add("", mistake.rule.text, mistake.facts + line, mistake.is_fatal)
 
@@ -86,8 +89,8 @@ class TranscriptReader:
         match next(self._calls, None):
             case [name, *values] if name == function:
                 return values
-            case ["", str(rule), str(facts), *is_fatal] if rule in _RAISED:
-                raise Broken(Mistake(_RAISED[rule], facts, is_fatal=any(is_fatal)))
+            case ["", str(rule), str(facts), *is_fatal] if rule in _RAISED_RULES:
+                raise Broken(Mistake(_RAISED_RULES[rule], facts, is_fatal=any(is_fatal)))
         raise Broken(Mistake(PLAYS_FAIR, f"{function}() was not called when the check called it"))
 
 
@@ -124,13 +127,14 @@ class RecordedStudent(Student):
         if kind not in self._classes:
             recording = self._recording_class(kind)
             self._classes |= {kind: recording, recording: recording}
+        # From here on, the methods of `me` record their arguments.
         object.__setattr__(me, "__class__", self._classes[kind])
         try:
             call = super().call(name, me, *arguments)
         except Broken as broken:
             self._writer.add_failure(broken.mistake)
             raise
-        self._note_fields(me)
+        self._record_changed_fields(me)
         self._writer.add(name, self._changes, _packed(call.result))
         return call
 
@@ -138,14 +142,16 @@ class RecordedStudent(Student):
         return super().read_back(self._saved[saved[0]], me)
 
     def _label(self, value: Any, previous: list[str] | None) -> list[str]:
-        """What the check gets as a saved value in both processes. Only on_restart needs the value itself."""
+        """The placeholder that the check sees instead of a saved value, both when recording and when replaying.
+
+        Only on_restart needs the value itself, and gets it from `read_back`."""
         if previous and type(value) in (dict, list, tuple, str) and value == self._saved[previous[0]]:
             return previous[:]
         label = f"save {len(self._saved) + 1}"
         self._saved[label] = value
         return [label]
 
-    def _note_fields(self, me: Me, *, is_change: bool = True) -> None:
+    def _record_changed_fields(self, me: Me, *, is_change: bool = True) -> None:
         """Compare the fields with their last values, because the code can also change them in place."""
         for field, seen in self._seen.items():
             if (value := getattr(me._server, field)) != seen:
@@ -158,7 +164,7 @@ class RecordedStudent(Student):
 
         def recording(name: str) -> Callable[..., None]:
             def method(me: Me, *arguments: Any, **named: Any) -> None:
-                self._note_fields(me)
+                self._record_changed_fields(me)
                 disk = me._server.disk
                 getattr(kind, name)(me, *arguments, **named)
                 if name == "save":
@@ -166,7 +172,7 @@ class RecordedStudent(Student):
                     arguments = (me._server.disk,)
                     named = {}
                 self._changes.append((name, _packed((arguments, named))))
-                self._note_fields(me, is_change=False)
+                self._record_changed_fields(me, is_change=False)
 
             return method
 
@@ -194,14 +200,14 @@ class ReplayedStudent(Student):
         changes, result = self._reader.take(name)
         try:
             for what, packed in changes:
-                _repeat(me, what, _unpacked(packed))
+                _replay_change(me, what, _unpacked(packed))
         except WrongUse as error:
             raise Broken(Mistake(USES_WHAT_EXISTS, f"{name}(): {error}")) from None
         self.last_call.result = _unpacked(result)
         return self.last_call
 
 
-def _repeat(me: Me, name: str, value: Any) -> None:
+def _replay_change(me: Me, name: str, value: Any) -> None:
     if name in _METHODS:
         getattr(me, name)(*value[0], **value[1])  # The positional arguments, and those with names.
     elif name in me._writable:
@@ -218,7 +224,7 @@ def _fields_of(me: Me) -> tuple[str, ...]:
 
 
 def _packed(value: Any) -> Any:
-    """The value for JSON, in which a list begins with the name of the type."""
+    """The value in a form that JSON can hold. A container becomes a list that begins with the name of its type."""
     if value is None or isinstance(value, str | int | float):
         return value
     if isinstance(value, Entry):
@@ -308,7 +314,7 @@ class ReplayedProgram:
 
 
 def _packed_log(shown: ShownLog) -> tuple[Any, ...]:
-    """Each term with its number of entries, and the indexes."""
+    """A log in run-length encoding: pairs of a term and a count. The commit and snapshot indexes follow."""
     counts = [(term, len(list(same))) for term, same in groupby(shown.terms)]
     return counts, shown.commit_index, shown.snapshot_index
 

@@ -1,6 +1,7 @@
 """The two processes of a submission. Each reads an `Assignment` from its input, and writes only its result.
 
-With the student's files, the process runs them and writes a transcript. With a transcript, it writes the report.
+The first process gets the student's files, runs them, and writes a transcript (see `transcript.py`). The second
+process gets that transcript, and writes the report.
 """
 
 import os
@@ -41,8 +42,8 @@ MAX_FILE_BYTES: Final = 256 * 2**20
 """Maximum size of a file that a process writes, including the transcript, which needs about 16 MB with snapshots."""
 _GRACE_S: Final = 2
 """How much later than `TimeLimit` the system ends a process. Only `TimeLimit` can tell slow code from a hang."""
-WAITING: Final = 60
-"""How much longer than its CPU time a process may take. Only code that defeats its `TimeLimit` gets that far."""
+WALL_TIME_FACTOR: Final = 60
+"""A process may take this many times its CPU time in real time. Only code that defeats its `TimeLimit` does."""
 
 
 @record
@@ -77,14 +78,16 @@ class Assignment:
 
 
 def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Report:
-    """The report without an explanation. Random clusters also run after a failure, which may hide an unsafe one."""
+    """The report for one of the first five steps, without an explanation.
+
+    Random clusters also run after a failure, because they may still find a violation of safety."""
     runs = {scene.title: list(run_scene(step.world, student, scene)) for scene in step.scenes}
     failed = {}
     for title, runs_of_scene in runs.items():
-        if bad := [run for run in runs_of_scene if run.mistake]:
-            failed[title] = bad
+        if failing := [run for run in runs_of_scene if run.mistake]:
+            failed[title] = failing
     titles = list(failed)
-    rules = dict.fromkeys(rule for bad in failed.values() for run in bad for rule in run.rules)
+    rules = dict.fromkeys(rule for failing in failed.values() for run in failing for rule in run.rules)
     passed_seeds = 0
     for number in range(settings.seeds):
         if any(rule.is_safety for rule in rules):
@@ -95,7 +98,7 @@ def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Re
             failed[f"random cluster {number + 1}"] = [run]
         if not failed:
             passed_seeds += 1
-    failed_runs = [(title, run) for title, bad in failed.items() for run in bad]
+    failed_runs = [(title, run) for title, failing in failed.items() for run in failing]
     # An unsafe run is the reason for the grade, so it comes first.
     unsafe_runs = [(title, run) for title, run in failed_runs if any(rule.is_safety for rule in run.rules)]
     failures = (FailedRun(title, [], run.mistake) for title, run in unsafe_runs + failed_runs if run.mistake)
@@ -127,7 +130,7 @@ def record_transcript(
 
 
 def judge_transcript(assignment: Assignment) -> Report:
-    """Play the check with a transcript. May raise anything if that is forged."""
+    """Play the check with a transcript. May raise anything if the transcript is forged."""
     settings = assignment.settings
     reader = TranscriptReader(iter(assignment.transcript.splitlines()))
     step = step_named(settings.step, settings.snapshots)
@@ -138,8 +141,8 @@ def judge_transcript(assignment: Assignment) -> Report:
     return verdict(step, ReplayedStudent(reader), settings)
 
 
-def _limit(settings: GradingSettings, *, runs_command: bool = False) -> None:
-    import resource  # Not at the top: Windows lacks it, and needs the settings for `tf-raft learn`.
+def _set_resource_limits(settings: GradingSettings, *, runs_command: bool = False) -> None:
+    import resource  # Not at the top: Windows lacks it, and `tf-raft learn` imports this module there, too.
 
     limits = {
         resource.RLIMIT_CPU: settings.cpu_s + _GRACE_S,
@@ -151,7 +154,7 @@ def _limit(settings: GradingSettings, *, runs_command: bool = False) -> None:
     }
     if runs_command:  # Other languages need threads, and reserve far more addresses than they use.
         limits[resource.RLIMIT_DATA] = limits.pop(resource.RLIMIT_AS) + reserved_bytes(settings.build, settings.command)
-        # The threads of all submissions count together, and each core grades one.
+        # RLIMIT_NPROC counts the threads of all submissions together, and each core grades one submission.
         limits |= {resource.RLIMIT_NOFILE: 1024, resource.RLIMIT_NPROC: 4096 + 256 * (os.cpu_count() or 1)}
     for kind, limit in limits.items():
         with suppress(ValueError):  # The limit is lower already, or this system does not have it.
@@ -171,12 +174,14 @@ def _run_command(assignment: Assignment, output: IO[bytes]) -> None:
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         Path(name).write_bytes(content)
         Path(name).chmod(0o755)
-    _limit(assignment.settings, runs_command=True)
+    _set_resource_limits(assignment.settings, runs_command=True)
     record_transcript(Path(), assignment.settings, lambda line: output.write(line.encode()))
 
 
 def _go_cache_from(shared: str, assignment: Assignment) -> str:
-    """Go trusts its cache. So a submission gets a copy, and cannot change what others are built from."""
+    """The folder for Go's build cache.
+
+    Go trusts its cache. So a submission gets a copy, and cannot change what other submissions are built from."""
     if assignment.is_trusted:
         return shared
     return shutil.copytree(shared, os.path.abspath("go-cache"), copy_function=shutil.copy)
@@ -190,8 +195,9 @@ def _run_files(assignment: Assignment, output: IO[bytes]) -> None:
     path = Path(f"{settings.step}.py")
     allow_imports_beside(path)
     threading.stack_size(2**18)
-    limit = TimeLimit(RUN_SHARE * settings.cpu_s, settings.cpu_s)  # It has a thread, which the limits would forbid.
-    _limit(settings)
+    # TimeLimit starts a thread, so it must come before the resource limits, which forbid new threads.
+    limit = TimeLimit(RUN_SHARE * settings.cpu_s, settings.cpu_s)
+    _set_resource_limits(settings)
 
     def limit_run() -> None:
         limit.begin_run()
@@ -216,7 +222,7 @@ def main() -> None:
         else:
             # The memory limit is for the student's code. This process holds a few copies of the transcript.
             memory_bytes = assignment.settings.memory_bytes + 4 * len(assignment.transcript)
-            _limit(replace(assignment.settings, memory_bytes=memory_bytes))
+            _set_resource_limits(replace(assignment.settings, memory_bytes=memory_bytes))
             output.write(msgspec.json.encode(judge_transcript(assignment)))
     os._exit(0)  # The student's code may have left threads and exit handlers.
 

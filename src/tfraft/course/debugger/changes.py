@@ -1,4 +1,4 @@
-"""A JSON value as rows of text, compared with its earlier version. Long values get a row for each of their parts."""
+"""Formats a JSON value as rows of text, and marks what has changed. Long values get a row for each part."""
 
 import json
 from collections.abc import Iterator
@@ -8,8 +8,8 @@ from tfraft.course.final.values import printable
 from tfraft.record import record
 
 _ABSENT: Final = object()
-_SHORT: Final = 60
-_LONGEST: Final = 600
+_MAX_UNSPLIT_CHARS: Final = 60
+_MAX_LINE_CHARS: Final = 600
 _MAX_DEPTH: Final = 4
 _MAX_PARTS: Final = 12
 _MAX_ROWS: Final = 300
@@ -35,7 +35,7 @@ def rows_of(value: bytes, before: bytes | None = None) -> list[ValueRow]:
     return list(_rows("", new, old, depth=0))[:_MAX_ROWS]
 
 
-def text_of_json(value: bytes, longest: int = _LONGEST) -> str:
+def text_of_json(value: bytes, longest: int = _MAX_LINE_CHARS) -> str:
     """The value on one line."""
     text = printable(value[: 4 * longest].decode(errors="replace"))
     return text if len(text) <= longest else f"{text[:longest]}…"
@@ -54,8 +54,8 @@ def _rows(path: str, new: Any, old: Any, depth: int) -> Iterator[ValueRow]:
     text = _text(new)
     before = _text(old)
     has_parts = isinstance(new, dict | list) and bool(new)
-    is_long = depth == 0 or max(len(text), len(before)) > _SHORT
-    is_split = has_parts and is_long and depth < _MAX_DEPTH and not _is_entry(path, text)
+    is_long = depth == 0 or max(len(text), len(before)) > _MAX_UNSPLIT_CHARS
+    is_split = has_parts and is_long and depth < _MAX_DEPTH and not _is_short_list_item(path, text)
     if not is_split:
         yield ValueRow(path, text, None if new == old else before)
         return
@@ -63,7 +63,7 @@ def _rows(path: str, new: Any, old: Any, depth: int) -> Iterator[ValueRow]:
     old_parts = _parts(path, old) if type(old) is type(new) else {}
     paths = list(new_parts | old_parts)
     if isinstance(new, list) and len(paths) > _MAX_PARTS:
-        # Of a long list, show the last items, and the first of the others that have changed.
+        # Of a long list, show the last items, and the first few earlier items that have changed.
         changed = [key for key in paths[:-_MAX_PARTS] if new_parts.get(key, _ABSENT) != old_parts.get(key, _ABSENT)]
         shown = changed[:_MAX_PARTS] + paths[-_MAX_PARTS:]
         if left_out := len(paths) - len(shown):
@@ -73,14 +73,14 @@ def _rows(path: str, new: Any, old: Any, depth: int) -> Iterator[ValueRow]:
         yield from _rows(key, new_parts.get(key, _ABSENT), old_parts.get(key, _ABSENT), depth + 1)
 
 
-def _is_entry(path: str, text: str) -> bool:
-    """An item of a list stays in one row, unless it is a whole log itself."""
-    return path.endswith("]") and len(text) <= 2 * _SHORT
+def _is_short_list_item(path: str, text: str) -> bool:
+    """Whether this is an item of a list that is short enough for one row, such as a log entry."""
+    return path.endswith("]") and len(text) <= 2 * _MAX_UNSPLIT_CHARS
 
 
 def _parts(path: str, value: dict[str, Any] | list[Any]) -> dict[str, Any]:
     if isinstance(value, list):
-        return {f"{path}[{place}]": item for place, item in enumerate(value)}
+        return {f"{path}[{position}]": item for position, item in enumerate(value)}
     return {printable(f"{path}.{key}" if path else key): item for key, item in value.items()}
 
 

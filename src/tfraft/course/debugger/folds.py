@@ -1,9 +1,9 @@
-"""Finds the events that only repeat earlier ones, such as the heartbeats of an idle cluster."""
+"""Finds folds: series of events that only repeat earlier events, such as the heartbeats of an idle cluster."""
 
 from collections.abc import Hashable, Iterable
 from typing import Final
 
-_SHORTEST: Final = 10
+_MIN_FOLD_EVENTS: Final = 10
 
 
 def folds_of(forms: Iterable[Hashable | None]) -> list[tuple[int, int]]:
@@ -22,4 +22,4 @@ def folds_of(forms: Iterable[Hashable | None]) -> list[tuple[int, int]]:
             seen.clear()
         else:
             seen.add(form)
-    return [(numbers[0], numbers[-1]) for numbers in series if len(numbers) >= _SHORTEST]
+    return [(numbers[0], numbers[-1]) for numbers in series if len(numbers) >= _MIN_FOLD_EVENTS]

@@ -19,7 +19,7 @@ from tfraft.course.syllabus import NODE
 from tfraft.errors import SettingError
 from tfraft.system.processes import kill_descendants, start_child
 
-_EXIT_S: Final = 5.0
+_EXIT_TIMEOUT_S: Final = 5.0
 
 
 class DebuggerProcess:
@@ -33,7 +33,7 @@ class DebuggerProcess:
         self._errors = Path(self._folder.name, "errors")
         self._lock = threading.Lock()
         self._worker: subprocess.Popen[bytes] | None = None
-        self._played = PlayScene()
+        self._last_play_request = PlayScene()
         self._is_closed = False
 
     def check(self, request: CheckScene) -> SceneResult:
@@ -41,7 +41,7 @@ class DebuggerProcess:
         with self._lock:
             self._start(PlayScene(request.scene, request.run, request.moves))
             answer = self._exchange(request)
-            return msgspec.json.decode(answer, type=SceneResult) if answer else self._ended()
+            return msgspec.json.decode(answer, type=SceneResult) if answer else self._result_after_exit()
 
     def answer(self, body: bytes) -> bytes:
         """The answer to a request of the page. Raises SettingError if it is refused, or if the worker ends."""
@@ -50,11 +50,11 @@ class DebuggerProcess:
             if isinstance(request, PlayScene):
                 self._start(request)
             elif self._worker is None:
-                self._start(self._played)
-                self._exchange(self._played)
+                self._start(self._last_play_request)
+                self._exchange(self._last_play_request)
             if answer := self._exchange(request):
                 return answer
-            failure = self._ended().report.failure
+            failure = self._result_after_exit().report.failure
         assert failure is not None
         line = f" (line {failure.mistake.line})" if failure.mistake.line else ""
         raise SettingError(f"Your code cannot be shown: {failure.mistake.facts}{line}")
@@ -75,8 +75,9 @@ class DebuggerProcess:
         if request.scene:
             target.scene_named(request.scene)
         self._stop()
-        self._played = request
-        # -P: a student's file may be called random.py. -B: Python could miss an edit of a module that it has cached.
+        self._last_play_request = request
+        # -P keeps the current directory off sys.path, because a student's file may be called random.py. -B writes no
+        # bytecode, because Python could miss an edit of a module that it has cached.
         command = [sys.executable, "-P", "-B", "-m", "tfraft.course.debugger.worker"]
         command.append(msgspec.json.encode(target).decode())
         pipe = subprocess.PIPE
@@ -86,7 +87,7 @@ class DebuggerProcess:
             self._worker = start_child(command, stdin=pipe, stdout=pipe, stderr=errors, env=environ)
 
     def _exchange(self, request: PageRequest | CheckScene) -> bytes:
-        """Send a request to the worker, and return its answer. That is empty if the worker has ended."""
+        """Send a request to the worker, and return its answer. The answer is empty if the worker has ended."""
         assert self._worker is not None
         assert self._worker.stdin is not None
         assert self._worker.stdout is not None
@@ -98,13 +99,15 @@ class DebuggerProcess:
             raise SettingError(msgspec.json.decode(answer))
         return answer
 
-    def _ended(self) -> SceneResult:
+    def _result_after_exit(self) -> SceneResult:
         """The result if the student's code has ended the worker, or has hung."""
         assert self._worker is not None
         code = self._worker.wait()
         errors = self._errors.read_text(encoding="utf-8", errors="replace")
         self._stop()
+        # faulthandler begins the stack of a process that hangs with "Timeout (".
         stack = errors if "Timeout (" in errors else ""
+        # Any other traceback through the worker is a bug of the debugger, not a mistake of the student.
         assert stack or "worker.py" not in errors, errors
         report = ended_report(NODE, Path(self._find_target().path), seeds=0, stopped=stack, code=code)
         return SceneResult(report, events=[], notes=[])
@@ -117,6 +120,6 @@ class DebuggerProcess:
                 if not is_terminating:  # A second signal would interrupt it while it ends the node's processes.
                     worker.terminate()
                 with suppress(subprocess.TimeoutExpired):
-                    worker.wait(_EXIT_S)
+                    worker.wait(_EXIT_TIMEOUT_S)
                 kill_descendants(worker)
                 worker.kill()

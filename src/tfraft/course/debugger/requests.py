@@ -12,7 +12,7 @@ from tfraft.record import inspected, record
 
 @inspected
 class _Request(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The key `type` tells the kinds apart."""
+    """The base class of requests. In JSON, the key `type` names the subclass."""
 
 
 MoveAction = Literal[
@@ -24,13 +24,12 @@ _Key = Annotated[str, msgspec.Meta(min_length=1, max_length=20)]
 
 @inspected
 class SavedMove(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A move in words, because a change of the code gives events and messages other numbers.
+    """A student's move, described in words, because an edit of the code renumbers events and messages.
 
     `after` is the title of the event that the move follows. If several events since the previous move have this title,
-    `occurrence` selects one, counted from the first. Without a title, the move follows the previous move directly.
-
-    `subject` describes a timer, a request or a kind of message. If several fit, `latest` selects one, counted from the
-    last."""
+    `occurrence` selects among them, counted from the first. Without a title, the move follows the previous move
+    directly. `subject` describes a timer, a request or a kind of message. If several subjects fit, `latest` selects
+    among them, counted from the last."""
 
     action: MoveAction
     after: str = ""
@@ -60,14 +59,14 @@ class TryNextRun(_Request, tag="next", frozen=True):
 
 @inspected
 class ShowRun(_Request, tag="run", frozen=True):
-    """The verdict and the list of events. With `recorded`, the student's moves are discarded first."""
+    """Show the verdict and the list of events. With `recorded`, the student's moves are discarded first."""
 
     recorded: bool = False
 
 
 @inspected
 class ShowEvent(_Request, tag="event", frozen=True):
-    """One event, and the cluster after it."""
+    """Show one event, and the cluster after it."""
 
     event: int
 
@@ -96,7 +95,7 @@ class CheckScene(_Request, tag="check", frozen=True):
     is_verbose: bool = False
     server: str | None = None
     stops_early: bool = False
-    """Whether to leave out the scenes after the first that fails. Then use only the `failure` of the report."""
+    """Whether to skip the scenes after the first that fails. If so, only the `failure` of the report is meaningful."""
     run: _Count = 1
     moves: tuple[SavedMove, ...] = ()
     """If there are any, the report is about this run of the scene with these moves, and an audit after them."""

@@ -32,7 +32,7 @@ class MovesFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only
 
 
 def read_moves(path: Path) -> MovesFile:
-    """Raises SettingError unless the file is complete. An editor may have changed its encoding and its line ends."""
+    """Read a file of moves, in any encoding and with any line ends. Raises SettingError unless it is complete."""
     try:
         with path.open("rb") as file:
             data = file.read(_MAX_BYTES)
@@ -52,7 +52,7 @@ def read_moves(path: Path) -> MovesFile:
 
 
 def make_first(timeline: RunTimeline, move: OwnMove) -> SavedMove:
-    """Make a move, and return its description. Raises SettingError if it is impossible."""
+    """Make a move for the first time, and return its description. Raises SettingError if the move is impossible."""
     is_at_the_end = bool(timeline.moves) and move.event == len(timeline.events)
     timeline.move(move)
     if is_at_the_end:
@@ -76,7 +76,7 @@ def make_first(timeline: RunTimeline, move: OwnMove) -> SavedMove:
 
 
 def make_again(timeline: RunTimeline, saved: SavedMove) -> None:
-    """Make a move after the earlier ones. Raises SettingError with the reason if it is no longer possible."""
+    """Repeat a saved move after the earlier moves. Raises SettingError with the reason if it is now impossible."""
     move = OwnMove(
         event=_event_before(timeline, saved),
         action=saved.action,
@@ -124,8 +124,8 @@ def _subjects(timeline: RunTimeline, move: OwnMove) -> dict[int, str]:
         }
     if move.action == "fire":
         timers = event.servers[move.server].timers
-        return {place: f"timer {timer_text(timer)} on {move.server}" for place, (timer, _) in enumerate(timers)}
+        return {position: f"timer {timer_text(timer)} on {move.server}" for position, (timer, _) in enumerate(timers)}
     if move.action == "repeat":
         requests = [call for call in timeline.world.calls if call.sent_at[0] <= event.end]
-        return {call.place: f"request {call.verb} {call.key}" for call in requests}
+        return {call.position: f"request {call.verb} {call.key}" for call in requests}
     return {}

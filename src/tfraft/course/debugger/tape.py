@@ -1,4 +1,4 @@
-"""Records the calls of a node, and repeats them."""
+"""Records the calls of a node on a tape, so that a run can be replayed exactly. Also interrupts calls that hang."""
 
 import faulthandler
 import signal
@@ -23,7 +23,10 @@ _STUCK_S: Final = 10.0
 
 @record
 class TapedCall:
-    """A call and its result. `variables` are those after it, in JSON, and `line` is the event that a process got."""
+    """A call and its result.
+
+    `variables` are the node's variables after the call, in JSON. `line` is the event that was sent to the process of a
+    node in another language."""
 
     server: str
     clock_ms: int
@@ -95,6 +98,7 @@ class WatchedProgram(FileProgram):
         watched_call = 0
         polls = 0
         while polls * _POLL_S < self._answer_s + 1:
+            # Each poll restarts this timer. It expires if a loop in C blocks this thread, or the interrupt fails.
             faulthandler.dump_traceback_later(_STUCK_S, exit=True, file=sys.__stderr__)
             time.sleep(_POLL_S)
             current_call = self._calls
@@ -111,21 +115,21 @@ DebuggedProgram = WatchedProgram | CommandProgram
 
 
 class Tape:
-    """A program that first replays the recorded `calls`. After their end, it calls the node and records the results.
+    """A program that first replays the recorded `calls`, and then calls the node and records the results.
 
-    So a run repeats exactly, and without waiting for a hang again. Just before the first new call, the node executes
-    the replayed calls, so that it has the right state."""
+    So a run repeats exactly, and a call that has hung causes no second wait. Just before the first new call, the node
+    executes the replayed calls, so that it has the right state."""
 
     def __init__(self, program: DebuggedProgram, calls: list[TapedCall]) -> None:
         self.calls = calls
         self._program = program
-        self._place = 0
-        self._missed: tuple[tuple[str, ...], int, int] | None = None
+        self._position = 0
+        self._run_to_catch_up: tuple[tuple[str, ...], int, int] | None = None
         """The servers, the seed and the first call of the present run, until the node has caught up."""
 
     def begin(self, servers: tuple[str, ...], seed: int) -> None:
         """See `NodeProgram`."""
-        self._missed = servers, seed, self._place
+        self._run_to_catch_up = servers, seed, self._position
 
     def use_new_processes(self, is_on: bool) -> None:
         """See `NodeProgram`."""
@@ -133,11 +137,11 @@ class Tape:
 
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`."""
-        if self._place == len(self.calls):
+        if self._position == len(self.calls):
             self._catch_up()
             self.calls.append(self._new_call(server_id, now_ms, function, arguments))
-        result = self.calls[self._place].result
-        self._place += 1
+        result = self.calls[self._position].result
+        self._position += 1
         if isinstance(result, Mistake):
             raise Broken(result)
         return result
@@ -160,10 +164,10 @@ class Tape:
         )
 
     def _catch_up(self) -> None:
-        if self._missed is None:
+        if self._run_to_catch_up is None:
             return
-        servers, seed, first = self._missed
-        self._missed = None
+        servers, seed, first = self._run_to_catch_up
+        self._run_to_catch_up = None
         self._program.begin(servers, seed)
         for call in self.calls[first:]:
             if not call.is_fatal:

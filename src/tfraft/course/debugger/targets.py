@@ -1,4 +1,4 @@
-"""The node that is debugged, and the names by which scenes are chosen."""
+"""Describes the node that is debugged, and finds scenes by the names that `--scene` takes."""
 
 import re
 from typing import Final
@@ -20,7 +20,9 @@ def name_of(title: str) -> str:
 @inspected
 @record
 class DebugTarget:
-    """A Python file or, if there is a `command`, the program that it starts; and the settings of the check."""
+    """The node to debug, and the settings of the check.
+
+    The node is the program that `command` starts or, without a command, the Python file at `path`."""
 
     path: str
     command: tuple[str, ...] = ()
@@ -35,7 +37,7 @@ class DebugTarget:
         return NODE_WITH_SNAPSHOTS.scenes if self.snapshots else NODE.scenes
 
     def scene_named(self, text: str) -> tuple[NodeScene, int]:
-        """The scene with this name or title, or the only one that contains it, and its seed. Raises SettingError."""
+        """The scene that `text` names, and its seed. A unique part of a name is enough. Raises SettingError."""
         name = name_of(text)
         if match := _RANDOM.fullmatch(name):
             seed = self.first_seed + int(match[1]) - 1

@@ -29,7 +29,7 @@ _MAX_IN_FLIGHT: Final = 40
 
 @record
 class ServerAfterEvent:
-    """A server after an event. `timers` have the milliseconds that are left."""
+    """A server after an event. `timers` pairs each timer with its remaining milliseconds."""
 
     role: str = "down"
     term: int = 0
@@ -83,7 +83,9 @@ class _Stop(Exception):
 
 
 class RunTimeline:
-    """Records a run. If it fails, `failure` has this symptom if possible, and `events` lead to that failure."""
+    """Records a run, and lets the student continue it from any event.
+
+    If the run fails, `failure` is a failure with `symptom` if there is one, and `events` lead to that failure."""
 
     def __init__(self, program: DebuggedProgram, run: NodeRun, symptom: Symptom | None = None) -> None:
         self.run = run
@@ -99,7 +101,8 @@ class RunTimeline:
         failures.sort(key=lambda failure: (failure.finding.symptom is not symptom, failure.is_of_later_milestone))
         self.failure: RunFailure | None = next(iter(failures), None)
         self.world = self.failure.world if self.failure else world
-        # The continuations after crashes have been recorded, too. At most one of them belongs to the story.
+        # The observer has also recorded the continuations after crashes (see final/scenarios/moves.py). Keep only the
+        # events that lead to the failure.
         ids_in_story = {id(event) for event in self.world.events}
         self.events = [event for event in self.events if id(event.what) in ids_in_story]
         for number, event in enumerate(self.events, 1):
@@ -114,7 +117,7 @@ class RunTimeline:
         return self.events[number - 1]
 
     def number_at(self, moment: int) -> int:
-        """The number of the event that contains this moment of a finding or a request."""
+        """The number of the event that contains `moment`, which counts the events of the network."""
         return min(bisect_left(self.events, moment, key=lambda event: event.end) + 1, len(self.events))
 
     def discard_moves(self) -> None:
@@ -134,8 +137,8 @@ class RunTimeline:
             self._go_back_to(event)
         self.events = self.events[: move.event]
         self.moves.append(MadeMove(self._count, move))
-        _make(self.world, move)
-        # What the student has caused is more interesting than what the scene had caused before.
+        _make_move(self.world, move)
+        # Prefer a failure that the student's moves have caused to one that the scene had caused before.
         left_at = self.event(self.moves[0].move.event).end
         failures = sorted(
             failures_so_far(self.run.scene, self.world), key=lambda failure: failure.finding.end <= left_at
@@ -160,7 +163,7 @@ class RunTimeline:
         stops = [made.count for made in self.moves] + [event.count]
         self._replay_until(stops[0], self._play_scene)
         for made, stop in zip(self.moves, stops[1:], strict=True):
-            self._replay_until(stop, partial(_make, self.world, made.move))
+            self._replay_until(stop, partial(_make_move, self.world, made.move))
 
     def _play_scene(self) -> None:
         world = self.run.played(self._tape, self._observe)
@@ -216,22 +219,22 @@ class RunTimeline:
         )
 
 
-def _make(world: DirectedNetwork, move: OwnMove) -> None:
-    """Make a move, without the faults of the scene, except for cut links. Its last effect is always an event."""
+def _make_move(world: DirectedNetwork, move: OwnMove) -> None:
+    """Make a move. The scene's faults end, except for cut links. A move always ends with an event."""
     world.noise = None
     world.loses_answers = False
     world.run_clocks(world.names)
     for host in world.hosts.values():
         host.is_fragile = False
     try:
-        if text := _effect_of(world, move):
+        if text := _apply_move(world, move):
             world.narrate("Tell", None, text)
     except Stalled as stalled:
         world.findings[stalled.finding.symptom] = stalled.finding
         world.narrate("Tell", None, stalled.finding.facts)
 
 
-def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
+def _apply_move(world: DirectedNetwork, move: OwnMove) -> str:
     """Carry out a move. Returns a sentence that describes it, or "" if it has caused an event of its own."""
     name = move.server
     host = world.hosts[name]
@@ -239,7 +242,7 @@ def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
         return f"nothing happens, because {name} is down"
     match move.action:
         case "deliver" | "drop" | "duplicate":
-            return _effect_on_message(world, move.action, world.sent[move.number])
+            return _apply_to_message(world, move.action, world.sent[move.number])
         case "fire":
             world.fire(name, list(host.timers)[move.number])
         case "crash":
@@ -273,7 +276,7 @@ def _effect_of(world: DirectedNetwork, move: OwnMove) -> str:
     return ""
 
 
-def _effect_on_message(world: DirectedNetwork, action: str, packet: Packet) -> str:
+def _apply_to_message(world: DirectedNetwork, action: str, packet: Packet) -> str:
     message = f"a message from {packet.source} to {packet.target}"
     if action == "duplicate":
         world.duplicate(packet)

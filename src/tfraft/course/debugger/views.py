@@ -24,6 +24,7 @@ from tfraft.trace.step import Network, Step
 Document = dict[str, Any]
 
 STALL_MARKS: Final = ("progress ends", "no timer left", "check gives up")
+"""The names of the marked events in a run that stalls (see final/stalls.py)."""
 
 _MAX_REQUESTS: Final = 60
 _EARLIER_MESSAGES: Final = 30
@@ -34,13 +35,14 @@ _PARAMETERS: Final = {
     "on_message": ("sender", "message"),
     "on_request": ("client", "number", "command"),
 }
+"""The names of the arguments of each function of a Python node."""
 _ENTRY: Final = re.compile(r"\bentry (\d{1,9})\b")
 _NUMBER: Final = re.compile(r"(?<![a-z\d])\d+")
 """A number, unless it is part of a name such as s1 or c2."""
 
 
 class TimelineView:
-    """Shows a timeline as it is now."""
+    """Formats the present state of a timeline. Create a new view after each move."""
 
     def __init__(self, timeline: RunTimeline) -> None:
         self._timeline = timeline
@@ -57,7 +59,7 @@ class TimelineView:
                     self._arrives_in.setdefault(event.what.received.number, []).append(number)
 
     def marks(self) -> list[tuple[str, int]]:
-        """The events that matter for the failure, in their order, each with its name."""
+        """The events that matter for the failure, in their order, as pairs of a label and an event number."""
         if (failure := self._timeline.failure) is None:
             return []
         if self._stall is not None:
@@ -65,7 +67,7 @@ class TimelineView:
             return [(name, self._timeline.number_at(at)) for name, at in ends if at]
         first = failure.cause or failure.finding
         harm = failure.harm or failure.finding
-        # The first execution of a request is correct, and the second one shows only in a later read.
+        # If a request is executed twice, the first execution is correct, and the second shows only in a later read.
         first_sign = first.end if first.symptom is EXECUTED_TWICE else first.moment
         moments = [
             ("likely cause", first.origin),
@@ -78,7 +80,7 @@ class TimelineView:
         return [(name, number) for number, name in sorted(names.items())]
 
     def named_entry(self) -> int | None:
-        """The index of the log entry that the first sign of the failure names, if it names one."""
+        """The index of the log entry that the first sign of the failure mentions, if any."""
         if (failure := self._timeline.failure) is None:
             return None
         first = failure.cause or failure.finding
@@ -194,11 +196,11 @@ class TimelineView:
         if event.call is None or isinstance(event.call.result, Mistake) or not isinstance(event.what, Handled):
             return
         packets = iter(event.what.sent)
-        for place, effect in enumerate(event.call.result.effects[:_MAX_ACTIONS]):
+        for position, effect in enumerate(event.call.result.effects[:_MAX_ACTIONS]):
             kind, _, _ = effect
             packet = next(packets, None) if kind == "send" else None
             text = _action_text(effect)
-            if place >= event.what.done:
+            if position >= event.what.done:
                 text = f"prevented by the crash: {text}"
             yield {"kind": kind, "text": text, "message": self._message(packet) if packet else None}
 
@@ -220,7 +222,7 @@ class TimelineView:
         number_at = self._timeline.number_at
         return [
             {
-                "number": call.place,
+                "number": call.position,
                 "text": f"{call.client} #{call.number} {call}",
                 "sent_in": number_at(call.sent_at[0]),
                 "answered_in": number_at(int(call.answered_at)) if call.answered_at <= event.end else None,
@@ -232,7 +234,7 @@ class TimelineView:
     # --- For the terminal ---
 
     def lines(self) -> Iterator[str]:
-        """All events, each with its prints and its actions, except for those that a stall repeats."""
+        """The lines for all events, each with its output and its actions. The repetitions of a stall are folded."""
         marks = self.marks()
         folds = {}
         if self._stall:
@@ -279,7 +281,7 @@ def _label(message: Any) -> OwnMessage:
 
 
 def kind_of(message: Any) -> str:
-    """The type of a message, as far as it shows one."""
+    """The type of a message, as far as it can be guessed from the message's fields."""
     return _label(message).kind
 
 
@@ -293,7 +295,7 @@ def _outline(message: Any) -> str:
 
 
 def title_of(event: RunEvent) -> str:
-    """Such as `s1 receives Vote from s2`."""
+    """The title of an event, such as `s1 receives Vote from s2`."""
     if (call := event.call) is None:
         assert isinstance(event.what, Step)
         if event.what.network:

@@ -1,4 +1,4 @@
-"""The process that runs a student's node for the debugger: a line of JSON in for each request, and one line out.
+"""The process that runs a student's node for the debugger. Each request and each answer is a line of JSON.
 
 Its argument is a `DebugTarget` in JSON. Each rerun gets a new process, which has nothing left of the earlier code.
 """
@@ -42,7 +42,8 @@ from tfraft.errors import SettingError
 
 ANSWER_S: Final = 4.0
 """The time for one call of the node. A check waits for a hang twice, because it then records the run."""
-_WITHOUT_A_FAILURE: Final = "a healthy cluster answers clients"
+_DEFAULT_SCENE: Final = "a healthy cluster answers clients"
+"""The scene that is shown if no scene is chosen and nothing fails."""
 _NO_WRAPPING: Final = 10_000
 _SCRIPT: Final = '''"""Repeats a run of your node under pdb or in an IDE. It needs the Python of tf-raft."""
 
@@ -63,17 +64,17 @@ class Debugger:
         self._report: Report | None = None
         self._untried: list[NodeRun] = []
         self._moves = list(request.moves)
-        """The student's moves. The timeline has only the first ones if the others are no longer possible."""
+        """The student's moves. If one is no longer possible, the timeline has only the moves before it."""
         self._is_about_moves = bool(request.moves)
         self._obstacle = ""
         """Which move is no longer possible, and why."""
-        scene, seed = target.scene_named(request.scene or _WITHOUT_A_FAILURE)
+        scene, seed = target.scene_named(request.scene or _DEFAULT_SCENE)
         runs = [NodeRun(scene, play, seed) for play in scene.plays]
         if request.moves and request.run > len(runs):
             raise SettingError(f"the moves are for run {request.run}, but “{scene.title}” has only {len(runs)}")
         if request.moves or (isinstance(request, PlayScene) and request.scene):
             self._untried = runs
-            self._show(runs.pop(min(request.run, len(runs)) - 1), None)
+            self._record_run(runs.pop(min(request.run, len(runs)) - 1), None)
             self._make_moves_again()
             if isinstance(request, CheckScene):
                 self._report = self._report_on_moves()
@@ -87,11 +88,11 @@ class Debugger:
         self._report = check.report()
         first = check.first
         if first and first.run:
-            self._show(first.run, first)
+            self._record_run(first.run, first)
         else:
-            self._show(runs[0], first)
+            self._record_run(runs[0], first)
 
-    def _show(self, run: NodeRun, known: RunFailure | None) -> None:
+    def _record_run(self, run: NodeRun, known: RunFailure | None) -> None:
         """Record a run. `known` is its failure, if it has been played before."""
         self._program.is_inspected = True
         self._timeline = RunTimeline(self._program, run, known.finding.symptom if known else None)
@@ -117,7 +118,9 @@ class Debugger:
                 return
 
     def _report_on_moves(self) -> Report:
-        """The report is empty if a move is no longer possible, and nothing has failed before it."""
+        """The report on the run with the student's moves, and an audit after them.
+
+        The report is empty if a move is no longer possible, and nothing has failed before that move."""
         timeline = self._timeline
         if self._obstacle and timeline.failure is None:
             return Report(passed=[], failed=[], seeds=0, wanted_seeds=0, failure=None)
@@ -149,10 +152,10 @@ class Debugger:
             return
         # A failure of a later milestone does not replace one that is shown already.
         if self._failure is None or not failure.is_of_later_milestone:
-            self._show(run, failure)
+            self._record_run(run, failure)
 
     def answer(self, request: PageRequest | CheckScene) -> Document | SceneResult:
-        """Raises SettingError if the request does not fit the run."""
+        """The answer to a request. Raises SettingError if the request does not fit the run."""
         match request:
             case CheckScene():
                 return self._result(request)
@@ -162,7 +165,7 @@ class Debugger:
                 before = self._timeline
                 if self._untried and not self._moves:  # After a move, the node's processes are in use.
                     self._try_next_run()
-                return self._run(kept=len(before.events) if self._timeline is before else 0)
+                return self._run_document(kept=len(before.events) if self._timeline is before else 0)
             case OwnMove():
                 self._move(request)
             case ShowRun(recorded=True):
@@ -176,9 +179,9 @@ class Debugger:
             case _:
                 assert_never(request)
         self._view = TimelineView(self._timeline)
-        return self._run(kept=request.event if isinstance(request, OwnMove) else 0)
+        return self._run_document(kept=request.event if isinstance(request, OwnMove) else 0)
 
-    def _run(self, kept: int) -> Document:
+    def _run_document(self, kept: int) -> Document:
         """The whole run for the page, without the first `kept` events, which the page has already."""
         timeline = self._timeline
         scene = timeline.run.scene
@@ -263,13 +266,13 @@ class Debugger:
                 continue
             if not server:  # By default, it is the server of the first mark.
                 server = call.server
-            place = f"{call.function}() at me.now == {call.clock_ms}"
+            location = f"{call.function}() at me.now == {call.clock_ms}"
             if call.line:
-                place = f"the event with the id {number}"
+                location = f"the event with the id {number}"
             if name in STALL_MARKS:
-                notes.append(f"{name.capitalize()}: on {call.server}, in {place}.")
+                notes.append(f"{name.capitalize()}: on {call.server}, in {location}.")
             else:
-                notes.append(f"The {name} is on {call.server}, in {place}.")
+                notes.append(f"The {name} is on {call.server}, in {location}.")
         server = server or "s1"
         script = _SCRIPT.format(
             path=self._target.path, scene=run.scene.title, run=self._rerun.run, seed=self._target.first_seed

@@ -27,4 +27,9 @@ live        a running cluster of these nodes, for the prompt and the dashboard
 The cluster cannot read the student's messages, so it cannot compare them with rules. Instead, each scene creates the
 situation in which a mistake does harm, with the same means for every design: it cuts links, stops clocks, crashes
 servers and repeats old messages.
+
+Terms: A *milestone* is a part of the node, such as elections. A *symptom* is a kind of failure, and a *finding* is a
+symptom that was seen in a run. A *moment* is a position in a run, counted in events. A *turn* is one call of the
+student's code. A node *shows* its log or its vote if it reports them to the check, which is optional. The *audit* ends
+a run: it heals the cluster, and reads and writes at each server.
 """

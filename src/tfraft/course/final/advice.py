@@ -1,4 +1,7 @@
-"""Explains the failure of a whole node: its facts, where to look for the cause, and its story."""
+"""Explains the failure of a whole node: its facts, where to look for the cause, and its story.
+
+`__init__.py` defines symptom, finding and milestone. The texts of the advice are in `symptoms.py`.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -91,6 +94,7 @@ def _has_interrupted_event(events: Sequence[Step | Handled]) -> bool:
 
 
 def _about_raft(failure: RunFailure) -> str:
+    """The advice on the rules of Raft, as opposed to the advice on snapshots or on the order of actions."""
     symptom = failure.finding.symptom
     first = failure.cause or failure.finding
     assert symptom is not None
@@ -99,7 +103,7 @@ def _about_raft(failure: RunFailure) -> str:
     if advice in OF_ONE_ROLE:
         return advice
     is_about_an_entry = LOST_WRITE in (symptom, symptom.leads_to) or symptom is WRONG_ANSWER
-    if is_about_an_entry and any(failure.world.calls[place].has_outlived_leader for place in first.calls):
+    if is_about_an_entry and any(failure.world.calls[position].has_outlived_leader for position in first.calls):
         return OTHER_ENTRY
     if first.symptom not in (LOST_WRITE, WRONG_ANSWER) or first.advice:
         return advice
@@ -113,7 +117,8 @@ def _about_raft(failure: RunFailure) -> str:
 def _has_snapshots(failure: RunFailure) -> bool:
     """Whether the node has taken a snapshot in this run.
 
-    The scenes about snapshots always cause one. In other scenes, a server shows one, or a leader's save shrinks."""
+    The scenes about snapshots always cause a snapshot. In other scenes, the signs are a shown snapshot index, or a
+    leader whose saved value shrinks."""
     if failure.scene.milestone is Milestone.SNAPSHOTS:
         return True
     sizes: dict[str, int] = {}

@@ -26,15 +26,15 @@ from tfraft.course.final.symptoms import (
 
 def wrong_answer(calls: Sequence[ClientCall]) -> Finding | None:
     """What is wrong with the answers to these requests, if they are not linearizable."""
-    answered = _in_order(calls)
-    # The search for an order takes a missing value for an empty one.
+    answered = _by_answer_time(calls)
+    # `first_impossible` treats a missing value like an empty one, so that difference is checked here.
     emptied = {call.key: call for call in reversed(calls) if _sets_empty_value(call)}
     for call in answered:
         empty = emptied.get(call.key)
         if not _is_well_formed(call, may_be_empty=empty is not None):
-            return replace(_finding(WRONG_ANSWER, _answer(call), call, call), advice=WRONG_RESULT)
+            return replace(_finding(WRONG_ANSWER, _answer_text(call), call, call), advice=WRONG_RESULT)
         if empty and call.result is None and empty.answered_at < call.sent_at[0]:
-            facts = f"{_answer(empty)}. Then {_answer(call)}"
+            facts = f"{_answer_text(empty)}. Then {_answer_text(call)}"
             return replace(_finding(WRONG_ANSWER, facts, empty, call), advice=WRONG_RESULT)
     wrong = first_impossible(calls)
     if wrong is None:
@@ -42,11 +42,11 @@ def wrong_answer(calls: Sequence[ClientCall]) -> Finding | None:
     related = [call for call in calls if call.key == wrong.key]
     if any(len(text) > 1 for call in related for text in call.command[2:]):
         return _wrong_text(wrong, related)
-    for read in _in_order(related):
+    for read in _by_answer_time(related):
         is_evidence = read.verb == "GET" and read.answered_at >= wrong.answered_at
         if not is_evidence:
             continue
-        if found := _twice(read, related) or _missing(read, related):
+        if found := _find_double_execution(read, related) or _find_missing_write(read, related):
             return found
     return _contradiction(wrong, related)
 
@@ -55,7 +55,7 @@ def _sets_empty_value(call: ClientCall) -> bool:
     return call.verb == "SET" and call.text == ""
 
 
-def _in_order(calls: Iterable[ClientCall]) -> list[ClientCall]:
+def _by_answer_time(calls: Iterable[ClientCall]) -> list[ClientCall]:
     return sorted((call for call in calls if call.is_answered), key=lambda call: call.answered_at)
 
 
@@ -70,24 +70,26 @@ def _is_well_formed(call: ClientCall, may_be_empty: bool) -> bool:
 
 
 def _wrong_text(wrong: ClientCall, calls: Sequence[ClientCall]) -> Finding:
-    """The finding for a key whose writes have longer texts, which they may share. Only runs without faults have one."""
-    so_far = _in_order(call for call in calls if call.answered_at <= wrong.answered_at)
+    """The finding for a key whose writes have texts of several letters, which need not be unique.
+
+    Only runs without faults have such a key."""
+    so_far = _by_answer_time(call for call in calls if call.answered_at <= wrong.answered_at)
     writes = [call for call in so_far if call.verb != "GET"]
     equal = [call for call in writes[:-1] if call.command == writes[-1].command]
     # Begin with the last equal write, or else with the previous answer, if there is one.
     candidates = equal or so_far[:-1] or so_far
     other = candidates[-1]
-    before = "".join(f"{_answer(call)}. " for call in so_far[so_far.index(other) : -1])
-    facts = f"{before}Then {_answer(wrong)}" if before else _answer(wrong)
+    before = "".join(f"{_answer_text(call)}. " for call in so_far[so_far.index(other) : -1])
+    facts = f"{before}Then {_answer_text(wrong)}" if before else _answer_text(wrong)
     finding = _finding(WRONG_ANSWER, facts, other, wrong)
     return replace(finding, advice=SAME_COMMAND if equal else WRONG_RESULT, moment=finding.end)
 
 
-def _twice(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
+def _find_double_execution(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
     value = str(read.result or "")
     writes = {call.text: call for call in calls if call.verb != "GET"}
-    for place, letter in enumerate(value):
-        if letter in value[:place] and letter in writes and writes[letter].sent_at[0] < read.answered_at:
+    for position, letter in enumerate(value):
+        if letter in value[:position] and letter in writes and writes[letter].sent_at[0] < read.answered_at:
             return _executed_twice(writes[letter], read, f"which has the {letter} more than once")
     return None
 
@@ -101,21 +103,21 @@ def _executed_twice(write: ClientCall, read: ClientCall, remark: str) -> Finding
     else:
         times = "once"
     answer = f", and got {write.result!r:.60}" if write.answered_at < read.answered_at else ""
-    facts = f"{write.client} has sent {write} {times}{answer}. Then {_answer(read)}, {remark}"
+    facts = f"{write.client} has sent {write} {times}{answer}. Then {_answer_text(read)}, {remark}"
     finding = _finding(EXECUTED_TWICE, facts, write, read)
     if len(sent_at) == 1:
         return replace(finding, advice=APPLIED_TWICE)
     return replace(finding, moment=sent_at[1] + 1, milestone=Milestone.CLIENTS)
 
 
-def _missing(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
-    """The first write that the read should show, and does not. An earlier read can confirm a write, too."""
+def _find_missing_write(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
+    """The finding for the first confirmed write that the read lacks. An earlier read also confirms a write."""
     value = str(read.result or "")
     writes = {call.text: call for call in calls if call.verb != "GET"}
     first_set = writes.get(value[:1])
     if first_set is not None and first_set.verb != "SET":
         first_set = None
-    for proof in _in_order(call for call in calls if call.answered_at < read.sent_at[0]):
+    for proof in _by_answer_time(call for call in calls if call.answered_at < read.sent_at[0]):
         confirmed_letters = str(proof.result or "") if proof.verb == "GET" else proof.text
         for letter in confirmed_letters:
             write = writes.get(letter)
@@ -125,7 +127,7 @@ def _missing(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
                 continue  # The SET may have come later.
             if first_set is not None and any(write.sent_at[0] < at < read.answered_at for at in first_set.sent_at):
                 return _executed_twice(first_set, read, f"although {write} has come after it")
-            facts = f"{_answer(proof)}. Later, {_answer(read)}, without the {letter}"
+            facts = f"{_answer_text(proof)}. Later, {_answer_text(read)}, without the {letter}"
             if _is_lost(write, proof, read, calls):
                 return _finding(LOST_WRITE, facts, proof, read)
             return replace(_finding(STALE_READ, facts, proof, read), moment=int(read.answered_at))
@@ -133,6 +135,7 @@ def _missing(read: ClientCall, calls: Sequence[ClientCall]) -> Finding | None:
 
 
 def _took_effect_by(write: ClientCall, calls: Sequence[ClientCall]) -> float:
+    """The moment by which a write has certainly taken effect: its own answer, or the first read that shows it."""
     reads = (call for call in calls if call.verb == "GET" and write.text in str(call.result or ""))
     return min(call.answered_at for call in (write, *reads))
 
@@ -144,45 +147,47 @@ def _is_lost(write: ClientCall, proof: ClientCall, read: ClientCall, calls: Sequ
     for letters in (set(str(call.result or "")) for call in calls if call.verb == "GET"):
         if not letters & {write.text, *sets} and any(call.text in letters for call in later):
             return True
-    is_tested = any(call.verb == "APPEND" and call.answered_at > read.answered_at for call in _in_order(calls))
+    is_tested = any(call.verb == "APPEND" and call.answered_at > read.answered_at for call in _by_answer_time(calls))
     return not is_tested or first_impossible([call for call in calls if call.verb != "GET"]) is not None
 
 
 def _contradiction(wrong: ClientCall, calls: Sequence[ClientCall]) -> Finding:
     """The finding if no read shows the cause."""
-    earlier = _in_order(call for call in calls if call.answered_at < wrong.answered_at)
+    earlier = _by_answer_time(call for call in calls if call.answered_at < wrong.answered_at)
     if not earlier:
-        facts = f"{_answer(wrong)}, and no order of the requests for this key explains that"
+        facts = f"{_answer_text(wrong)}, and no order of the requests for this key explains that"
         return replace(_finding(WRONG_ANSWER, facts, wrong, wrong), advice=WRONG_RESULT)
     other = next((call for call in reversed(earlier) if _length(call) == _length(wrong)), earlier[-1])
-    facts = f"{_answer(other)}. Later, {_answer(wrong)}"
+    facts = f"{_answer_text(other)}. Later, {_answer_text(wrong)}"
     is_too_short = other.answered_at < wrong.sent_at[0] and _length(wrong) <= _length(other)
-    is_read_later = any(call.verb == "GET" and call.answered_at >= wrong.answered_at for call in _in_order(calls))
+    is_read_later = any(call.verb == "GET" and call.answered_at >= wrong.answered_at for call in _by_answer_time(calls))
     if is_too_short and not is_read_later:
         return _finding(LOST_WRITE, f"{facts}, although the value can only have grown", other, wrong)
     facts += ". No order of the requests explains all answers up to this one"
-    finding = _moved(wrong, earlier) or _finding(WRONG_ANSWER, facts, other, wrong)
+    finding = _find_moved_letter(wrong, earlier) or _finding(WRONG_ANSWER, facts, other, wrong)
     milestone = Milestone.CLIENTS if len(wrong.sent_at) > 1 else Milestone.LOG
     return replace(finding, moment=finding.end, milestone=milestone)
 
 
-def _moved(wrong: ClientCall, earlier: Sequence[ClientCall]) -> Finding | None:
-    """The finding if an earlier answer has the letter of a write at another place. Prefers the answer to a read."""
-    places = _places(wrong)
+def _find_moved_letter(wrong: ClientCall, earlier: Sequence[ClientCall]) -> Finding | None:
+    """The finding if an earlier answer has the letter of a write at another position. Prefers the answer to a read."""
+    positions = _letter_positions(wrong)
     for other in sorted(earlier, key=lambda call: (call.verb != "GET", -call.answered_at)):
-        for letter, place in _places(other).items():
-            if places.get(letter, place) != place:
-                remark = f"The {letter} cannot be both letter {place} and letter {places[letter]} of the value"
-                finding = _finding(WRONG_ANSWER, f"{_answer(other)}. Later, {_answer(wrong)}. {remark}", other, wrong)
+        for letter, position in _letter_positions(other).items():
+            if positions.get(letter, position) != position:
+                remark = f"The {letter} cannot be both letter {position} and letter {positions[letter]} of the value"
+                finding = _finding(
+                    WRONG_ANSWER, f"{_answer_text(other)}. Later, {_answer_text(wrong)}. {remark}", other, wrong
+                )
                 are_reads = other.verb == wrong.verb == "GET"
                 return replace(finding, advice=OTHER_ORDER) if are_reads else finding
     return None
 
 
-def _places(call: ClientCall) -> dict[str, int]:
-    """Where an answer says that letters are in the value, counted from 1."""
+def _letter_positions(call: ClientCall) -> dict[str, int]:
+    """The position in the value of each letter that an answer reveals, counted from 1."""
     if call.verb == "GET":
-        return {letter: place for place, letter in enumerate(str(call.result or ""), 1)}
+        return {letter: position for position, letter in enumerate(str(call.result or ""), 1)}
     return {call.text: _length(call)}
 
 
@@ -192,10 +197,10 @@ def _length(call: ClientCall) -> int:
     return 1 if call.verb == "SET" else len(call.result or "")
 
 
-def _answer(call: ClientCall) -> str:
+def _answer_text(call: ClientCall) -> str:
     return f"{call.answered_by} answers {call} of {call.client} with {call.result!r:.80}"
 
 
 def _finding(symptom: Symptom, facts: str, first: ClientCall, last: ClientCall) -> Finding:
     end = int(last.answered_at)
-    return Finding(symptom, facts, int(min(first.answered_at, end)), end, (first.place, last.place))
+    return Finding(symptom, facts, int(min(first.answered_at, end)), end, (first.position, last.position))

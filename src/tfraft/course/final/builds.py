@@ -16,8 +16,8 @@ from tfraft.system.shell import PROGRAM_SUFFIX
 
 OUTPUT_FOLDER: Final = ".tf-raft-build"
 _QUICK_JAVA: Final = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
-"""A check ends before the optimizing compiler pays off in its six processes."""
-_NO_CODE: Final = re.compile(
+"""Options for a quick start of Java. A check ends before the optimizing compiler pays off in its six processes."""
+_COMMENT_OR_LITERAL: Final = re.compile(
     r"""//[^\n]*|/\*.*?(?:\*/|\Z)|"{3}.*?(?:"{3}|\Z)|`[^`]*`?|"(?:\\.|[^"\\\n])*+"?|'(?:\\.|[^'\\\n])*+'?""", re.DOTALL
 )
 _PACKAGE: Final = re.compile(r"\bpackage\s+([\w.]+)")
@@ -59,9 +59,9 @@ def in_utf8(data: bytes) -> bytes:
 
 
 def declarations_in(language: Language, data: bytes) -> SourceOutline:
-    """What a file declares. It need not be valid."""
+    """What a Go or Java source file declares. The file may have syntax errors."""
     text = in_utf8(data).decode()
-    code = _NO_CODE.sub(" ", text)
+    code = _COMMENT_OR_LITERAL.sub(" ", text)
     found = _PACKAGE.search(code)
     package = found[1] if found else ""
     words = frozenset(re.findall(r"\w+", code))
@@ -121,6 +121,7 @@ def commands_for(language: Language, path: PurePath, folder: Mapping[str, bytes]
 
 
 def _program_of(language: Language, file: str, folder: Mapping[str, bytes]) -> dict[str, SourceOutline]:
+    """The outlines of `file` and of the files beside it that belong to the same program, by name."""
     chosen = {file: declarations_in(language, folder.get(file, b""))}
     others = {
         name: declarations_in(language, folder[name])

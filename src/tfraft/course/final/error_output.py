@@ -9,11 +9,12 @@ _IN_NODE_JS: Final = re.compile(r"^\s+at (.*\()?node:")
 _BUILD_ERROR: Final = re.compile(
     r"^(error(\[\w+\])?:|[^\s|*][^|*\n]*\.\w+(:\d+)+: (?!warning|note|\s)).*(\n +--> .*)?", re.MULTILINE
 )
-"""A line that begins with `error`, or with a place in a file that is no warning or note. Rust's place follows it."""
+"""A line that begins with `error`, or with a source position that is not followed by "warning" or "note". Rust prints
+the position in the next line."""
 _FIRST_ERROR: Final = re.compile(
     r"^(.*\.(go:\d+:\d+|java:\d+: error):|panic:|fatal error:|Exception in thread) .*", re.M
 )
-"""Go and Java begin their reports with the cause."""
+"""The line that names the cause in a report of Go or Java. Both begin their reports with it."""
 
 
 def build_excerpt(printed: str) -> str:
@@ -37,7 +38,9 @@ def build_reason(printed: str) -> str:
 
 
 def crash_excerpt(printed: str) -> str:
-    """A crash report in the lines that an explanation shows. Python ends with the cause, most others begin with it."""
+    """The first and last lines of a crash report.
+
+    Python ends with the cause, and most other languages begin with it."""
     lines = [line for line in printed.splitlines() if line.strip() and not _IN_NODE_JS.search(line)]
     if len(lines) > MAX_PRINTED:
         lines[MAX_PRINTED // 2 : 1 - MAX_PRINTED // 2] = ["…"]

@@ -1,4 +1,9 @@
-"""Plays one run of a scene, and finds its failures."""
+"""Plays one run of a scene, and finds its failures.
+
+A finding is a symptom that was seen in a run (see `symptoms.py`). A run is also continued from its checkpoints, at
+which all servers crash and a majority restarts (see `scenarios/moves.py`). These continuations reveal damage on the
+disks.
+"""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -7,7 +12,7 @@ from dataclasses import replace
 from tfraft.course.final.answers import wrong_answer
 from tfraft.course.final.network import Observer
 from tfraft.course.final.program import NodeProgram
-from tfraft.course.final.scenarios.moves import PATIENCE_MS, DirectedNetwork
+from tfraft.course.final.scenarios.moves import STALL_TIMEOUT_MS, DirectedNetwork
 from tfraft.course.final.scenarios.scenes import NodeScene, Play
 from tfraft.course.final.symptoms import (
     LOST_IN_A_CRASH,
@@ -23,12 +28,14 @@ from tfraft.record import record
 
 @record
 class NodeRun:
-    """All that determines a run, apart from the node. `seed` is for the student's random numbers."""
+    """All that determines a run, apart from the node. `seed` is for the student's random numbers.
+
+    `DirectedNetwork` and `NodeNetwork` explain `stall_timeout_ms` and `has_flooded`."""
 
     scene: NodeScene
     play: Play
     seed: int = 0
-    patience_ms: int = PATIENCE_MS
+    stall_timeout_ms: int = STALL_TIMEOUT_MS
     has_flooded: bool = False
 
     def played(
@@ -48,9 +55,9 @@ class NodeRun:
             if prepared is None:
                 prepared = {}
             world = self._prepared(program, self.scene.preparation, prepared).restarted(observer)
-        world.patience_ms = self.patience_ms
+        world.stall_timeout_ms = self.stall_timeout_ms
         world.has_flooded = self.has_flooded
-        with _noting_stalls(world):
+        with _recording_stalls(world):
             self.play(world)
             if self.scene.needs_audit:
                 world.audit(self.scene.milestone)
@@ -61,14 +68,14 @@ class NodeRun:
             world = DirectedNetwork(program, self.scene.size, self.seed)
             known[preparation] = world
             world.start()
-            with _noting_stalls(world):
+            with _recording_stalls(world):
                 preparation(world)
                 world.checkpoint()
         return known[preparation]
 
 
 @contextmanager
-def _noting_stalls(world: DirectedNetwork) -> Iterator[None]:
+def _recording_stalls(world: DirectedNetwork) -> Iterator[None]:
     try:
         yield
     except Stalled as stalled:
@@ -79,7 +86,9 @@ def _noting_stalls(world: DirectedNetwork) -> Iterator[None]:
 
 @record
 class RunFailure:
-    """A finding in a run of a scene. `cause` is an earlier finding that has led to it, `harm` a later one."""
+    """A finding in a run of a scene.
+
+    `cause` is an earlier finding that has led to this one, and `harm` a later finding that has followed from it."""
 
     scene: NodeScene
     world: DirectedNetwork
@@ -90,7 +99,7 @@ class RunFailure:
 
     @property
     def milestone(self) -> Milestone:
-        """The milestone against which it counts."""
+        """The milestone against which this failure counts."""
         symptom = self.finding.symptom
         return max(self.scene.milestone, self.finding.milestone, symptom.milestone if symptom else Milestone.ELECTIONS)
 
@@ -101,7 +110,7 @@ class RunFailure:
 
     @property
     def is_harm(self) -> bool:
-        """Whether it violates safety, and needs no further proof."""
+        """Whether the failure is a violation of safety itself, rather than a sign that one can follow."""
         symptom = self.finding.symptom
         is_only_a_sign = symptom is not None and symptom.leads_to is not None
         return self.finding.rule.is_safety and not is_only_a_sign
@@ -109,39 +118,40 @@ class RunFailure:
 
 def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[RunFailure]:
     """The failures of a run, and of its continuations after crashes. Those with harm come first."""
-    harmed = world
+    harm_world = world
     harm = wrong_answer(world.calls)
     if harm is None and scene.milestone is not Milestone.ELECTIONS:
         found = _after_crashes(world)
-        if world.has_raised and scene.milestone >= Milestone.CRASHES:  # Its own error has the shorter story.
+        if world.has_raised and scene.milestone >= Milestone.CRASHES:
+            # The run has raised itself, and its own error has a shorter story than an error in a continuation.
             found = ((after, finding) for after, finding in found if finding.error is None)
-        harmed, harm = next(found, (world, None))
-    return _failures(scene, world, harmed, harm)
+        harm_world, harm = next(found, (world, None))
+    return _failures(scene, world, harm_world, harm)
 
 
 def failures_so_far(scene: NodeScene, world: DirectedNetwork) -> Iterator[RunFailure]:
-    """The same without continuations, for a run that is to go on."""
+    """Like `failures_of`, but without the continuations after crashes, for a run that has not ended."""
     return _failures(scene, world, world, wrong_answer(world.calls))
 
 
 def _failures(
-    scene: NodeScene, world: DirectedNetwork, harmed: DirectedNetwork, harm: Finding | None
+    scene: NodeScene, world: DirectedNetwork, harm_world: DirectedNetwork, harm: Finding | None
 ) -> Iterator[RunFailure]:
     found = list(world.findings.values())
     if harm is not None:
         earlier = [
             finding
             for finding in found
-            if finding.symptom and finding.end <= harm.end and _is_shared(finding, world, harmed)
+            if finding.symptom and finding.end <= harm.end and _is_shared(finding, world, harm_world)
         ]
         kind = LOST_WRITE if harm.symptom is WRONG_ANSWER else harm.symptom
         signs = (finding for finding in earlier if finding.symptom and finding.symptom.leads_to is kind)
         # An answer that came too early explains a lost write, but not a wrong result.
         cause = next((sign for sign in signs if kind is harm.symptom or not sign.calls), None)
         if two_leaders := next((finding for finding in earlier if finding.symptom is TWO_LEADERS), None):
-            yield RunFailure(scene, harmed, two_leaders, cause=_lost_vote(found, two_leaders), harm=harm)
+            yield RunFailure(scene, harm_world, two_leaders, cause=_lost_vote(found, two_leaders), harm=harm)
         else:
-            yield RunFailure(scene, harmed, harm, cause if harm.symptom else None)
+            yield RunFailure(scene, harm_world, harm, cause if harm.symptom else None)
     two_leaders = world.findings.get(TWO_LEADERS)
     lost_vote = _lost_vote(found, two_leaders) if two_leaders else None
     for finding in found:
@@ -158,6 +168,7 @@ def _lost_vote(found: Sequence[Finding], two_leaders: Finding) -> Finding | None
 
 
 def _is_shared(finding: Finding, world: DirectedNetwork, continuation: DirectedNetwork) -> bool:
+    """Whether the finding is from the part of the run before the continuation branches off."""
     return world.events[finding.end - 1] is continuation.events[finding.end - 1]
 
 
@@ -165,7 +176,8 @@ def _after_crashes(world: DirectedNetwork) -> Iterator[tuple[DirectedNetwork, Fi
     judged = set()
     try:
         for after in world.after_crashes():
-            read = after.calls[-1]  # Unless no leader was elected; then the run has judged it.
+            # If no leader was elected, this is no new read, but a request that the original run has judged.
+            read = after.calls[-1]
             if error := after.findings.get(None):
                 yield after, replace(error, milestone=Milestone.CRASHES)
             # Most majorities give the same answer, which needs to be judged only once.

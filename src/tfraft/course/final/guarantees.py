@@ -1,9 +1,10 @@
 """The guarantees of Figure 3.2, checked after each call with what the servers show of their state.
 
-Every node shows its role and term, which is enough for Election Safety. The others need the log, which is optional. An
-entry is known by its index and term. The entries in a snapshot are taken to be the committed ones.
+Every node shows its role and term, which is enough for Election Safety. The other guarantees need the log, which
+is optional. An entry is identified by its index and term.
+The entries in a snapshot are assumed to be the committed ones.
 
-A wrong commit shows only later, on another server. So each commit is kept with what was doubtful about it, and a
+A wrong commit shows only later, on another server. So each commit is stored with any reason to suspect it, and a
 violation then points to the server and the role that have made the mistake.
 """
 
@@ -29,7 +30,9 @@ from tfraft.record import record
 
 @record
 class _Commit:
-    """The first commit of an entry: by this server in this term, at this moment. `doubt` is advice if it is suspect."""
+    """The first commit of an entry: by this server, in this term, at this moment.
+
+    If the commit looks wrong, `doubt` is the advice for the student. Otherwise it is empty."""
 
     server: str
     term: int
@@ -48,11 +51,14 @@ class NodeGuarantees:
     def __init__(self) -> None:
         self._leader_of: dict[int, str] = {}
         self._leading: dict[str, int] = {}
+        """The term of each server that leads now."""
         self._logs: dict[str, list[int]] = {}
+        """The terms of the entries in the log of each running server."""
         self._last_logs: dict[str, list[int]] = {}
-        """The same, but also of the servers that have crashed."""
-        self._before: dict[tuple[int, int], tuple[int, str]] = {}
-        """For each entry, the term of the one before it, and the first server that had it."""
+        """Like `_logs`, but crashed servers keep their last log."""
+        self._predecessors: dict[tuple[int, int], tuple[int, str]] = {}
+        """For the index and term of each entry: the term of the previous entry, and the first server that had the
+        entry."""
         self._committed: list[int] = []
         self._commits: list[_Commit] = []
 
@@ -62,18 +68,20 @@ class NodeGuarantees:
         return self._committed
 
     def copy(self) -> "NodeGuarantees":
-        """For a run that continues this one."""
+        """A copy for a run that continues this one."""
         other = NodeGuarantees()
         vars(other).update((name, known.copy()) for name, known in vars(self).items())
         return other
 
     def forget(self, name: str) -> None:
-        """A server has lost its memory."""
+        """Forget the role and the log of a server that has crashed."""
         self._leading.pop(name, None)
         self._logs.pop(name, None)
 
     def violations(self, name: str, turn: NodeTurn, moment: int = 0) -> list[SeenSymptom]:
-        """What a call violates. Only needed for calls that change the role, the term or the shown log."""
+        """Record the state after a call, and return the guarantees that it violates.
+
+        Only needed for calls that change the role, the term or the shown log."""
         found = []
         was_leading = self._leading.pop(name, None) == turn.term
         if turn.role == LEADER and turn.term:
@@ -84,9 +92,9 @@ class NodeGuarantees:
             if (terms := self._whole_log(name, turn.shown)) is None:
                 self._logs.pop(name, None)
             else:
-                found += self._of_log(name, terms, turn.term, was_leading and turn.role == LEADER)
-                found += self._of_commits(name, terms[: turn.shown.commit_index], turn, moment)
-        return [*found, *self._of_leaders()]
+                found += self._log_violations(name, terms, turn.term, was_leading and turn.role == LEADER)
+                found += self._commit_violations(name, terms[: turn.shown.commit_index], turn, moment)
+        return [*found, *self._leader_violations()]
 
     def _whole_log(self, name: str, shown: ShownLog) -> list[int] | None:
         """The terms from entry 1 on. None if the snapshot is older than this run."""
@@ -96,29 +104,33 @@ class NodeGuarantees:
         known = self._committed + self._logs.get(name, [])[len(self._committed) :]
         return known[: shown.snapshot_index] + shown.terms if shown.snapshot_index <= len(known) else None
 
-    def _of_log(self, name: str, terms: list[int], current_term: int, keeps_leading: bool) -> Iterator[SeenSymptom]:
+    def _log_violations(
+        self, name: str, terms: list[int], current_term: int, keeps_leading: bool
+    ) -> Iterator[SeenSymptom]:
         old = self._logs.get(name, [])
         self._logs[name] = terms
         self._last_logs[name] = terms
-        same = len(old)
-        if terms[:same] != old:
+        common_length = len(old)
+        if terms[:common_length] != old:
             pairs = enumerate(zip(old, terms, strict=False))
-            same = next((place for place, (old_term, new_term) in pairs if old_term != new_term), len(terms))
-            removal = f"has removed its entry {same + 1} of term {old[same]}"
+            common_length = next(
+                (position for position, (old_term, new_term) in pairs if old_term != new_term), len(terms)
+            )
+            removal = f"has removed its entry {common_length + 1} of term {old[common_length]}"
             if keeps_leading:
                 yield SeenSymptom(LEADER_DELETES, f"{name} leads, and {removal}")
-            elif old[: same + 1] == self._committed[: same + 1]:
-                commit = self._commits[same]
+            elif old[: common_length + 1] == self._committed[: common_length + 1]:
+                commit = self._commits[common_length]
                 if commit.term <= current_term:  # The leader of an earlier term may lack the entry, and replace it.
                     yield commit.violation(DELETES_COMMITTED, f"{name} {removal}, which {commit.server} has committed")
-        for index, term in enumerate(terms[same:], same + 1):
+        for index, term in enumerate(terms[common_length:], common_length + 1):
             previous = terms[index - 2] if index > 1 else 0
-            expected, other = self._before.setdefault((index, term), (previous, name))
+            expected, other = self._predecessors.setdefault((index, term), (previous, name))
             if previous != expected:
                 facts = f"entry {index} of term {term} follows one of term {previous} on {name}"
                 yield SeenSymptom(LOGS_DIFFER, f"{facts}. Earlier, it followed one of term {expected} on {other}")
 
-    def _of_commits(self, name: str, terms: list[int], turn: NodeTurn, moment: int) -> Iterator[SeenSymptom]:
+    def _commit_violations(self, name: str, terms: list[int], turn: NodeTurn, moment: int) -> Iterator[SeenSymptom]:
         known = len(self._committed)
         if terms[:known] != self._committed[: len(terms)]:
             for index, (term, expected, first) in enumerate(
@@ -140,7 +152,7 @@ class NodeGuarantees:
             return MINORITY_COMMIT
         return OLD_TERM_COMMIT if terms[-1] != turn.term else ""
 
-    def _of_leaders(self) -> Iterator[SeenSymptom]:
+    def _leader_violations(self) -> Iterator[SeenSymptom]:
         for name, leader_term in self._leading.items():
             log = self._logs.get(name)
             if log is None or log[: len(self._committed)] == self._committed:

@@ -1,4 +1,7 @@
-"""A running cluster of a student's whole nodes, for the prompt and the dashboard. It has their three commands."""
+"""Runs a student's whole nodes as a live cluster, for the prompt and the dashboard.
+
+The only commands are GET, SET and APPEND. A turn is one call of the student's code (see `program.py`).
+"""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -23,7 +26,8 @@ from tfraft.node.reporting.status import LogEntry, NodeStatus, PeerStatus
 from tfraft.store import codec, replies
 
 _SLOWDOWN: Final = 4
-"""The student's timers are made for a network that is faster than this one, which people should be able to watch."""
+"""The nodes' clocks run this many times slower, so that people can watch the cluster. The student's timers are made for
+a faster network."""
 
 
 class WholeNodeCluster(StudentCluster):
@@ -48,9 +52,9 @@ class WholeNodeCluster(StudentCluster):
         self._arrived_at_s: dict[tuple[ServerId, ServerId], float] = {}
         """When a message last arrived, by its sender and its target."""
         self._numbers = dict.fromkeys(CLIENTS, 0)
-        self._idle: asyncio.Queue[str] = asyncio.Queue()
+        self._idle_clients: asyncio.Queue[str] = asyncio.Queue()
         for client in CLIENTS:
-            self._idle.put_nowait(client)
+            self._idle_clients.put_nowait(client)
         self._answers: dict[tuple[str, int], asyncio.Future[int | str | None]] = {}
 
     @property
@@ -80,14 +84,14 @@ class WholeNodeCluster(StudentCluster):
         self._timers[server_id] = {}
         node = self._nodes[server_id]
         self._guarantees.forget(server_id)
-        self._turn(server_id, "on_start", node.server.disk)
+        self._run_turn(server_id, "on_start", node.server.disk)
         node.report_action("Restart", f"{server_id} starts in term {node.server.current_term}", "§3.8")
 
     def _deliver(self, sent: Sent) -> None:
         self._arrived_at_s[sent.source, sent.target] = self._now_s
         if sent.number in self._values:
             self._nodes[sent.target].report_action("Receive", "", "", sent)
-            self._turn(sent.target, "on_message", sent.source, self._values[sent.number])
+            self._run_turn(sent.target, "on_message", sent.source, self._values[sent.number])
 
     def _run_timers(self) -> None:
         for server_id in self._roster.running:
@@ -95,9 +99,9 @@ class WholeNodeCluster(StudentCluster):
             for name in list(timers):
                 if server_id in self._roster.running and name in timers and timers[name] <= self._now_s:
                     del timers[name]
-                    self._turn(server_id, "on_timer", name)
+                    self._run_turn(server_id, "on_timer", name)
 
-    def _turn(self, server_id: ServerId, function: str, *arguments: Any) -> None:
+    def _run_turn(self, server_id: ServerId, function: str, *arguments: Any) -> None:
         """Call a function of the student, and carry out what it has done."""
         node = self._nodes[server_id]
         now_ms = int(1000 * self._now_s / _SLOWDOWN)
@@ -106,7 +110,7 @@ class WholeNodeCluster(StudentCluster):
             return
         server = node.server
         change = show(server, turn)
-        leader = self._leading()
+        leader = self._current_leader()
         is_from_leader = function == "on_message" and leader is self._nodes[arguments[0]]
         if turn.role == LEADER:
             node.leader_id = server_id
@@ -159,11 +163,11 @@ class WholeNodeCluster(StudentCluster):
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
     ) -> bytes:
-        """Send a command to the leader, again and again until it answers."""
+        """Send a command to the leader, and repeat it until the leader answers."""
         verb, *words = (word.decode(errors="surrogateescape") for word in args)
         if WORDS.get(verb.upper()) != len(args):
             return b"-ERR your node has only GET key, SET key value and APPEND key text\r\n"
-        client = await self._idle.get()
+        client = await self._idle_clients.get()
         self._numbers[client] += 1
         number = self._numbers[client]
         future = asyncio.get_running_loop().create_future()
@@ -171,15 +175,15 @@ class WholeNodeCluster(StudentCluster):
         try:
             async with asyncio.timeout(timeout_s):
                 while not future.done():
-                    if leader := self._leading():
-                        self._turn(leader.server.server_id, "on_request", client, number, (verb.upper(), *words))
+                    if leader := self._current_leader():
+                        self._run_turn(leader.server.server_id, "on_request", client, number, (verb.upper(), *words))
                     await asyncio.wait([future], timeout=RETRY_MS / 1000)
         except TimeoutError:
             reason = self._roster.describe_missing() or self._faults.description() or "your node has not answered"
             raise OutcomeUnknown(f"no answer in time: {reason}. The command may still take effect.") from None
         finally:
             self._answers.pop((client, number), None)
-            self._idle.put_nowait(client)
+            self._idle_clients.put_nowait(client)
         result = future.result()
         if isinstance(result, str):
             return replies.OK if verb.upper() == "SET" else replies.bulk(result.encode(errors="surrogateescape"))

@@ -8,7 +8,9 @@ from tfraft.record import record
 
 @record
 class MilestoneTask:
-    """The `goal` of a milestone, and its `rules` by the function of the starter that they belong in."""
+    """The `goal` of a milestone, and its `rules`.
+
+    The key of a rule is the function of the starter that implements it."""
 
     goal: str
     rules: dict[str, str]

@@ -2,6 +2,8 @@
 
 Time passes in ticks. In a healthy network a message arrives in the next tick, if the link exists at that moment.
 Clients reach every server at once. Everything that happens is kept as an event, from which a failure is explained.
+
+`__init__.py` defines moment, turn and finding.
 """
 
 import random
@@ -26,8 +28,8 @@ from tfraft.trace.step import DOWN, Changes, Network, Step
 
 TICK_MS: Final = 10
 SHORT_MS: Final = 20
-"""A node may hold its sends back until such a short timer elapses, to save once for all of them (group commit). So a
-clock that stands still goes on to the next short timer when a message, a request or a new role has caused no send."""
+"""The longest short timer. A node may delay its sends with a short timer, to save once for all of them (group commit).
+So even a stopped clock runs on to the next short timer if a message, a request or a new role has caused no send."""
 MAX_MESSAGES_OF_A_TICK: Final = 1_000
 MAX_MESSAGES: Final = 100_000
 """Maximum number of messages in a run, which needs about a thousand."""
@@ -38,7 +40,7 @@ before MAX_MESSAGES."""
 _LONGEST_REPAIR_MS: Final = 3_200
 """For this long, any number of echoes is accepted: a leader may go back through the longest log entry by entry."""
 _LETTERS: Final = string.ascii_letters + string.digits
-"""Each write to a key has its own, so that a value shows which writes were executed."""
+"""The texts of writes. Each write to a key has its own letter, so that a value shows which writes were executed."""
 _ORDINALS: Final = {1: "first", 2: "second", 3: "third"}
 
 
@@ -50,25 +52,26 @@ class NodeHost:
     role: str = FOLLOWER
     term: int = 0
     disk: Any = None
-    """Scenes may use only its size, because grading plays them again without the contents."""
+    """The saved value. Scenes may use only its size, because grading replays them without the contents."""
     disk_at_last_send: Any = None
-    """A crash right after that send would leave this disk, and other servers could not notice the difference."""
+    """The saved value at the last send. A crash right after that send would leave this disk, and other servers could
+    not notice the difference."""
     has_late_save: bool = False
-    """Whether it has saved since then."""
+    """Whether the server has saved since its last send."""
     clock_ms: int = 0
     clock_runs: bool = True
     runs_until_ms: float = -1
-    """The clock runs up to this time in any case."""
+    """The clock runs up to this time even if `clock_runs` is false (see `SHORT_MS`)."""
     timers: dict[Any, float] = field(default_factory=dict)
     short_timer_at_ms: float = -1
-    """When the short timer elapses that was set last."""
+    """When the most recently set short timer elapses."""
     is_fragile: bool = False
-    """Whether it crashes when it is about to save after it has sent something in the same call."""
+    """Whether the server crashes instead of saving, if it has already sent something in the same call."""
     saves: int = 0
     knowledge: int = 0
-    """The bits that witnesses.py explains."""
+    """A bit set that records which requests have reached which servers (see witnesses.py)."""
     pre_votes: int = 0
-    """How often a timer has made it send something as a follower, as for a pre-vote (§9.6)."""
+    """How often a timer has made the server send something as a follower, as for a pre-vote (§9.6)."""
 
     def set_timer(self, name: Any, ms: float | None) -> None:
         """Set a timer, or cancel it if there is no duration."""
@@ -82,9 +85,11 @@ class NodeHost:
 
 @dataclass(slots=True)
 class ClientCall:
-    """A request of a client, with its place in the history. Times are numbers of events."""
+    """A request of a client.
 
-    place: int
+    `position` is its index among all requests of the run. `sent_at` and `answered_at` are moments: counts of events."""
+
+    position: int
     client: str
     number: int
     command: tuple[str, ...]
@@ -93,9 +98,9 @@ class ClientCall:
     answered_by: str = ""
     result: int | str | None = None
     leaders: tuple[str, ...] = ()
-    """The servers that were leading when they received it."""
+    """The servers that were leading when they received the request."""
     has_outlived_leader: bool = False
-    """Whether one of them has answered after it had stepped down."""
+    """Whether one of these leaders has answered the request after stepping down."""
 
     @property
     def verb(self) -> str:
@@ -119,7 +124,7 @@ class ClientCall:
 
     def as_of(self, moment: int) -> "ClientCall":
         """A copy without what has happened after this number of events."""
-        call = ClientCall(self.place, self.client, self.number, self.command, self.sent_at[:])
+        call = ClientCall(self.position, self.client, self.number, self.command, self.sent_at[:])
         call.leaders = self.leaders
         while call.sent_at[-1] > moment:
             call.sent_at.pop()
@@ -136,7 +141,9 @@ class ClientCall:
 
 @dataclass(slots=True)
 class Handled:
-    """A call of the student's code, for this message if there is one. `turn` is None if it had no effect."""
+    """An event in which the student's code was called. `received` is the message that caused it, if any.
+
+    `turn` is None if the code has failed, or if a crash has interrupted the effects of the call."""
 
     now_ms: int
     server: str
@@ -163,10 +170,10 @@ class NodeNetwork:
         self.names = tuple(self.hosts)
         self.now_ms = 0
         self.noise: random.Random | None = None
-        """If it is set, it decides which messages are lost, repeated or delayed."""
+        """If this generator is set, it decides which messages are lost, repeated or delayed."""
         self.loses_answers = False
         self.has_flooded = False
-        """Whether messages have multiplied in an earlier run, so that it is not worth waiting for that again."""
+        """Whether messages have multiplied in an earlier run. If so, this run gives up after fewer echoes."""
         self.links: set[tuple[str, str]] = set()
         self.sent: list[Packet] = []
         self.calls: list[ClientCall] = []
@@ -197,7 +204,7 @@ class NodeNetwork:
         self._in_flight: defaultdict[int, list[Packet]] = defaultdict(list)
         self._arriving: deque[Packet] = deque()
         self._elapsed: deque[tuple[str, Any]] = deque()
-        """The rest of this tick is these messages, then these timers."""
+        """The elapsed timers of this tick. They are handled after the messages in `_arriving`."""
         program.begin(self.names, seed)
 
     @property
@@ -214,7 +221,7 @@ class NodeNetwork:
     # --- Faults ---
 
     def connect(self, *groups: Iterable[str], one_way: Iterable[tuple[str, str]] = ()) -> None:
-        """From now on, only servers of the same group reach each other, and the first of a pair reaches the second."""
+        """Replace all links. Servers in the same group reach each other, and `one_way` adds links (source, target)."""
         links = {(source, target) for group in map(list, groups) for source in group for target in group}
         links.update(one_way, zip(self.names, self.names, strict=True))
         if links != self.links:
@@ -266,11 +273,11 @@ class NodeNetwork:
         return chain(self._arriving, *(self._in_flight[at_ms] for at_ms in sorted(self._in_flight)))
 
     def drop(self, packet: Packet) -> None:
-        """Take one copy of a message off its way, if there is one."""
+        """Remove one copy of a message from the network, if one is in flight."""
         for queue in (self._arriving, *self._in_flight.values()):
-            for place, other in enumerate(queue):
+            for position, other in enumerate(queue):
                 if other is packet:
-                    del queue[place]
+                    del queue[position]
                     return
 
     def duplicate(self, packet: Packet) -> None:
@@ -324,11 +331,11 @@ class NodeNetwork:
 
     def ask_again(self, name: str, call: ClientCall, *, in_story: bool = True) -> None:
         """Deliver a request to a server."""
-        text = f"{call.client} sends {call} to {name}{' again' if call.sent_at else ''}{self._reach(name)}"
+        text = f"{call.client} sends {call} to {name}{' again' if call.sent_at else ''}{self._remark_on_links(name)}"
         self.narrate("ClientRequest", name, text if in_story else "")
         call.sent_at.append(len(self.events))
         if self.hosts[name].is_up:
-            self.hosts[name].knowledge |= self._witnesses.of_request(call.place)
+            self.hosts[name].knowledge |= self._witnesses.of_request(call.position)
             if self.hosts[name].role == LEADER:
                 call.leaders += (name,)
             self._call(name, None, "on_request", call.client, call.number, call.command)
@@ -349,19 +356,23 @@ class NodeNetwork:
         call.answered_by = name
         call.result = result
         call.has_outlived_leader = name in call.leaders and role != LEADER
-        if violation := self._witnesses.violation(name, call.place, self.hosts[name].knowledge, call.verb == "GET"):
-            self._found(replace(violation, facts=f"{name} answers {call}, although {violation.facts}"), call.place)
+        if violation := self._witnesses.violation(name, call.position, self.hosts[name].knowledge, call.verb == "GET"):
+            self._found(replace(violation, facts=f"{name} answers {call}, although {violation.facts}"), call.position)
 
     def _on_second_answer(self, name: str, call: ClientCall, result: int | str | None) -> None:
-        """The client would have believed this answer if the first had been lost."""
+        """Report a repeated write that gets a different result.
+
+        The client would use it if the first answer were lost."""
         if result != call.result and call.verb != "GET" and len(call.sent_at) > 1:
             first = f"{call.answered_by} has answered {call} of {call.client} with {call.result!r:.60}"
-            self._found(SeenSymptom(RESULT_CHANGES, f"{first}. Now {name} answers it with {result!r:.60}"), call.place)
+            self._found(
+                SeenSymptom(RESULT_CHANGES, f"{first}. Now {name} answers it with {result!r:.60}"), call.position
+            )
 
     # --- Time ---
 
     def run(self, ms: int, until: Callable[[], object] = lambda: False) -> bool:
-        """Let time pass, but stop right after the call that makes `until` true. Returns whether it is."""
+        """Let time pass, but stop right after the call that makes `until` true. Returns whether `until` became true."""
         end_ms = self.now_ms + ms
         while not until():
             while not (self._arriving or self._elapsed):
@@ -452,13 +463,16 @@ class NodeNetwork:
         if packet and event.sent and turn.role == LEADER:
             self._echoes += [self.now_ms] * len(event.sent)
         is_new = turn.role != host.role or turn.term != host.term
+        # The node may be delaying a send, so let even a stopped clock reach the short timer (see `SHORT_MS`).
         if not event.sent and (is_new or function in ("on_message", "on_request")):
             host.runs_until_ms = host.short_timer_at_ms
         if is_new:
             host.role = turn.role
             host.term = turn.term
             if host.role == LEADER:
-                self.narrate("BecomeLeader", name, f"{name} becomes the leader of term {host.term}{self._reach(name)}")
+                self.narrate(
+                    "BecomeLeader", name, f"{name} becomes the leader of term {host.term}{self._remark_on_links(name)}"
+                )
         elif function == "on_timer" and event.sent and host.role not in (LEADER, CANDIDATE):
             host.pre_votes += 1
         if is_new or turn.shown is not None:
@@ -471,8 +485,8 @@ class NodeNetwork:
         has_sent = False
         host = self.hosts[name]
         actions: list[str] = []
-        for place, (kind, subject, value) in enumerate(turn.effects):
-            event.done = place
+        for position, (kind, subject, value) in enumerate(turn.effects):
+            event.done = position
             if kind == "timer":
                 host.set_timer(subject, value)
                 continue
@@ -553,7 +567,7 @@ class NodeNetwork:
                 origin=violation.origin,
             )
 
-    def _reach(self, name: str) -> str:
+    def _remark_on_links(self, name: str) -> str:
         """A remark for the story if some links of this server are cut."""
         others = [other for other in self.names if other != name and (name, other) in self.links]
         if len(others) == len(self.names) - 1:

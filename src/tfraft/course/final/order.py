@@ -1,8 +1,8 @@
-"""Whether the answers for one key are linearizable: some order of the requests explains them, and respects their times.
+"""Decides whether answers are linearizable: whether some order of the requests explains them and fits their times.
 
 The general checker in `testing/judge` needs minutes for a wrong history with a dozen unanswered writes, and scenes make
-many of those. This search uses what is special here: each write has a letter of its own, and a value only grows.
-The few runs with other texts have at most two requests at a time, which are equal.
+many such histories. This search uses what is special here: each write has a letter of its own, and an APPEND only
+extends a value. The few runs with longer texts have at most two requests at a time, and these requests are equal.
 """
 
 from bisect import bisect_left
@@ -36,40 +36,41 @@ def _is_possible(calls: Sequence[ClientCall]) -> bool:
     seen = "".join(str(call.result or "") for call in calls if call.verb == "GET" and call.answered_at < inf)
     tried = set()
 
-    def explains(value: str, left: list[ClientCall]) -> bool:
+    def explains(value: str, remaining: list[ClientCall]) -> bool:
         """Whether some order of the requests that are left explains their answers, starting from this value."""
-        deadline = min([call.answered_at for call in left], default=inf)
+        deadline = min([call.answered_at for call in remaining], default=inf)
         if deadline == inf:
             return True
-        state = (value, *[call.place for call in left])
-        if state in tried or not _can_grow(value, left):
+        state = (value, *[call.position for call in remaining])
+        if state in tried or not _can_grow(value, remaining):
             return False
         tried.add(state)
-        ready = [call for call in left if call.sent_at[0] < deadline]
+        # A request can come next only if it was sent before the earliest remaining answer.
+        ready = [call for call in remaining if call.sent_at[0] < deadline]
         matching_reads = (call for call in ready if call.verb == "GET" and (call.result or "") == value)
         if read := next(matching_reads, None):
-            return explains(value, [call for call in left if call is not read])
-        unseen = set()
+            return explains(value, [call for call in remaining if call is not read])
+        tried_unseen_verbs = set()
         for write in (call for call in ready if call.verb != "GET"):
             verb, _, letter = write.command
             after = value + letter if verb == "APPEND" else letter
             if write.answered_at == inf and letter not in seen:
                 # Writes that have no answer and that no read shows are alike, so it is enough to try the earliest.
-                if verb in unseen:
+                if verb in tried_unseen_verbs:
                     continue
-                unseen.add(verb)
+                tried_unseen_verbs.add(verb)
             fits = verb == "SET" or write.answered_at == inf or write.result == len(after)
-            if fits and explains(after, [call for call in left if call is not write]):
+            if fits and explains(after, [call for call in remaining if call is not write]):
                 return True
         return False
 
     return explains("", [call for call in calls if call.verb != "GET" or call.answered_at < inf])
 
 
-def _can_grow(value: str, left: Sequence[ClientCall]) -> bool:
-    """Whether the remaining answers can follow this value. Anything can if a SET is left."""
+def _can_grow(value: str, remaining: Sequence[ClientCall]) -> bool:
+    """Whether appends to this value can give the remaining answers. Always true if a SET remains."""
     is_possible = True
-    for call in left:
+    for call in remaining:
         if call.verb == "SET":
             return True
         if is_possible and call.answered_at < inf:

@@ -15,12 +15,15 @@ from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, Entry, OwnMessage,
 WORDS: Final = {"GET": 2, "SET": 3, "APPEND": 3}
 """The commands, with their numbers of words."""
 _TYPE_KEYS: Final = ("type", "kind", "msg_type", "message_type", "messagetype", "rpc", "op", "tag", "method", "t")
+"""The keys under which students usually put the type of a message, in the order of preference."""
 _MAX_DEPTH: Final = 6
 _MAX_ITEMS: Final = 20
 
 
 class MessageLabels:
-    """Labels the messages of a cluster. A message is routine if it differs from the previous one only in numbers."""
+    """Labels the messages of a cluster.
+
+    A message is routine if it differs only in numbers from the previous message on the same link."""
 
     def __init__(self) -> None:
         self._last: dict[str, dict[str, tuple[int, str]]] = {}
@@ -67,7 +70,7 @@ def _type_and_fields(message: Any) -> tuple[str, dict[str, Any]]:
 
 
 def _plain(value: Any) -> Any:
-    """The value as JSON can hold it, without the end of long ones."""
+    """The value as plain JSON types, with long strings and lists shortened."""
     return _decoded(json_of(value), "…")
 
 
@@ -93,8 +96,8 @@ def _shortened(value: Any, depth: int) -> Any:
 
 def message_text(message: OwnMessage) -> str:
     """Such as `Vote term=1 granted=true`."""
-    room = 40 if len(message.fields) > 1 else 80
-    pairs = (f"{name}={_cut(msgspec.json.encode(value).decode(), room)}" for name, value in message.fields.items())
+    max_chars = 40 if len(message.fields) > 1 else 80
+    pairs = (f"{name}={_cut(msgspec.json.encode(value).decode(), max_chars)}" for name, value in message.fields.items())
     return " ".join((message.kind, *pairs))
 
 
@@ -105,9 +108,9 @@ def _cut(text: str, longest: int) -> str:
 def entry_text(entry: Any) -> str:
     """The command in an entry, wherever it is; "no-op" if there is no text in it."""
     texts = list(_texts_in(_plain(entry)))
-    for place, text in enumerate(texts):
+    for position, text in enumerate(texts):
         if text in WORDS:
-            return _cut(" ".join(texts[place : place + WORDS[text]]), 60)
+            return _cut(" ".join(texts[position : position + WORDS[text]]), 60)
     return _cut(" ".join(texts), 60) or "no-op"
 
 
@@ -120,7 +123,9 @@ def _texts_in(value: Any) -> Iterator[str]:
 
 
 def show(server: Server, turn: NodeTurn) -> tuple[str, str] | None:
-    """Give a server the state after a turn. Returns the action and sentence for a new role, term or commit index."""
+    """Update `server` to the state after a turn.
+
+    Returns the name of an action and a sentence if the role, the term or a leader's commit index has changed."""
     role_before = server.role
     term_before = server.current_term
     commit_index_before = server.commit_index

@@ -1,4 +1,7 @@
-"""The student's file as the program of a server. Servers share nothing: each one loads the file for itself."""
+"""Runs a student's Python file as a whole node, and defines what the check sees of any node.
+
+Servers share no state: each server has its own global variables. A turn is one call of the student's code.
+"""
 
 import random
 from collections.abc import Callable, Mapping, Sequence
@@ -47,9 +50,9 @@ class Packet(NamedTuple):
 
 @record
 class ShownLog:
-    """The log that a server shows: the terms of its entries, the entries in any form, and how many are committed.
+    """The log that a server reports: the terms of its entries, the entries in any form, and the commit index.
 
-    `snapshot_index` is the number of entries before these, which a snapshot has replaced."""
+    `snapshot_index` is the number of earlier entries, which a snapshot has replaced."""
 
     terms: list[int]
     entries: Sequence[Any]
@@ -59,7 +62,7 @@ class ShownLog:
 
 @record
 class NodeTurn:
-    """What one call has done, in its order, and the role and term that the server claims afterwards.
+    """The effects of one call, in their order, and the role and term that the server claims afterwards.
 
     `shown` is None if the log is the same as before, or if the server does not show it. `voted_for` is empty if the
     server has not voted in this term, and None if it does not show its vote."""
@@ -72,7 +75,7 @@ class NodeTurn:
 
 
 def shown_log(entries: Any, commit_index: Any, snapshot_index: Any = 0) -> ShownLog:
-    """Raises WrongUse unless each entry has a term, and both indexes are numbers of entries."""
+    """Validate the log that a node reports. Raises WrongUse for an entry without a term, or an invalid index."""
     if type(snapshot_index) is not int or not 0 <= snapshot_index < MAX_NUMBER:
         raise WrongUse(f"the snapshot index is the number of entries before the shown log, not {snapshot_index!r:.20}")
     if not isinstance(entries, list | tuple) or type(commit_index) is not int or commit_index < 0:
@@ -162,7 +165,7 @@ class BareNode:
         raise WrongUse("me itself cannot be sent or saved, only the values in it")
 
     def __timer_key(self, name: Any) -> str | tuple[str, int]:
-        """A name that stays valid if the debugger loads the file again, unlike a member of the student's enum."""
+        """A key for a timer. It stays valid if the debugger reloads the file, unlike a member of the student's enum."""
         if type(name) is str:
             return name
         return self.__timers.setdefault(name, (json_of(name, self).decode().strip('"'), len(self.__timers)))
@@ -184,7 +187,9 @@ class BareNode:
         return NodeTurn(effects, role.lower(), self.current_term, self.__changed_log(), self.__shown_vote())
 
     def __shown_vote(self) -> str | None:
-        """The attribute is the student's own, so a value of another kind is no mistake. It only shows nothing."""
+        """The vote for `NodeTurn.voted_for`.
+
+        `me.voted_for` is the student's own attribute, so an unexpected value is no mistake. It counts as not shown."""
         vote = vars(self).get("voted_for", False)
         if vote is None:
             return ""

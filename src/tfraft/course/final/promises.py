@@ -1,9 +1,9 @@
-"""What a single server must never take back: its term, its vote, and the entries that it has saved.
+"""Checks the promises of a single server: it must never take back its term, its vote or its saved entries.
 
-A broken promise does harm only with a second circumstance, such as a rival in the same term. These rules need none, so
-they find a mistake at the step or the save that makes it.
+A broken promise does harm only with a second circumstance, such as a rival in the same term. These checks do not wait
+for one, so they find a mistake at the call or the save that makes it.
 
-Each rule leaves room for all correct designs. A server may save late, or in several parts, as long as it has sent
+Each check accepts all correct designs. A server may save late, or in several parts, as long as it has sent
 nothing yet. So a vote counts only once it has been sent, and a disk is compared with the disk before it, not with the
 memory. The check cannot read a disk. It does a trial start of the server from the disk, and discards its effects.
 """
@@ -20,13 +20,14 @@ from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER
 from tfraft.course.student import Broken
 from tfraft.record import record
 
-_LATER_MS: Final = 2_000
-"""Some designs refuse all votes for an election timeout after a start (§4.2.3)."""
+_VOTE_DELAY_MS: Final = 2_000
+"""The wait before a restarted server is asked for its vote. Some designs refuse all votes for an election timeout after
+a start (§4.2.3)."""
 
 
 @record
 class _Vote:
-    """A server's vote. `request` is a message that asks for a vote in this term, with a sender for it."""
+    """A server's vote. `request` is a sender and its message that asks for a vote in this term, if one is known."""
 
     term: int
     candidate: str
@@ -51,6 +52,7 @@ class _Promised:
         self.unsent: _Vote | None = None
         """A vote that has not been sent yet."""
         self.given: _Vote | None = None
+        """The last vote that others may rely on."""
         self.last_save: _Save | None = None
 
 
@@ -63,7 +65,7 @@ class NodePromises:
         self._winners: dict[int, str] = {}
 
     def note_save(self, name: str, disk_before: Any, moment: int) -> None:
-        """A server has saved in the call that `after_call` has just seen."""
+        """Record that a server has saved in the call that was last passed to `after_call`."""
         server = self._servers[name]
         server.last_save = _Save(disk_before, server.log, moment)
 
@@ -72,7 +74,9 @@ class NodePromises:
     def after_call(
         self, name: str, turn: NodeTurn, received: Packet | None, sent: Sequence[Packet]
     ) -> SeenSymptom | None:
-        """What a call has taken back. `sent` lacks the messages that a crash has prevented."""
+        """Record a call, and return the promise that it has broken, if any.
+
+        `sent` lacks the messages that a crash has prevented."""
         server = self._servers[name]
         before = server.last_turn
         server.last_turn = turn
@@ -82,9 +86,9 @@ class NodePromises:
         violation = None
         if turn.term != before.term or turn.voted_for != before.voted_for or turn.role != before.role:
             violation = self._taken_back(name, before, turn)
-            self._note_change(name, before, turn, received)
+            self._record_change(name, before, turn, received)
         if server.unsent is not None and sent:
-            self._note_sends(name, server.unsent, turn, sent)
+            self._record_sends(name, server.unsent, turn, sent)
         return violation
 
     def _taken_back(self, name: str, before: NodeTurn, turn: NodeTurn) -> SeenSymptom | None:
@@ -102,7 +106,7 @@ class NodePromises:
         return SeenSymptom(VOTE_CHANGES, f"{_vote_text(name, given)}, and {change}")
 
     def _has_entry_of(self, name: str, term: int) -> bool:
-        """A server with an entry of a term refuses all other candidates of that term anyway, because of its log."""
+        """Whether the server's last entry has this term. If so, its log makes it refuse all rivals in that term."""
         log = self._servers[name].log
         return log is not None and log.terms[-1:] == [term]
 
@@ -110,7 +114,7 @@ class NodePromises:
         """The values of `voted_for` that cannot help a rival: not shown, unchanged, the server itself, the winner."""
         return None, given.candidate, name, self._winners.get(given.term)
 
-    def _note_change(self, name: str, before: NodeTurn, turn: NodeTurn, received: Packet | None) -> None:
+    def _record_change(self, name: str, before: NodeTurn, turn: NodeTurn, received: Packet | None) -> None:
         server = self._servers[name]
         if turn.role == LEADER:
             self._winners.setdefault(turn.term, name)
@@ -119,7 +123,7 @@ class NodePromises:
         elif received and turn.voted_for == received.source and turn.voted_for != before.voted_for:
             server.unsent = _Vote(turn.term, received.source, (received.source, received.message))
 
-    def _note_sends(self, name: str, vote: _Vote, turn: NodeTurn, sent: Sequence[Packet]) -> None:
+    def _record_sends(self, name: str, vote: _Vote, turn: NodeTurn, sent: Sequence[Packet]) -> None:
         server = self._servers[name]
         if (vote.term, vote.candidate) != (turn.term, turn.voted_for):
             server.unsent = None
@@ -137,7 +141,9 @@ class NodePromises:
     # --- A server that is about to start ---
 
     def before_start(self, name: str, clock_ms: int, disk: Any, committed: Sequence[int]) -> list[SeenSymptom]:
-        """What a server would lose that starts from this disk. `committed` has the terms of the committed entries."""
+        """The promises that a server would break by starting from this disk.
+
+        `committed` has the terms of the committed entries."""
         server = self._servers[name]
         save = server.last_save
         server.last_save = None
@@ -162,12 +168,14 @@ class NodePromises:
         return found
 
     def _would_vote_again(self, name: str, clock_ms: int, given: _Vote, started: NodeTurn) -> bool:
-        """A design may forget its vote if it then refuses all candidates. So test that with the old request."""
+        """Whether the restarted server could vote for a rival.
+
+        A design may forget its vote if it then refuses all candidates, so this repeats the old request to find out."""
         if started.term > given.term or given.request is None:
             return False
         if started.term == given.term and started.voted_for != "":
             return started.voted_for not in self._harmless_votes(name, given)
-        asked = self._program.call(name, clock_ms + _LATER_MS, "on_message", *given.request)
+        asked = self._program.call(name, clock_ms + _VOTE_DELAY_MS, "on_message", *given.request)
         return asked.term == given.term and bool(asked.voted_for)
 
 
@@ -197,14 +205,14 @@ def _lost_by_save(
 
 
 def _replaces_the_log(after: ShownLog, before: ShownLog, committed: Sequence[int]) -> bool:
-    """Whether a snapshot ends with an entry that the log lacked. Then a majority of others has all its entries."""
+    """Whether a new snapshot ends with an entry that the log lacked. Then a majority of others has its entries."""
     end = after.snapshot_index
     return before.snapshot_index < end <= len(committed) and _term_at(end, before, committed) != committed[end - 1]
 
 
 def _term_at(index: int, log: ShownLog, committed: Sequence[int]) -> int | None:
-    """None if there is no such entry, or if it is in the snapshot and its term is unknown."""
+    """The term of an entry. None if there is no such entry, or if it is in the snapshot and its term is unknown."""
     if index <= log.snapshot_index:
         return committed[index - 1] if index <= len(committed) else None
-    place = index - log.snapshot_index - 1
-    return log.terms[place] if place < len(log.terms) else None
+    position = index - log.snapshot_index - 1
+    return log.terms[position] if position < len(log.terms) else None

@@ -1,4 +1,4 @@
-"""`python -m tfraft.course.final.run_compiler FOLDER COMMAND...` does what the options of a compiler cannot.
+"""Wraps a compiler: `python -m tfraft.course.final.run_compiler FOLDER COMMAND...`.
 
 It runs the command in a folder, because Go before 1.20 looks for go.mod only from there. And it passes copies of the
 Java files that are not plain UTF-8, because javac refuses even a byte order mark.

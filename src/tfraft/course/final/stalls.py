@@ -1,4 +1,4 @@
-"""Finds where the progress of a stalled run has ended, and what has been missing since then.
+"""Explains a stall, a run that makes no progress: finds where progress ended, and what was missing after that.
 
 A stall is proved only after thousands of events that repeat each other, so its last event says nothing about its cause.
 The search goes back to the last event that was new, and checks the later events for what progress needs: each
@@ -38,15 +38,16 @@ from tfraft.record import record
 from tfraft.trace.step import Step
 
 _STALLS: Final = (NO_LEADER, UNSTABLE, NO_ANSWER, FLOOD)
-_OFTEN: Final = 5
-"""A server may leave a few messages without a reply, such as those of an earlier term."""
+_MIN_REPETITIONS: Final = 5
+"""How often something must happen to count as a pattern. A correct server may leave a few messages without a reply,
+such as messages of an earlier term."""
 _HEARTBEAT_MS: Final = 140
 """A longer silence of the leader can exceed the usual election timeout of 150 ms."""
 
 
 @record
 class Stall:
-    """Where progress has ended, and what shows there. Moments are numbers of events, as in a `Finding`.
+    """The moment at which progress has ended, and the facts about it. A moment is a count of events.
 
     `last_timer` is the moment since which a server has had no timer, or else 0. `advice` may be empty."""
 
@@ -58,7 +59,10 @@ class Stall:
 
 @record
 class _CallSummary:
-    """A call of the student's code. `has_stored` is true if its shown log, or else the size of its save, says so."""
+    """A call of the student's code.
+
+    `has_stored` says whether the end of the shown log has changed or, without a shown log, the size of the saved value.
+    """
 
     moment: int
     now_ms: int
@@ -80,82 +84,100 @@ class _CallSummary:
 
 
 def stall_of(world: NodeNetwork, finding: Finding) -> Stall | None:
-    """None unless the finding is a stall."""
+    """The explanation of a finding that is a stall. None for other findings."""
     if finding.symptom not in _STALLS:
         return None
     run = _StalledRun(world, finding)
     if finding.advice not in ("", NO_ELECTION):  # The finding already says what is missing.
         found = None
     elif finding.symptom is UNSTABLE or run.has_many_leaders():
-        found = run.unseated_leader()
+        found = run.needless_election()
     elif finding.symptom is NO_LEADER:
         found = run.without_timer(world.names) or run.without_reply() or run.without_election()
     elif finding.symptom is NO_ANSWER:
         found = run.without_timer(run.leaders()) or run.without_reply() or run.without_commit()
     else:
         found = None
-    return found or run.last_news()
+    return found or run.last_new_role_change()
 
 
 class _StalledRun:
-    """Each method returns a stall if the run shows what it is named after."""
+    """The calls of a stalled run. Each method that returns a `Stall` looks for one cause, and may return None."""
 
     def __init__(self, world: NodeNetwork, finding: Finding) -> None:
         events = world.events[: finding.end]
-        self._acts = _acts_of(events)
-        self._lives: dict[str, list[_CallSummary]] = defaultdict(list)
+        self._summaries = _summaries_of(events)
+        self._calls_since_start: dict[str, list[_CallSummary]] = defaultdict(list)
         """The calls of each running server since its start."""
         self._cuts: set[tuple[str, str]] = set()
         self._calm_from = 0
         """The moment of the last fault, or of the last answer."""
         for moment, event in enumerate(events, 1):
-            if moment in self._acts:
-                self._lives[self._acts[moment].server].append(self._acts[moment])
+            if moment in self._summaries:
+                self._calls_since_start[self._summaries[moment].server].append(self._summaries[moment])
             elif isinstance(event, Step) and event.action in ("Fault", "Heal", "Crash", "Restart", "Reply"):
                 self._calm_from = moment
                 if event.network is not None:
                     self._cuts = {(source, target) for source, target in event.network.cuts}
                 if event.action == "Crash" and event.node is not None:
-                    self._lives.pop(event.node, None)
-        self._calm = [act for act in self._acts.values() if act.moment > self._calm_from]
-        self._late = self._calm[len(self._calm) // 2 :]
+                    self._calls_since_start.pop(event.node, None)
+        self._calm_calls = [call for call in self._summaries.values() if call.moment > self._calm_from]
+        """The calls since the last fault or answer."""
+        self._late_calls = self._calm_calls[len(self._calm_calls) // 2 :]
+        """The second half of these calls."""
         open_calls = [call for call in world.calls if call.sent_at[0] <= finding.end < call.answered_at]
         self._asked_at = max((call.sent_at[0] for call in open_calls), default=finding.end)
 
     def leaders(self) -> list[str]:
         """The servers that lead in the end, and are active."""
-        active = {act.server for act in self._calm}
-        return [name for name, life in self._lives.items() if life[-1].role == LEADER and name in active]
+        active = {call.server for call in self._calm_calls}
+        return [
+            name
+            for name, server_calls in self._calls_since_start.items()
+            if server_calls[-1].role == LEADER and name in active
+        ]
 
     def has_many_leaders(self) -> bool:
         """Whether elections are won again and again. Then the symptom depends on when the check happens to look."""
-        return sum(act.becomes(LEADER) for act in self._calm) >= _OFTEN
+        return sum(call.becomes(LEADER) for call in self._calm_calls) >= _MIN_REPETITIONS
 
-    def last_news(self) -> Stall | None:
-        """The last change of a role that is the first of its kind since the last fault, or else the first call."""
+    def last_new_role_change(self) -> Stall | None:
+        """The last kind of role change that is new since the last fault. Without one, the first call since then."""
         firsts: dict[tuple[str, str], _CallSummary] = {}
-        for act in self._calm:
-            if act.role != act.role_before:
-                firsts.setdefault((act.role_before, act.role), act)
+        for call in self._calm_calls:
+            if call.role != call.role_before:
+                firsts.setdefault((call.role_before, call.role), call)
         if firsts:
             last = list(firsts.values())[-1]
             return Stall(last.moment, f"Progress ends at {last.time}, when {last.server} becomes a {last.role}")
-        return Stall(self._calm[0].moment, f"Progress ends at {self._calm[0].time}") if self._calm else None
+        return (
+            Stall(self._calm_calls[0].moment, f"Progress ends at {self._calm_calls[0].time}")
+            if self._calm_calls
+            else None
+        )
 
     def without_timer(self, names: Sequence[str]) -> Stall | None:
         """One of these servers has no timer. The mistake is at its last change of role, or else at its last timer."""
-        lives = [life for name, life in self._lives.items() if name in names and not life[-1].timers]
-        if not lives:
+        without_timers = [
+            server_calls
+            for name, server_calls in self._calls_since_start.items()
+            if name in names and not server_calls[-1].timers
+        ]
+        if not without_timers:
             return None
-        life = max(lives, key=lambda calls: calls[-1].moment)  # Not a server that the scene has cut off.
-        name = life[0].server
-        with_timer = [place for place, act in enumerate(life) if act.timers]
+        server_calls = max(
+            without_timers, key=lambda calls: calls[-1].moment
+        )  # Not a server that the scene has cut off.
+        name = server_calls[0].server
+        with_timer = [position for position, call in enumerate(server_calls) if call.timers]
         if not with_timer:
-            facts = f"{name} has no timer: it starts at {life[0].time}, and sets none"
-            return Stall(life[0].moment, facts, NO_TIMER, life[0].moment)
-        lost = life[with_timer[-1] + 1]
-        set_at = max((act.moment for act in life[: with_timer[-1] + 1] if act.sets_timer), default=0)
-        changes = [act for act in life if set_at < act.moment <= lost.moment and act.role != act.role_before]
+            facts = f"{name} has no timer: it starts at {server_calls[0].time}, and sets none"
+            return Stall(server_calls[0].moment, facts, NO_TIMER, server_calls[0].moment)
+        lost = server_calls[with_timer[-1] + 1]
+        set_at = max((call.moment for call in server_calls[: with_timer[-1] + 1] if call.sets_timer), default=0)
+        changes = [
+            call for call in server_calls if set_at < call.moment <= lost.moment and call.role != call.role_before
+        ]
         if not changes:
             facts = f"{name} has no timer: its last one ends at {lost.time}, and it sets no other"
             return Stall(lost.moment, facts, NO_TIMER, lost.moment)
@@ -168,14 +190,21 @@ class _StalledRun:
     def without_reply(self) -> Stall | None:
         """A server keeps getting the requests of a leader or a candidate, and sends nothing back."""
         asking = {
-            (act.server, target) for act in self._late if act.role in (LEADER, CANDIDATE) for target in act.targets
+            (call.server, target)
+            for call in self._late_calls
+            if call.role in (LEADER, CANDIDATE)
+            for target in call.targets
         }
         for sender, name in sorted(asking):
-            life = self._lives.get(name, [])
-            replies = [act.moment for act in life if sender in act.targets and act.role not in (LEADER, CANDIDATE)]
+            server_calls = self._calls_since_start.get(name, [])
+            replies = [
+                call.moment for call in server_calls if sender in call.targets and call.role not in (LEADER, CANDIDATE)
+            ]
             since = max([self._calm_from, *replies])
-            ignored = [act for act in life if act.sender == sender and act.moment > since]
-            if len(ignored) >= _OFTEN and not any(sender in act.targets or act.role == LEADER for act in ignored):
+            ignored = [call for call in server_calls if call.sender == sender and call.moment > since]
+            if len(ignored) >= _MIN_REPETITIONS and not any(
+                sender in call.targets or call.role == LEADER for call in ignored
+            ):
                 first = ignored[0]
                 facts = f"From {first.time} on, {name} gets {len(ignored):,} messages from {sender}, and answers none"
                 return Stall(first.moment, facts, NO_REPLY)
@@ -183,32 +212,34 @@ class _StalledRun:
 
     def without_election(self) -> Stall | None:
         """Messages keep the timer of a follower from elapsing, or else candidates ask in vain."""
-        candidates = {act.server for act in self._late if act.role == CANDIDATE and act.targets and not act.sender}
-        for name in self._lives:
-            late = [act for act in self._late if act.server == name]
-            delays = [act for act in late if act.sender and act.sets_timer]
-            if not candidates and len(delays) >= _OFTEN:
-                first = next(act for act in self._calm if _is_alike(act, delays[-1]) and act.sets_timer)
+        candidates = {
+            call.server for call in self._late_calls if call.role == CANDIDATE and call.targets and not call.sender
+        }
+        for name in self._calls_since_start:
+            late = [call for call in self._late_calls if call.server == name]
+            delays = [call for call in late if call.sender and call.sets_timer]
+            if not candidates and len(delays) >= _MIN_REPETITIONS:
+                first = next(call for call in self._calm_calls if _is_alike(call, delays[-1]) and call.sets_timer)
                 facts = f"From {first.time} on, the messages of {first.sender} make {name} set a timer again and again"
                 return Stall(first.moment, facts, TIMER_NEVER_ELAPSES)
-        votes = [act for act in self._calm if act.sender in candidates and act.sender in act.targets]
+        votes = [call for call in self._calm_calls if call.sender in candidates and call.sender in call.targets]
         if not votes:
             return None
         first = votes[0]
         facts = f"From {first.time} on, candidates get replies, such as that of {first.server}, but none of them wins"
         return Stall(first.moment, facts)
 
-    def unseated_leader(self) -> Stall | None:
+    def needless_election(self) -> Stall | None:
         """The first election that begins although there is a leader."""
         leader: _CallSummary | None = None
-        for act in self._acts.values():
-            is_election = act.becomes(CANDIDATE) and act.moment > self._calm_from
-            stall = self._cause_of_election(act, leader.server) if leader and is_election else None
+        for call in self._summaries.values():
+            is_election = call.becomes(CANDIDATE) and call.moment > self._calm_from
+            stall = self._cause_of_election(call, leader.server) if leader and is_election else None
             if stall is not None:
                 return stall
-            if act.role == LEADER:
-                leader = act
-            elif leader is not None and leader.server == act.server:
+            if call.role == LEADER:
+                leader = call
+            elif leader is not None and leader.server == call.server:
                 leader = None
         return None
 
@@ -216,17 +247,17 @@ class _StalledRun:
         name = election.server
         if name == leader:
             return Stall(election.moment, f"{name} leads, and starts an election at {election.time}", LEADER_TIMES_OUT)
-        earlier = [act for act in self._calm if act.moment < election.moment]
-        own = [act for act in reversed(earlier) if act.server == leader]
-        led = list(takewhile(lambda act: act.role == LEADER, own))
+        earlier = [call for call in self._calm_calls if call.moment < election.moment]
+        own = [call for call in reversed(earlier) if call.server == leader]
+        led = list(takewhile(lambda call: call.role == LEADER, own))
         if not led or (leader, name) in self._cuts:
             return None
-        last = next((act for act in led if name in act.targets), led[-1])
+        last = next((call for call in led if name in call.targets), led[-1])
         if election.now_ms - last.now_ms > _HEARTBEAT_MS:
             facts = f"{leader} leads, but sends nothing to {name} between {last.time} and {election.time}"
             return Stall(last.moment, f"{facts}, when {name} starts an election", NO_HEARTBEAT)
         received = [
-            act for act in earlier if (act.server, act.sender) == (name, leader) and act.moment > led[-1].moment
+            call for call in earlier if (call.server, call.sender) == (name, leader) and call.moment > led[-1].moment
         ]
         if not received:
             return None  # It has timed out before any message of this leader arrived.
@@ -238,24 +269,28 @@ class _StalledRun:
     def without_commit(self) -> Stall | None:
         """The leader does not send the latest request, a follower does not store it, or it is never committed."""
         for leader in self.leaders():
-            after = [act for act in self._acts.values() if act.moment > max(self._asked_at, self._calm_from)]
-            own = [act for act in after if act.server == leader and act.role == LEADER]
-            followers = [name for name in self._lives if name != leader and (leader, name) not in self._cuts]
-            if not any(act.has_stored for act in own):
+            after = [call for call in self._summaries.values() if call.moment > max(self._asked_at, self._calm_from)]
+            own = [call for call in after if call.server == leader and call.role == LEADER]
+            followers = [
+                name for name in self._calls_since_start if name != leader and (leader, name) not in self._cuts
+            ]
+            if not any(call.has_stored for call in own):
                 continue  # It neither saves nor shows its log.
-            stored_at = {act.server: act.moment for act in reversed(after) if act.has_stored and act.sender == leader}
+            stored_at = {
+                call.server: call.moment for call in reversed(after) if call.has_stored and call.sender == leader
+            }
             for name in followers:
-                replies = [act for act in own if act.sender == name]
-                if not any(name in act.targets for act in own):
+                replies = [call for call in own if call.sender == name]
+                if not any(name in call.targets for call in own):
                     facts = f"{leader} leads, but sends nothing to {name} from {own[0].time} on"
                     return Stall(own[0].moment, facts, NOT_SENT)
-                if name not in stored_at and len(replies) >= _OFTEN:
+                if name not in stored_at and len(replies) >= _MIN_REPETITIONS:
                     facts = f"From {replies[0].time} on, {leader} hears {len(replies):,} times from {name}"
                     return Stall(replies[0].moment, f"{facts}, which never stores the request", NO_REPAIR)
             confirmed: dict[str, _CallSummary] = {}
-            for act in own:
-                if act.sender in stored_at and act.moment > stored_at[act.sender]:
-                    confirmed.setdefault(act.sender, act)
+            for call in own:
+                if call.sender in stored_at and call.moment > stored_at[call.sender]:
+                    confirmed.setdefault(call.sender, call)
             if confirmed:
                 last = list(confirmed.values())[-1]
                 facts = f"At {last.time}, {leader} hears from {last.sender}, which has stored entries, too"
@@ -267,9 +302,9 @@ def _is_alike(one: _CallSummary, other: _CallSummary) -> bool:
     return (one.server, one.sender) == (other.server, other.sender)
 
 
-def _acts_of(events: Sequence[Step | Handled]) -> dict[int, _CallSummary]:
+def _summaries_of(events: Sequence[Step | Handled]) -> dict[int, _CallSummary]:
     """The calls that have returned, by their moments."""
-    acts: dict[int, _CallSummary] = {}
+    summaries: dict[int, _CallSummary] = {}
     roles: dict[str, str] = {}
     sizes: dict[str, int] = {}
     log_ends: dict[str, tuple[int, list[int]]] = {}
@@ -288,7 +323,7 @@ def _acts_of(events: Sequence[Step | Handled]) -> dict[int, _CallSummary]:
             size = size_of(saves[-1])
             has_stored = abs(size - sizes.get(name, size)) >= MIN_ENTRY_BYTES
             sizes[name] = size
-        acts[moment] = _CallSummary(
+        summaries[moment] = _CallSummary(
             moment=moment,
             now_ms=event.now_ms,
             server=name,
@@ -301,4 +336,4 @@ def _acts_of(events: Sequence[Step | Handled]) -> dict[int, _CallSummary]:
             timers=event.timers,
         )
         roles[name] = turn.role
-    return acts
+    return summaries

@@ -15,8 +15,8 @@ from tfraft.trace.step import Step, line_of
 MAX_SENTENCES: Final = 10
 MAX_MESSAGES: Final = 6
 MAX_PRINTED: Final = 10
-_NEAR: Final = 250
-"""The number of events before the mistake, and before its proof, whose messages are in the trace."""
+_NEARBY_EVENTS: Final = 250
+"""The trace includes messages only for this many events around the mistake, and for as many before its proof."""
 
 
 class RunStory:
@@ -30,20 +30,20 @@ class RunStory:
         self._labels: dict[int, OwnMessage] = {}
         labels = MessageLabels()
         terms = dict.fromkeys(world.names, 0)
-        for place, event in enumerate(self._events):
+        for position, event in enumerate(self._events):
             if isinstance(event, Handled):
                 if event.turn is not None:
                     terms[event.server] = event.turn.term
                     labels.on_turn(event.server, event.turn)
-                if self._is_near(place):
+                if self._is_near(position):
                     for packet in event.sent:
                         label = labels.labelled(packet.source, packet.target, terms[packet.source], packet.message)
                         self._labels[packet.number] = label
 
-    def _is_near(self, place: int) -> bool:
-        last_near_mistake = self._finding.moment + _NEAR // 5
-        is_near_mistake = last_near_mistake - _NEAR < place <= last_near_mistake
-        is_near_proof = place > self._finding.end - _NEAR
+    def _is_near(self, position: int) -> bool:
+        last_near_mistake = self._finding.moment + _NEARBY_EVENTS // 5
+        is_near_mistake = last_near_mistake - _NEARBY_EVENTS < position <= last_near_mistake
+        is_near_proof = position > self._finding.end - _NEARBY_EVENTS
         return is_near_mistake or is_near_proof
 
     def _label(self, number: int) -> OwnMessage:
@@ -53,23 +53,25 @@ class RunStory:
         return self._labels[number]
 
     def sentences(self) -> list[str]:
-        """The requests that take part, and the elections and faults that are closest to them."""
-        calls = [self._world.calls[place] for place in self._finding.calls]
+        """The sentences about the requests that are involved, and about the nearest elections and faults."""
+        calls = [self._world.calls[position] for position in self._finding.calls]
         own = {int(at) - 1 for call in calls for at in (*call.sent_at[:2], call.answered_at) if at <= len(self._events)}
-        with_text = {place: event for place, event in enumerate(self._events) if isinstance(event, Step) and event.text}
+        with_text = {
+            position: event for position, event in enumerate(self._events) if isinstance(event, Step) and event.text
+        }
         own &= with_text.keys()  # Many copies of a request share one sentence.
-        others = [place for place, step in with_text.items() if step.action not in ("ClientRequest", "Reply")]
+        others = [position for position, step in with_text.items() if step.action not in ("ClientRequest", "Reply")]
         is_about_entries = not calls and self._finding.symptom is not None and self._finding.symptom.leads_to
         if is_about_entries or (calls and self._world.is_calm(self._finding.end)):
             others = list(with_text)  # The entries come from these requests.
-        others.sort(key=lambda place: min(abs(place - at) for at in (self._finding.moment, self._finding.end)))
+        others.sort(key=lambda position: min(abs(position - at) for at in (self._finding.moment, self._finding.end)))
         chosen = sorted({*own, *others[: MAX_SENTENCES - len(own)]})
-        left_out = [place for place in others if place not in chosen]
+        left_out = [position for position in others if position not in chosen]
         lines = []
-        for before, place in zip([-1, *chosen], chosen, strict=False):
-            if any(before < skipped < place for skipped in left_out):
+        for before, position in zip([-1, *chosen], chosen, strict=False):
+            if any(before < skipped < position for skipped in left_out):
                 lines.append("…")
-            lines.append(with_text[place].text)
+            lines.append(with_text[position].text)
         return lines
 
     def messages(self) -> list[str]:
@@ -91,7 +93,9 @@ class RunStory:
 
     def _calls_before_moment(self) -> Sequence[Handled]:
         moment = self._mistake
-        return [event for event in self._events[max(moment - _NEAR // 2, 0) : moment] if isinstance(event, Handled)]
+        return [
+            event for event in self._events[max(moment - _NEARBY_EVENTS // 2, 0) : moment] if isinstance(event, Handled)
+        ]
 
     def trace(self, title: str, sign: str, text: str) -> str:
         """The run as a trace that opens at the mistake, with `sign` as its caption, and ends with `text`."""
@@ -99,15 +103,15 @@ class RunStory:
         maker = StepMaker()
         steps: list[Step] = []
         opens_at = 0
-        for place, event in enumerate(self._events):
+        for position, event in enumerate(self._events):
             if isinstance(event, Handled):
-                steps += self._steps_of(event, servers[event.server], maker, self._is_near(place))
+                steps += self._steps_of(event, servers[event.server], maker, self._is_near(position))
             elif event.action == "Crash" and event.node is not None:
                 maker.forget(event.node)
                 steps.append(event)
             elif event.action != "BecomeLeader":
                 steps.append(event)
-            if place + 1 == self._finding.moment < self._finding.end:
+            if position + 1 == self._finding.moment < self._finding.end:
                 opens_at = len(steps)
                 steps.append(Step(steps[-1].t, "Tell", text=f"{sign}. Go on to see the harm."))
         steps.append(Step(steps[-1].t, "Violation", text=text, section=self._finding.rule.section))

@@ -1,4 +1,4 @@
-"""What can be wrong with a whole node, as it is seen from outside, and where to look for the cause."""
+"""The symptoms of a whole node, which are the failures that can be seen from outside, and the advice for each."""
 
 from collections.abc import Sequence
 from enum import IntEnum
@@ -34,7 +34,7 @@ class Symptom:
 
 @record
 class SeenSymptom:
-    """A symptom that has just shown. The other fields are those of a `Finding`."""
+    """A symptom that has just occurred. The network turns it into a `Finding`, which explains the fields."""
 
     symptom: Symptom
     facts: str
@@ -46,8 +46,9 @@ class SeenSymptom:
 class Finding:
     """A symptom in a run, or else the `error` of code that cannot continue.
 
-    `moment` is the number of events up to the mistake, and `end` the number up to its proof. `calls` are the places of
-    the requests that take part. `advice` replaces that of the symptom, and `milestone` postpones it."""
+    `moment` is the number of events up to the mistake, and `end` the number up to its proof. `calls` are the positions
+    of the requests that are involved. `advice`, if set, replaces the symptom's advice. The finding does not count
+    against a milestone before `milestone`."""
 
     symptom: Symptom | None
     facts: str
@@ -143,7 +144,7 @@ WRONG_RESULT: Final = (
     "Keys are independent."
 )
 
-# --- What must lead to such harm ---
+# --- Violations that can lead to such harm ---
 
 TWO_LEADERS: Final = Symptom(
     "two leaders in one term",

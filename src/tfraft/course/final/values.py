@@ -1,4 +1,7 @@
-"""Any value of a student as JSON, to measure it and to show it. A node in another language has sent JSON already."""
+"""Converts any value of a student's node to JSON, to measure it and to show it.
+
+The values of a node in another language are JSON already.
+"""
 
 from collections import deque
 from collections.abc import Mapping
@@ -31,7 +34,7 @@ def size_of(value: Any) -> int:
 
 
 def json_of(value: Any, *left_out: object) -> bytes:
-    """The value in JSON, with the attributes of objects. Never raises."""
+    """The value in JSON, with the attributes of objects. Objects in `left_out` become placeholders. Never raises."""
     try:
         return msgspec.json.encode(_encodable(value, _MAX_DEPTH, set(map(id, left_out))))
     except Exception:  # The methods of a student's class can raise anything.
@@ -43,26 +46,26 @@ def printable(text: str) -> str:
     return text.encode(errors="backslashreplace").decode()
 
 
-def _encodable(value: Any, depth: int, around: set[int]) -> Any:
-    """`around` has the identities of the objects that contain the value."""
+def _encodable(value: Any, depth: int, ancestor_ids: set[int]) -> Any:
+    """The value in types that JSON has. `ancestor_ids` has the `id` of each enclosing object, to stop at cycles."""
     if isinstance(value, Enum):
         return value.name
     if value is None or type(value) in (bool, int, float, msgspec.Raw):
         return value
     if isinstance(value, str | bytes):
         return printable(value) if isinstance(value, str) else value.decode(errors="replace")
-    if not depth or id(value) in around or callable(value) or isinstance(value, ModuleType):
+    if not depth or id(value) in ancestor_ids or callable(value) or isinstance(value, ModuleType):
         return f"<{type(value).__name__}>"
     if type(value) is list and value and not isinstance(value[0], Enum):  # A log is by far the largest value.
         with suppress(Exception):
             return msgspec.Raw(msgspec.json.encode(value))
-    around = around | {id(value)}
+    ancestor_ids = ancestor_ids | {id(value)}
     if isinstance(value, list | tuple | deque | set | frozenset) and not hasattr(value, "_asdict"):
         items = sorted(value, key=str) if isinstance(value, set | frozenset) else value
-        return [_encodable(item, depth - 1, around) for item in items]
+        return [_encodable(item, depth - 1, ancestor_ids) for item in items]
     if (parts := _parts_of(value)) is None:
         return printable(repr(value))
-    return {printable(str(key)): _encodable(item, depth - 1, around) for key, item in parts.items()}
+    return {printable(str(key)): _encodable(item, depth - 1, ancestor_ids) for key, item in parts.items()}
 
 
 def _parts_of(value: Any) -> Mapping[Any, Any] | None:

@@ -1,8 +1,8 @@
 """Checks a whole node: the scenes, then random runs, then the search for failures.
 
 A failure never ends the search for a violation of safety, because an unsafe node must not outscore a safe one. A scene
-does not fail for a symptom of a later milestone, such as a missing save in a scene about the log. That counts against
-the first scene of the later milestone which is about this symptom.
+does not fail for a symptom of a later milestone, such as a missing save in a scene about the log. Such a failure
+counts against the first scene of the later milestone that is about this symptom. `__init__.py` defines these terms.
 """
 
 from collections.abc import Callable, Sequence
@@ -17,7 +17,7 @@ from tfraft.course.final.failures import NodeRun, RunFailure, failures_of
 from tfraft.course.final.network import Handled
 from tfraft.course.final.program import NodeProgram
 from tfraft.course.final.scenarios.cost import write_cost
-from tfraft.course.final.scenarios.moves import PATIENCE_MS, DirectedNetwork
+from tfraft.course.final.scenarios.moves import STALL_TIMEOUT_MS, DirectedNetwork
 from tfraft.course.final.scenarios.scenes import SCENES, NodeScene, Play, random_play
 from tfraft.course.final.search.plan import FailureSearch
 from tfraft.course.final.symptoms import (
@@ -30,7 +30,7 @@ from tfraft.course.printed import capturing
 from tfraft.course.server import LEADER
 from tfraft.course.student import HAS_FUNCTIONS, IS_PYTHON, Guarantee, Mistake, Rule
 
-_IMPATIENCE_MS: Final = 2_000
+_SHORT_STALL_TIMEOUT_MS: Final = 2_000
 """The time for an answer in a scene that has failed already. Its other runs only look for violations of safety."""
 _MAX_ERRORS: Final = 2
 """The number of runs in which the code raises, after which the other runs of a scene are left out."""
@@ -40,7 +40,8 @@ OnProgress = Callable[[str], None]
 
 DISCARDS_MEMORY: Final = Rule("The event `start` discards everything in memory, also global and static variables.")
 OF_NO_SCENE: Final = frozenset((STARTS, IS_PYTHON, HAS_FUNCTIONS, DISCARDS_MEMORY))
-"""Code that cannot run fails in any scene, and global variables show only after other scenes."""
+"""The rules whose violations belong to no particular scene. Code that cannot run fails in any scene, and leftover
+global variables show only after other scenes."""
 _KEEPS_MEMORY: Final = Mistake(
     DISCARDS_MEMORY,
     "it fails here only in a process that has been another server before, so `start` must discard global variables",
@@ -89,7 +90,8 @@ class NodeCheck:
         self._has_flooded = False
         self._never_compacts = False
         self._shows: dict[str, bool] = {}
-        """Whether the node shows its "log" and its "vote", once it must have had them."""
+        """Whether the node shows its "log" and its "vote". A key is missing until the node must have had a log or a
+        vote."""
 
     def play_all(
         self,
@@ -142,7 +144,7 @@ class NodeCheck:
     def play_scene(self, scene: NodeScene, seed: int = 0) -> None:
         """Play one of the scenes."""
         if self._never_compacts and scene.milestone is Milestone.SNAPSHOTS:
-            self._failures[scene.title] = []  # Each would take a thousand writes to find the same.
+            self._failures[scene.title] = []  # It would take a thousand writes to fail in the same way.
         else:
             self._play(scene, seed)
         self._failed = [other.title for other in self._scenes if other.title in self._failures]
@@ -193,12 +195,14 @@ class NodeCheck:
         )
 
     def _in_order(self) -> list[RunFailure]:
-        # In the order of the scenes, because one can be charged with a failure before it is played.
+        # Use the order of the scenes, because a failure can count against a scene before that scene is played.
         titles = dict.fromkeys([*self._failed, *self._failures])
         return [failure for title in titles for failure in sorted(self._failures[title], key=partial(_rank, title))]
 
     def _explained(self, failure: RunFailure) -> FailedRun:
-        """Plays the run again in new processes, to distinguish a mistake in Raft from leftover global variables."""
+        """Explain a failure.
+
+        The run is played again in new processes, to distinguish a mistake in Raft from leftover global variables."""
         if failure is self._fatal or failure.finding.symptom is UNBOUNDED:
             return explained(failure)
         remark = ""
@@ -213,7 +217,9 @@ class NodeCheck:
         return replace(run, mistake=replace(run.mistake, advice=f"{run.mistake.advice} {remark}".strip()))
 
     def _in_new_processes(self, failure: RunFailure) -> tuple[object, RunFailure | None]:
-        """A fingerprint of the same run, and the same kind of failure if it has one."""
+        """Play the run again in new processes.
+
+        Returns a summary for comparing such runs, and the failure with the same symptom, if it has occurred again."""
         assert failure.run is not None
         self._program.use_new_processes(True)
         try:
@@ -227,7 +233,9 @@ class NodeCheck:
             self._program.use_new_processes(False)
 
     def _play(self, scene: NodeScene, seed: int, *, has_failed: bool = False) -> int:
-        """Returns the number of runs in which the code has raised."""
+        """Play the runs of a scene, and record their failures.
+
+        Returns the number of runs in which the code has raised."""
         errors = 0
         for play in scene.plays:
             charged = self._failures.get(scene.title, [])
@@ -237,7 +245,9 @@ class NodeCheck:
                 break
             if errors >= _MAX_ERRORS or (is_decided and self._has_never_answered):
                 break
-            run = NodeRun(scene, play, seed, _IMPATIENCE_MS if is_decided else PATIENCE_MS, self._has_flooded)
+            run = NodeRun(
+                scene, play, seed, _SHORT_STALL_TIMEOUT_MS if is_decided else STALL_TIMEOUT_MS, self._has_flooded
+            )
             world = run.played(self._program, prepared=self._prepared)
             if FLOOD in world.findings:
                 self._has_flooded = True
@@ -245,7 +255,7 @@ class NodeCheck:
                 self._never_compacts = True
             if any(call.is_answered for call in world.calls):
                 self._has_never_answered = False
-            self._note_shown(world)
+            self._record_shown(world)
             if world.has_raised:
                 errors += 1
             for failure in (replace(found, run=run) for found in failures_of(scene, world)):
@@ -255,8 +265,8 @@ class NodeCheck:
                     self._charge(failure)
         return errors
 
-    def _note_shown(self, world: DirectedNetwork) -> None:
-        """A log that stays empty, or a vote that is never given, counts as not shown."""
+    def _record_shown(self, world: DirectedNetwork) -> None:
+        """Update `_shows`. A log that stays empty, or a vote that is never given, counts as not shown."""
         if self._shows.get("log") and self._shows.get("vote"):
             return
         if any(call.is_answered for call in world.calls):
@@ -271,7 +281,7 @@ class NodeCheck:
                     self._shows["log"] = True
 
     def _charge(self, failure: RunFailure) -> None:
-        """Count a failure against its scene or, if it belongs to a later milestone, against a scene of that."""
+        """Count a failure against its scene, or against a scene of the later milestone to which it belongs."""
         scene = failure.scene
         symptom = failure.finding.symptom
         later = [other for other in self._scenes if other.milestone is failure.milestone]
@@ -285,7 +295,7 @@ class NodeCheck:
 
 
 def _rank(title: str, failure: RunFailure) -> tuple[bool, bool]:
-    """A scene's own runs come first, because they are made for its symptom, and have the shorter story."""
+    """A sort key that puts a scene's own runs first: they are made for its symptom, and have the shorter story."""
     return failure.scene.title != title, failure.is_of_later_milestone
 
 

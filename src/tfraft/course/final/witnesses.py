@@ -21,7 +21,7 @@ from tfraft.course.final.symptoms import (
     UNSAVED_WRITE,
     SeenSymptom,
 )
-from tfraft.course.progress import listed
+from tfraft.course.liveness import listed
 
 
 class Witnesses:
@@ -30,27 +30,27 @@ class Witnesses:
     def __init__(self, names: Sequence[str]) -> None:
         self._names = names
         self._width = 1 + 2 * len(names)
-        self._reached = {name: 1 + place for place, name in enumerate(names)}
-        self._saved = {name: 1 + len(names) + place for place, name in enumerate(names)}
+        self._reached = {name: 1 + position for position, name in enumerate(names)}
+        self._saved = {name: 1 + len(names) + position for position, name in enumerate(names)}
         self._requests = 0
 
-    def of_request(self, place: int) -> int:
-        """The knowledge that the request with this place in the history exists."""
-        bit = 1 << (self._width * place)
+    def of_request(self, position: int) -> int:
+        """Register the request at this position in the history, and return the bit that says that it exists."""
+        bit = 1 << (self._width * position)
         self._requests |= bit
         return bit
 
     def after_receiving(self, name: str, knowledge: int) -> int:
-        """Add that all requests in this knowledge have reached this server."""
+        """The knowledge with one addition: all requests in it have reached this server."""
         return knowledge | ((knowledge & self._requests) << self._reached[name])
 
     def after_saving(self, name: str, knowledge: int) -> int:
-        """Add that this server has saved since the requests in this knowledge reached it."""
+        """The knowledge with one addition: this server has saved since the requests in it arrived."""
         return knowledge | ((knowledge & self._requests) << self._saved[name])
 
-    def violation(self, server: str, place: int, knowledge: int, is_read: bool) -> SeenSymptom | None:
-        """What is wrong if a server with this knowledge answers a request."""
-        bits = knowledge >> (self._width * place)
+    def violation(self, server: str, position: int, knowledge: int, is_read: bool) -> SeenSymptom | None:
+        """The symptom if a server with this knowledge answers the request too early, or else None."""
+        bits = knowledge >> (self._width * position)
         reached = [name for name, bit in self._reached.items() if (bits >> bit) & 1]
         saved = [name for name, bit in self._saved.items() if (bits >> bit) & 1]
         # Exactly half is enough here, because the other half cannot elect a leader.

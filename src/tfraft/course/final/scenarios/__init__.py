@@ -1,5 +1,7 @@
 """The scenes of the final step, their runs, and the moves of which the runs are made.
 
+A *move* is a building block, such as "elect s1". A *play* is a function that scripts one run with moves.
+
 moves           what scenes are made of, the audit at the end of each run, and its continuations after crashes
 plays           the runs of the scenes about elections, the log and crashes
 past_plays      the runs in which a server has state left from an earlier term or role

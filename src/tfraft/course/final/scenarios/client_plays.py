@@ -1,4 +1,7 @@
-"""The runs of the scenes about reads and repeated requests. `plays.py` has those of the earlier milestones."""
+"""The runs of the scenes about reads and repeated requests. `plays.py` has those of the earlier milestones.
+
+`moves.py` explains the methods of `world`.
+"""
 
 from tfraft.course.final.network import TICK_MS
 from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
@@ -89,7 +92,7 @@ def read_after_old_requests(world: DirectedNetwork, restarts: bool) -> None:
 
 
 def copy_at_a_new_leader(world: DirectedNetwork, verb: str, leader: str) -> None:
-    """A leader has not applied all answered requests yet, and gets new ones, and then copies of those."""
+    """A new leader has not applied all answered requests yet. It gets new requests, and then copies of the old."""
     world.elect("s1", "s2", "s3")
     calls = [world.request("s1", verb) for _ in range(2)]
     if leader == "s1":
@@ -153,7 +156,9 @@ def impatient_client(world: DirectedNetwork, leader: str) -> None:
 
 
 def equal_commands_at_one_index(world: DirectedNetwork) -> None:
-    """The entry of another client, with the same command, replaces one for which s1 waits, with or without a no-op."""
+    """s1 waits for an entry, which is replaced by another client's entry with the same command.
+
+    s1 has two such entries, so that this happens whether or not the new leader appends a no-op."""
     world.lead("s1", "s2", "s3")
     world.run(6 * TICK_MS)
     world.connect()
@@ -167,7 +172,7 @@ def equal_commands_at_one_index(world: DirectedNetwork) -> None:
 
 
 def writes_without_effect(world: DirectedNetwork) -> None:
-    """A SET of the value that the key has, and one of an empty value, which is not a missing one."""
+    """A SET of the value that the key already has, and a SET of an empty value, which differs from a missing one."""
     for _ in range(2):
         world.serve(verb="SET", key="words", text="Two words")
     world.send_request(world.require_leader(world.names), ("SET", "words", ""))

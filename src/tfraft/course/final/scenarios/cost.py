@@ -16,7 +16,8 @@ MAX_BYTES_PER_LARGE_WRITE: Final = 40_000
 MAX_MESSAGES_PER_WRITE: Final = 50
 MAX_IDLE_MESSAGE_BYTES: Final = 1_000
 REPAIRED_ENTRIES: Final = 16
-"""Each needs a client of its own. They are not committed, so that no snapshot can take their place."""
+"""The number of entries that a follower lacks. Each entry needs a client of its own. The entries are not committed, so
+that no snapshot can replace them."""
 MAX_REPAIR_HEARTBEATS: Final = 12
 _SMALL_BYTES: Final = 10
 _WRITES: Final = 30
@@ -24,7 +25,7 @@ _WRITES: Final = 30
 
 def write_cost(program: NodeProgram) -> WriteCost | None:
     """The cost of small writes in a healthy cluster of three servers. None if they get no answers."""
-    world = DirectedNetwork(program, 3, patience_ms=2 * ATTEMPT_MS)
+    world = DirectedNetwork(program, 3, stall_timeout_ms=2 * ATTEMPT_MS)
     try:
         world.start()
         return _cost_of_writes(world, _SMALL_BYTES)
@@ -56,7 +57,7 @@ def _large_writes(world: DirectedNetwork) -> None:
 
 
 def _idle(world: DirectedNetwork) -> None:
-    """Several times, because the log can be empty right after a snapshot."""
+    """An idle leader must send small messages. Tested three times, as the log can be empty right after a snapshot."""
 
     def is_large() -> bool:
         return any(size_of(packet.message) > MAX_IDLE_MESSAGE_BYTES for packet in world.sent[-2:])

@@ -16,10 +16,10 @@ from tfraft.course.final.symptoms import NO_ANSWER, UNBOUNDED
 from tfraft.course.final.values import size_of
 
 MAX_SAVED_ENTRIES: Final = 1_000
-_PATIENCE: Final = MAX_SAVED_ENTRIES + 100
+_MAX_WRITES_WITHOUT_SNAPSHOT: Final = MAX_SAVED_ENTRIES + 100
 _WRITES_PER_KEY: Final = 50
 MIN_ENTRY_BYTES: Final = 12
-"""No entry is smaller: it has at least the key, the letter, the client and a number."""
+"""A lower bound for the size of a saved entry, which has at least the key, the letter, the client and a number."""
 _KEPT_EVENTS: Final = 300
 
 
@@ -32,7 +32,7 @@ class SavedSizes:
         self.has_compacted = False
         """Whether the last write has caused a snapshot."""
         self.has_discarded = False
-        """Whether it has discarded all entries that it had at first."""
+        """Whether the server has discarded all entries that it had when this object was created."""
         self._world = world
         self._saves = world.hosts[name].saves
         self._writes = 0
@@ -40,7 +40,7 @@ class SavedSizes:
         self._growths: list[int] = []
 
     def update(self) -> None:
-        """Raises Stalled if the state has grown for too long."""
+        """Measure the saved state after a write. Raises Stalled if it has grown for too long."""
         host = self._world.hosts[self.name]
         before = self.size
         self.size = size_of(host.disk)
@@ -54,15 +54,19 @@ class SavedSizes:
             self._compacted_at = self._writes
         growths = sorted(self._growths[-20:]) or [MIN_ENTRY_BYTES]
         entry_bytes = growths[len(growths) // 4]  # The lower quartile, as a cautious estimate.
+        # The state is too small for the entries of all writes since the start, so it has none of the older ones.
         if self._compacted_at and self.size < 0.8 * entry_bytes * self._writes:
             self.has_discarded = True
-        if self._writes - self._compacted_at > _PATIENCE or self._writes > 3 * _PATIENCE:
+        if (
+            self._writes - self._compacted_at > _MAX_WRITES_WITHOUT_SNAPSHOT
+            or self._writes > 3 * _MAX_WRITES_WITHOUT_SNAPSHOT
+        ):
             facts = f"what {self.name} saves has grown to {self.size:,} bytes in {self._writes:,} writes"
             raise self._world.stalled(UNBOUNDED, facts)
 
 
 def next_write(world: DirectedNetwork, leader: str, verb: str = "APPEND", key: str = "", text: str = "") -> ClientCall:
-    """Send one of the many writes."""
+    """Send one of the many writes that make a log long."""
     world.forget_contents(_KEPT_EVENTS)
     return world.ask(leader, verb, key or f"filler-{len(world.calls) // _WRITES_PER_KEY + 1}", text)
 
@@ -74,12 +78,12 @@ def write(
     world.connect(names)
     world.run_clocks(names)
     call = send(world, world.require_leader(names))
-    end_ms = world.now_ms + world.patience_ms
+    end_ms = world.now_ms + world.stall_timeout_ms
     # A follower that is far behind may need a heartbeat for each entry, which only the scenes about cost judge.
     end_ms += len(world.calls) * RETRY_MS // 3
     while not world.run(RETRY_MS * len(call.sent_at), lambda: call.answered_by):
         if world.now_ms > end_ms:
-            facts = f"{call.client} has sent {call} for at least {world.patience_ms // 1000} s in vain"
+            facts = f"{call.client} has sent {call} for at least {world.stall_timeout_ms // 1000} s in vain"
             raise world.stalled(NO_ANSWER, f"{facts}, while {' and '.join(names)} reach each other")
         world.ask_again(world.require_leader(names), call)
 
@@ -87,16 +91,16 @@ def write(
 def fill(
     world: DirectedNetwork, *names: str, send: Callable[[DirectedNetwork, str], ClientCall] = next_write
 ) -> dict[str, int]:
-    """Write until these servers have discarded all entries that they have now, and the first has just taken a snapshot.
+    """Write until these servers have discarded their present entries, and the first has just taken a snapshot.
 
-    Returns the smallest size that each has saved without those entries."""
+    Returns for each server the smallest size that it has saved without those entries."""
     world.narrate("Tell", None, f"clients write until {' and '.join(names)} have replaced their entries by snapshots")
     servers = [SavedSizes(world, name) for name in names]
     smallest: dict[str, int] = {}
     while not (servers[0].has_compacted and servers[0].has_discarded and len(smallest) == len(names)):
         write(world, names, send)
         if size_of(world.hosts[names[0]].disk) < servers[0].size:
-            world.run(RETRY_MS // 2)  # The followers learn of the commit, and may do the same.
+            world.run(RETRY_MS // 2)  # The followers learn of the commit, and may take snapshots, too.
         for server in servers:
             server.update()
             if server.has_discarded:

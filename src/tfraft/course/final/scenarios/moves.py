@@ -26,15 +26,17 @@ from tfraft.course.final.symptoms import (
 from tfraft.course.server import CANDIDATE, LEADER
 from tfraft.record import record
 
-PATIENCE_MS: Final = 20_000
-"""The time in which a healthy majority must answer."""
+STALL_TIMEOUT_MS: Final = 20_000
+"""The time in which a healthy majority must answer. After that, the run counts as stalled."""
 ATTEMPT_MS: Final = 3_000
 """The time for something that may be impossible. It is enough for three election timeouts."""
 RETRY_MS: Final = 300
+"""The time after which a client sends an unanswered request again."""
 _LONGEST_TIMEOUT_MS: Final = 1_000
+"""The longest election timeout that the scenes allow for."""
 _MAX_PAUSE_MS: Final = 4_000
-_PILE: Final = 130
-_ROUNDS: Final = 3
+_PILE_UP_COPIES: Final = 130
+_MAX_ELECTIONS: Final = 3
 """An attempt to elect a server ends when it begins this many elections."""
 
 
@@ -52,11 +54,13 @@ class Checkpoint:
 
 
 class DirectedNetwork(NodeNetwork):
-    """A cluster with the moves of which scenes are made."""
+    """A cluster with the moves of which scenes are made. Moves that require progress wait for `stall_timeout_ms`."""
 
-    def __init__(self, program: NodeProgram, size: int, seed: int = 0, patience_ms: int = PATIENCE_MS) -> None:
+    def __init__(
+        self, program: NodeProgram, size: int, seed: int = 0, stall_timeout_ms: int = STALL_TIMEOUT_MS
+    ) -> None:
         super().__init__(program, size, seed)
-        self.patience_ms = patience_ms
+        self.stall_timeout_ms = stall_timeout_ms
         self.checkpoints: list[Checkpoint] = []
 
     @property
@@ -81,14 +85,14 @@ class DirectedNetwork(NodeNetwork):
             return host.role == role and host.term >= min_term and all(host.term >= other.term for other in others)
 
         def attempt() -> bool:
-            """Returns False if the voters have ignored it."""
+            """Run the election. Returns False if the voters have ignored the candidate."""
             self.connect([name, *voters])
             self.run_clocks([name])
             term = max(server.term for server in (host, *others))
             pre_votes = host.pre_votes
 
             def has_tried_enough() -> bool:
-                return host.term - term >= _ROUNDS or host.pre_votes - pre_votes >= _ROUNDS
+                return host.term - term >= _MAX_ELECTIONS or host.pre_votes - pre_votes >= _MAX_ELECTIONS
 
             self.run(ATTEMPT_MS, lambda: has_role() or has_tried_enough())
             return has_role() or all(other.term > term for other in others if other.is_up)
@@ -140,7 +144,7 @@ class DirectedNetwork(NodeNetwork):
             self.settle()
             if host.role != CANDIDATE:
                 return
-        # A voter that counts ticks is open only for a while, before or after its own timeout.
+        # A voter that counts ticks grants votes only for a while, before or after its own timeout. So keep asking.
         self.connect(one_way=product(voters, [candidate]))
         self.run_clocks(voters)
         for _ in range(_LONGEST_TIMEOUT_MS // SHORT_MS):
@@ -177,8 +181,10 @@ class DirectedNetwork(NodeNetwork):
 
     def pile_up(self, name: str, call: ClientCall) -> None:
         """Give a leader that is cut off more copies of a request than most designs put into one message."""
-        self.narrate("Tell", name, f"{call.client} sends {call} to {name} {_PILE} more times, to make its log long")
-        for _ in range(_PILE):
+        self.narrate(
+            "Tell", name, f"{call.client} sends {call} to {name} {_PILE_UP_COPIES} more times, to make its log long"
+        )
+        for _ in range(_PILE_UP_COPIES):
             self.ask_again(name, call, in_story=False)
         self.run(TICK_MS)
 
@@ -206,19 +212,20 @@ class DirectedNetwork(NodeNetwork):
             found = [(host.term, name) for name, host in zip(names, hosts, strict=True) if host.role == LEADER]
             return [name for term, name in sorted(found) if 2 * sum(other.term <= term for other in hosts) > len(hosts)]
 
-        self.run(self.patience_ms // 2, leaders)
+        self.run(self.stall_timeout_ms // 2, leaders)
         term = max(host.term for host in hosts)
-        if not self.run(self.patience_ms // 2, leaders):
+        if not self.run(self.stall_timeout_ms // 2, leaders):
             advice = NO_ELECTION if term == max(host.term for host in hosts) else ""
-            raise self.stalled(NO_LEADER, f"after {self.patience_ms // 1000} s, {self._roles(names)}", advice)
+            raise self.stalled(NO_LEADER, f"after {self.stall_timeout_ms // 1000} s, {self._roles(names)}", advice)
         return leaders()[-1]
 
     def require_answers(self, names: Sequence[str], verb: str = "APPEND", key: str = "x", text: str = "") -> None:
         """Send requests to the leaders among these servers until all are answered. Raises Stalled if time runs out."""
-        # A slow design needs two heartbeats to repair each entry, and each copy of a request can be one.
+        # Allow more time for a long log: a slow design needs two heartbeats to repair each entry, and each copy of a
+        # request can be an entry.
         copies = sum(len(call.sent_at) for call in self.calls)
         factor = 1 if copies < 20 else 2 + copies // 40
-        end_ms = self.now_ms + self.patience_ms * factor
+        end_ms = self.now_ms + self.stall_timeout_ms * factor
         pause_ms = RETRY_MS
         leader = self.require_leader(names)
         again = list(self.waiting.values())
@@ -238,16 +245,17 @@ class DirectedNetwork(NodeNetwork):
             raise self._unanswered(names, new, terms[len(terms) // 2 :])
 
     def _unanswered(self, names: Sequence[str], new: ClientCall, terms: list[int | None]) -> Stalled:
-        """`terms` are those of the leaders in the second half of the time."""
+        """The error for requests without an answer. `terms` are the leaders' terms in the second half of the wait."""
         call = next(iter(self.waiting.values()))
-        facts = f"{call.client} has sent {call} for at least {self.patience_ms // 1000} s in vain; {self._roles(names)}"
+        waited_s = self.stall_timeout_ms // 1000
+        facts = f"{call.client} has sent {call} for at least {waited_s} s in vain; {self._roles(names)}"
         if set(terms) == {None}:
             symptom = NO_LEADER
         elif len(set(terms)) > 2:
             symptom = UNSTABLE
         else:
             symptom = NO_ANSWER
-        finding = replace(self.stalled(symptom, facts).finding, calls=[call.place])
+        finding = replace(self.stalled(symptom, facts).finding, calls=[call.position])
         if symptom is NO_ANSWER and new.is_answered:
             finding = replace(finding, advice=NO_SECOND_ANSWER, milestone=Milestone.CLIENTS)
         return Stalled(finding)
@@ -258,7 +266,9 @@ class DirectedNetwork(NodeNetwork):
     # --- The end of a run ---
 
     def audit(self, milestone: Milestone) -> None:
-        """Heal the cluster, and read and write with each server as the leader, as far as a node must be able to."""
+        """Heal the cluster, and then read and write with each server as the leader.
+
+        What a node need not support yet at `milestone` is left out."""
         self.checkpoint()
         self.noise = None
         self.loses_answers = False
@@ -281,7 +291,9 @@ class DirectedNetwork(NodeNetwork):
             self.request(name, "APPEND", RETRY_MS)
 
     def checkpoint(self, *majorities: Sequence[str]) -> None:
-        """Remember this moment for `after_crashes`. By default, one bare majority begins with each server."""
+        """Remember this moment for `after_crashes`.
+
+        Each of `majorities` restarts in a run of its own. By default, there is one bare majority for each server."""
         size = len(self.names)
         if not majorities:
             ring = self.names * 2
@@ -299,7 +311,9 @@ class DirectedNetwork(NodeNetwork):
         self.checkpoints.append(Checkpoint(self.now_ms, len(self.events), len(self.sent), hosts, majorities))
 
     def after_crashes(self) -> Iterator["DirectedNetwork"]:
-        """For each checkpoint, the runs in which only a bare majority restarts, elects a leader, and is read."""
+        """The continuations of this run: at each checkpoint, all servers crash and only a bare majority restarts.
+
+        That majority then elects a leader, which gets a read."""
         for point in self.checkpoints:
             if not any(call.answered_at <= point.events for call in self.calls):
                 continue

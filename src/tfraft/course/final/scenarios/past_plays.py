@@ -1,4 +1,7 @@
-"""The runs of the scenes in which a server has something left from its past: a role, a vote, entries or variables."""
+"""The runs in which a server has state left from an earlier term: a role, a vote, entries or variables.
+
+`moves.py` explains the methods of `world`.
+"""
 
 from collections.abc import Callable
 
@@ -7,11 +10,11 @@ from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNe
 from tfraft.course.server import CANDIDATE
 
 
-def news_of_a_later_term(world: DirectedNetwork, place: int) -> None:
+def news_of_a_later_term(world: DirectedNetwork, position: int) -> None:
     """The leader s1 learns of the next term from the reply to one old message, such as a request for a vote."""
     world.elect("s1", "s2")
     world.run(RETRY_MS // 2)
-    old = world.between("s1", "s3")[place:][:1]
+    old = world.between("s1", "s3")[position:][:1]
     world.elect("s3", "s2")
     world.connect()
     world.settle()
@@ -22,7 +25,7 @@ def news_of_a_later_term(world: DirectedNetwork, place: int) -> None:
 
 
 def lonely_leader(world: DirectedNetwork) -> None:
-    """In some designs, s1 steps down without a new term (§6.2). Then the request of its rival arrives."""
+    """s1 is cut off, and in some designs steps down without a new term (§6.2). Then its rival's request arrives."""
     world.elect("s3", "s2", role=CANDIDATE)
     world.elect("s1", "s2")
     world.connect()
@@ -40,7 +43,9 @@ def second_time(world: DirectedNetwork, play: Callable[..., None], *arguments: o
 
 
 def stale_follower(world: DirectedNetwork, ticks: int) -> None:
-    """A write depends on s2, which has accepted entries of the old leader. With three servers, those would stay."""
+    """A write depends on s2, which has accepted entries of the old leader.
+
+    This needs five servers: with three, s1 and s2 would be a majority, and these entries would stay."""
     world.lead("s1", *world.names)
     world.connect(["s1", "s2"])
     for _ in range(4):
@@ -74,7 +79,7 @@ def much_longer_candidate(world: DirectedNetwork) -> None:
 
 
 def tenth_term(world: DirectedNetwork) -> None:
-    """s1 has missed term 10, which comes before its own if they are compared as text."""
+    """s1 has missed term 10, which sorts before its own term if terms are compared as text."""
     for _ in range(9):
         if world.hosts["s1"].term < 9:
             world.elect("s1", "s2", "s3", role=CANDIDATE)

@@ -1,9 +1,12 @@
-"""The runs of the scenes. Each creates a situation in which some mistakes show, with the same means for any design."""
+"""The runs of the scenes. Each creates a situation in which some mistakes show, with the same means for any design.
+
+`moves.py` explains the methods of `world`, and `scenes.py` groups these runs into scenes.
+"""
 
 from itertools import product
 
 from tfraft.course.final.network import TICK_MS
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, PATIENCE_MS, RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, STALL_TIMEOUT_MS, DirectedNetwork
 from tfraft.course.final.symptoms import HELD_BACK, NO_ELECTION, NO_LEADER, UNSTABLE
 from tfraft.course.server import CANDIDATE
 
@@ -11,7 +14,7 @@ from tfraft.course.server import CANDIDATE
 
 
 def first_election(world: DirectedNetwork) -> None:
-    """A leader that does not count terms would be out of reach of all other scenes."""
+    """A leader is elected, in a term above 0. The other scenes cannot test a node that does not count terms."""
     leader = world.require_leader(world.names)
     if not world.hosts[leader].term:
         advice = "The check aims its faults by the term that a server shows. Does each election increase it?"
@@ -19,7 +22,9 @@ def first_election(world: DirectedNetwork) -> None:
 
 
 def vote_without_clocks(world: DirectedNetwork) -> None:
-    """Most scenes begin like this. A node for which it fails would pass them without being tested."""
+    """s1 is elected while the other clocks stand still.
+
+    Most scenes begin like this, so a node that fails here would pass them without being tested."""
     world.elect("s1", *world.names)
     if "s1" not in world.leaders:
         world.connect(world.names)
@@ -48,7 +53,7 @@ def leader_crashes(world: DirectedNetwork) -> None:
 
 
 def failed_elections(world: DirectedNetwork) -> None:
-    """All servers are candidates."""
+    """All messages are lost for a while, so all servers become candidates."""
     world.connect()
     world.narrate("Tell", None, "all messages are lost for a while")
     world.run(ATTEMPT_MS)
@@ -70,7 +75,7 @@ def old_heartbeats(world: DirectedNetwork) -> None:
 
 
 def halves(world: DirectedNetwork) -> None:
-    """Each half has an election."""
+    """Each half of four servers has an election."""
     world.elect("s1", "s2")
     world.elect("s3", "s4")
 
@@ -181,13 +186,13 @@ def commands(world: DirectedNetwork) -> None:
 
 
 def longer_texts(world: DirectedNetwork) -> None:
-    """All other writes have one letter."""
+    """Writes with texts of several letters. The writes of most other runs have one letter."""
     for verb, text in (("APPEND", "one"), ("SET", "two"), ("APPEND", "three"), ("GET", "")):
         world.serve(verb=verb, key="words", text=text)
 
 
 def write_without_clocks(world: DirectedNetwork) -> None:
-    """Most scenes with a log begin like this."""
+    """s1 answers a write while the other clocks stand still. Most scenes with a log begin like this."""
     world.elect("s1", *world.names)
     for _ in range(3):  # A new leader may ignore requests.
         if world.request("s1").is_answered:
@@ -197,7 +202,7 @@ def write_without_clocks(world: DirectedNetwork) -> None:
 
 
 def leader_crashes_after_a_write(world: DirectedNetwork, ticks: int) -> None:
-    """A write is somewhere on its way."""
+    """The leader crashes `ticks` ticks after it has received a write."""
     world.lead("s1", "s2", "s3")
     world.ask("s1")
     world.run(ticks * TICK_MS)
@@ -228,12 +233,12 @@ def only_one_can_win(world: DirectedNetwork, winner: str) -> None:
     term = world.hosts["s3"].term
     request = world.between("s3", winner)[-1:]
     # s3 can win if the write has failed. Otherwise, the audit shows the harm of that.
-    for _ in range(world.patience_ms // (2 * TICK_MS)):
+    for _ in range(world.stall_timeout_ms // (2 * TICK_MS)):
         world.repeat(request)
         if world.run(2 * TICK_MS, lambda: any(world.hosts[name].term >= term for name in world.leaders)):
             world.serve(winner, "s3")
             return
-    facts = f"{winner} has the only complete log, and has not won an election in {world.patience_ms // 1000} s"
+    facts = f"{winner} has the only complete log, and has not won an election in {world.stall_timeout_ms // 1000} s"
     raise world.stalled(NO_LEADER, facts, NO_ELECTION if host.term <= term else "")
 
 
@@ -252,7 +257,7 @@ def old_leader(world: DirectedNetwork, writes: int, target: str) -> None:
 
 
 def halves_with_writes(world: DirectedNetwork) -> None:
-    """The leader keeps one half."""
+    """Four servers split into halves, one of them with the leader. Each half gets a write."""
     world.lead("s1", *world.names)
     world.connect(["s1", "s2"])
     world.run(RETRY_MS)
@@ -261,7 +266,7 @@ def halves_with_writes(world: DirectedNetwork) -> None:
 
 
 def _diverge(world: DirectedNetwork, stranded: int, writes: int, leader: str) -> None:
-    """s1 has entries that the next leader lacks, and that one has written others."""
+    """Give s1 `stranded` entries that no other server has. Then s2 is elected, and gets `writes` other entries."""
     world.lead("s1", "s2", "s3", writes=2)
     world.run(6 * TICK_MS)
     world.strand("s1", stranded)
@@ -370,9 +375,9 @@ def voter_lags_behind(world: DirectedNetwork, catches_up: bool) -> None:
 
 
 def figure_8(world: DirectedNetwork, stranded: int, saves: int, writes: int, is_long: bool = False) -> None:
-    """s1 copies entries of its earlier term to s2, until s2 has saved so often. Then s3 can still replace them.
+    """s1 copies entries of its earlier term to s2, until s2 has saved `saves` times. s3 can still replace them.
 
-    The last replies of s2 arrive when s1 is cut off, and has these writes of its new term."""
+    The last replies of s2 arrive when s1 is cut off, and has `writes` entries of its new term."""
     world.lead("s1", "s2", "s3")
     world.run(6 * TICK_MS)
     calls = world.strand("s1", stranded)
@@ -383,7 +388,7 @@ def figure_8(world: DirectedNetwork, stranded: int, saves: int, writes: int, is_
     world.elect("s1", "s2")
     follower = world.hosts["s2"]
     before = follower.saves
-    ms = PATIENCE_MS if is_long else ATTEMPT_MS // 2  # The leader may go back by one entry with each heartbeat.
+    ms = STALL_TIMEOUT_MS if is_long else ATTEMPT_MS // 2  # The leader may go back by one entry with each heartbeat.
     world.run(ms, lambda: calls[0].answered_by or follower.saves >= before + saves)
     if calls[0].is_answered:
         world.checkpoint()  # The next request would make s1 save what it may have left out, such as its no-op.
@@ -414,9 +419,9 @@ def later_entries_lose(world: DirectedNetwork) -> None:
 
 
 def old_requests(world: DirectedNetwork, writes: int, last: int, missed: int = 0) -> None:
-    """Earlier messages of the leader arrive at s2 in reverse order, back to the `last` one from the end.
+    """The last `last` messages of the leader arrive at s2 again, in reverse order.
 
-    They begin with the writes of an earlier term that s2 has missed."""
+    The oldest messages carry `missed` writes of an earlier term, which s2 has missed."""
     if missed:
         world.lead("s3", "s1", writes=missed)
     world.lead("s1", "s2", writes=writes)
@@ -497,7 +502,7 @@ def entry_on_a_minority(world: DirectedNetwork) -> None:
 
 
 def all_restart(world: DirectedNetwork) -> None:
-    """Twice, because what the first restart has rebuilt may be saved."""
+    """All servers restart twice, because they may save what they have rebuilt after the first restart."""
     for _ in range(2):
         world.serve()
         world.serve(verb="GET")
@@ -506,7 +511,7 @@ def all_restart(world: DirectedNetwork) -> None:
 
 
 def restart_during_a_write(world: DirectedNetwork, name: str, ticks: int) -> None:
-    """One of the two servers that a write needs restarts while it is on its way."""
+    """One of the two servers that a write needs restarts while the write is on its way."""
     world.lead("s1", "s2", "s3")
     world.connect(["s1", "s2"])
     world.hosts[name].is_fragile = True
@@ -530,7 +535,9 @@ def messages_after_a_restart(world: DirectedNetwork) -> None:
 
 
 def forgotten_term(world: DirectedNetwork, writes: int, name: str) -> None:
-    """A server of the new majority restarts, and is all that the old leader reaches. Then the new one writes."""
+    """A server of the new majority restarts, and the old leader reaches only that server.
+
+    Then the new leader writes."""
     world.lead("s1", "s2", "s3")
     world.run(RETRY_MS)
     world.lead("s2", "s3", writes=writes)

@@ -19,8 +19,9 @@ _GROWTH: Final = (12, 48, 100, 100)
 """The numbers of entries by which a log grows. Together they exceed a batch of 256, or two of 128. A leader
 that goes back through a larger step entry by entry could be taken for one whose messages multiply."""
 _SEVERAL_SAVES: Final = 4
-"""More than a design without a limit needs, even if it probes with one entry, and saves its commit index."""
-_WAVE: Final = 12
+"""A follower that needs this many saves to catch up has received several batches. A design without a batch limit needs
+fewer, even if it probes with one entry and saves its commit index."""
+_CONCURRENT_WRITES: Final = 12
 """The number of clients that write at the same time."""
 _SLOW_ROUNDS: Final = 6
 _NO_OPS: Final = 130
@@ -81,8 +82,8 @@ def repair_after_uncommitted_entries(world: DirectedNetwork) -> None:
     if not _fill(world, 1):
         return
     if not _append_copies(world, _GROWTH[1]):
-        for _ in range(_WAVE // 2):  # The rest of the run may need all other clients.
-            _filler(world)
+        for _ in range(_CONCURRENT_WRITES // 2):  # The rest of the run may need all other clients.
+            _send_filler_write(world)
     world.connect(["s1", "s2"])
     _count_saves(world, "s2", ATTEMPT_MS)
     _replace_leader(world, 1)
@@ -126,20 +127,20 @@ def _outgrow_batch(world: DirectedNetwork) -> int:
         if not _fill(world, 1 if is_appended else count):
             return 0
         world.connect(world.names)
-        if not world.hosts["s2"].saves or _count_saves(world, "s3", world.patience_ms) >= _SEVERAL_SAVES:
+        if not world.hosts["s2"].saves or _count_saves(world, "s3", world.stall_timeout_ms) >= _SEVERAL_SAVES:
             break
     return length
 
 
-def _filler(world: DirectedNetwork) -> ClientCall:
+def _send_filler_write(world: DirectedNetwork) -> ClientCall:
     """Send a write with a key of its own, because there are not enough letters for one value."""
     return world.ask("s1", "SET", f"k{len(world.calls)}")
 
 
 def _append_copies(world: DirectedNetwork, count: int) -> bool:
-    """Cut the leader off, and repeat a write, the cheapest way to a long log. Returns whether it saves that."""
+    """Cut the leader off, and repeat a write, the cheapest way to a long log. Returns whether s1 saves the copies."""
     world.connect()
-    call = _filler(world)
+    call = _send_filler_write(world)
     world.run(SHORT_MS)
     saves = world.hosts["s1"].saves
     world.narrate("Tell", "s1", f"{call.client} sends {call} to s1 {count} more times, to make its log long")
@@ -150,11 +151,11 @@ def _append_copies(world: DirectedNetwork, count: int) -> bool:
 
 
 def _fill(world: DirectedNetwork, count: int) -> bool:
-    """Returns whether this many new writes are confirmed."""
-    for done in range(0, count, _WAVE):
-        for _ in range(min(_WAVE, count - done)):
-            _filler(world)
-        for ms in (RETRY_MS, ATTEMPT_MS, world.patience_ms):
+    """Send `count` new writes. Returns whether all are confirmed."""
+    for done in range(0, count, _CONCURRENT_WRITES):
+        for _ in range(min(_CONCURRENT_WRITES, count - done)):
+            _send_filler_write(world)
+        for ms in (RETRY_MS, ATTEMPT_MS, world.stall_timeout_ms):
             if world.run(ms, lambda: not world.waiting):
                 break
             for call in list(world.waiting.values()):  # A new leader may ignore requests.
@@ -188,9 +189,10 @@ def _replace_leader(world: DirectedNetwork, writes: int) -> None:
 
 
 def _repair_slowly(world: DirectedNetwork, copies: int, loss: Loss) -> None:
-    """A write depends on s1, which has time to apply entries after each request. Its first reply has this many copies.
+    """s3 repairs the log of s1 one request at a time, while a write depends on s1.
 
-    Then s2 takes over if it can, without that write."""
+    s1 has time to apply entries after each request, and its first reply arrives `copies` times. Then s2 takes over if
+    it can, without that write."""
     rest = ["s3", *world.names[4:]]
     call = world.strand("s3", 1)[0]
     world.connect(rest)
@@ -198,7 +200,7 @@ def _repair_slowly(world: DirectedNetwork, copies: int, loss: Loss) -> None:
     start = len(world.sent)  # Earlier requests have arrived, or are lost.
     for number in range(_SLOW_ROUNDS):
         request = _next_request(world, start)
-        replies = _reaction(world, request)
+        replies = _replies_of_s1(world, request)
         is_first_round = number == 0
         start = request[0].number + 1 if request and not is_first_round else len(world.sent)
         for _ in range(copies if is_first_round else 1):
@@ -232,7 +234,7 @@ def _next_request(world: DirectedNetwork, start: int) -> list[Packet]:
     return _sent_since(world, start, "s3", "s1")[:1]
 
 
-def _reaction(world: DirectedNetwork, requests: Sequence[Packet]) -> list[Packet]:
+def _replies_of_s1(world: DirectedNetwork, requests: Sequence[Packet]) -> list[Packet]:
     before = len(world.sent)
     world.repeat(requests)
     world.run_clocks(["s1"])

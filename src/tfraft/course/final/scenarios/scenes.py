@@ -22,7 +22,7 @@ from tfraft.course.server import CANDIDATE
 from tfraft.record import record
 
 NODE_SEEDS: Final = 40
-"""The number of random runs. Each is much longer than one of the other steps."""
+"""The number of random runs. Each is much longer than a random run of the first five steps."""
 _ROUNDS: Final = 14
 _MAX_WAITING: Final = 8
 
@@ -33,8 +33,9 @@ Play = Callable[[DirectedNetwork], None]
 class NodeScene:
     """A situation for a cluster of `size` servers. Each of `plays` is a run.
 
-    `symptom` is the one at which it aims. If there is a `preparation`, each run begins with a restart from the disks
-    that it leaves. Without `needs_audit`, the usual audit is left out."""
+    `symptom` is the failure that the scene is designed to provoke. If there is a `preparation`, each run begins with a
+    restart from the disks that the preparation leaves. With `needs_audit`, each run ends with the audit of `moves.py`.
+    """
 
     milestone: Milestone
     title: str
@@ -61,7 +62,7 @@ def random_play(number: int, seed: int) -> NodeScene:
 
 
 def _random_run(world: DirectedNetwork, seed: int) -> None:
-    """Random faults and requests. Many moves follow each other so closely that the cluster cannot recover between."""
+    """Random faults and requests. Many follow each other so closely that the cluster cannot recover in between."""
     rng = random.Random(seed)
     if rng.random() < 0.6:
         world.narrate("Tell", None, "messages are lost, repeated and delayed")

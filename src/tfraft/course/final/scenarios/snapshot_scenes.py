@@ -22,7 +22,8 @@ from tfraft.course.server import CANDIDATE
 
 _MORE_WRITES: Final = 400
 _MAX_GROWTH_BYTES: Final = 3
-"""For each write. The shortest way to remember every request, a list of numbers, takes four."""
+"""The allowed growth of a snapshot per write. A node that wrongly remembers every request needs at least four bytes for
+each, as a list of numbers."""
 
 
 def _overwrite(world: DirectedNetwork, leader: str) -> ClientCall:
@@ -63,7 +64,7 @@ def _catch_up(world: DirectedNetwork, leader: str, *followers: str) -> None:
 
 
 def _lead_with_an_empty_value(world: DirectedNetwork) -> None:
-    """`read_all` shows whether a snapshot takes it for a missing one."""
+    """Elect s1, and set a key to an empty value. `read_all` then shows whether a snapshot has lost that key."""
     world.lead("s1", "s2", "s3")
     write(world, world.names, lambda world, leader: world.send_request(leader, ("SET", "empty", "")))
 
@@ -83,7 +84,7 @@ def _far_behind(world: DirectedNetwork, more_writes: int) -> None:
 
 
 def _restarts(world: DirectedNetwork) -> None:
-    """Right after a snapshot, and again with entries after it."""
+    """All servers restart right after a snapshot, and again with entries after the snapshot."""
     _lead_with_an_empty_value(world)
     fill(world, *world.names)
     world.checkpoint()
@@ -97,7 +98,7 @@ def _restarts(world: DirectedNetwork) -> None:
 
 
 def _repeated_request(world: DirectedNetwork, leader: str, restarts: bool) -> None:
-    """The leader knows of the first copies only from a snapshot: its own for s1, and an installed one for s3."""
+    """Requests arrive again when only a snapshot records them: s1 has taken that snapshot, and s3 has installed it."""
     world.lead("s1", "s2", "s3")
     world.run(RETRY_MS // 2)
     world.connect(["s1", "s2"])
@@ -202,7 +203,7 @@ def _entries_after_the_snapshot(world: DirectedNetwork) -> None:
 
 
 def _overtaken_snapshot(world: DirectedNetwork) -> None:
-    """The snapshot is newer than that of s3, and older than its data.
+    """s3 receives a snapshot that is newer than its own snapshot, but older than its data.
 
     For that, s3 first applies several entries at once, so that it takes its snapshots later than s1."""
     world.lead("s1", "s2", "s3")
@@ -218,7 +219,7 @@ def _overtaken_snapshot(world: DirectedNetwork) -> None:
 
 
 def _stale_candidate(world: DirectedNetwork, voter: str) -> None:
-    """The log of the voter may be empty. That of s3 is not, but it ends before the voter's snapshot."""
+    """The voter's log may be empty after a snapshot. The log of s3 has entries, but ends before that snapshot."""
     world.lead("s1", "s2", "s3", writes=3)
     world.run(RETRY_MS // 2)
     fill(world, voter, "s1" if voter == "s2" else "s2")

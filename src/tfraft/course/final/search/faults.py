@@ -1,4 +1,8 @@
-"""Plays a history with faults, and audits the damage before later messages can repair it."""
+"""Plays a history with faults, and audits the damage before later messages can repair it.
+
+A history is a short scripted run (see `histories.py`). To audit a server is to require that it can still serve
+requests, lead, and return all data.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -18,7 +22,7 @@ from tfraft.course.server import CANDIDATE
 LOSS: Final = "loss"
 OLD_MESSAGES: Final = "old messages"
 _CRASH: Final = "crash "
-"""It is followed by the number of saves, sends and replies before the crash."""
+"""The prefix of a crash fault. The number of saves, sends and replies before the crash follows."""
 _READ_KEYS: Final = 3
 
 
@@ -96,7 +100,7 @@ def _played_until(world: DirectedNetwork, history: Play, call: int, fault: str) 
 
 
 def _audit(world: DirectedNetwork, name: str, partner: str, third: str) -> None:
-    """The server and its partner must go on as they are. Then it must lead the third server, and have all data."""
+    """Require that the server and its partner serve requests. Then require that it and `third` have all data."""
     answered = world.repeatable_writes
     world.retired.update(call.client for call in answered)
     world.connect([name, partner])
@@ -112,7 +116,7 @@ def _audit(world: DirectedNetwork, name: str, partner: str, third: str) -> None:
 
 @contextmanager
 def _ending_at_an_error(world: DirectedNetwork) -> Iterator[None]:
-    """A server whose code has failed stays down, and its only partner could do nothing but wait for it."""
+    """End the run when the student's code fails. That server stays down, so its only partner could only wait."""
 
     def end(event: Handled) -> None:
         if world.has_raised:
@@ -130,7 +134,7 @@ def _read(world: DirectedNetwork, leader: str, key: str) -> ClientCall:
 
 
 def _let_rivals_ask(world: DirectedNetwork, name: str, sender: str | None) -> None:
-    """The last request of each other candidate arrives now, late enough for a server that expects no leader."""
+    """Deliver the last request of each other candidate, after so long that the server no longer expects a leader."""
     for rival, host in world.hosts.items():
         if host.role == CANDIDATE and rival not in (name, sender):
             world.connect([rival, name])
@@ -140,7 +144,7 @@ def _let_rivals_ask(world: DirectedNetwork, name: str, sender: str | None) -> No
 
 
 def _deliver_old_messages(world: DirectedNetwork, name: str) -> None:
-    """They include those that were lost so far."""
+    """Deliver a sample of the earlier messages to a server, including messages that were lost."""
     world.narrate("Tell", name, f"old messages arrive at {name}")
     world.repeat(_some_of(packet for packet in world.sent if packet.target == name))
 
@@ -150,6 +154,7 @@ def _some_of(packets: Iterable[Packet]) -> list[Packet]:
     first: dict[tuple[str, int], Packet] = {}
     last: dict[tuple[str, int], Packet] = {}
     for packet in packets:
+        # Sizes in the same class differ by a factor of at most about 1.4.
         key = packet.source, (size_of(packet.message) ** 2).bit_length()
         first.setdefault(key, packet)
         last[key] = packet
@@ -177,7 +182,9 @@ def with_copies(world: DirectedNetwork, history: Play) -> None:
 
 
 class _Copier:
-    """What a server sends because of a copy is lost, so that the history keeps its course."""
+    """Delivers copies of old messages after each new kind of event.
+
+    What a server sends in reaction to a copy is dropped, so that the history continues as it would without copies."""
 
     def __init__(self, world: DirectedNetwork) -> None:
         self._world = world

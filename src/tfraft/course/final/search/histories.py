@@ -1,4 +1,7 @@
-"""Short runs of three servers, with several leaders and logs of several lengths."""
+"""The histories of the search: short runs of three servers, with several leaders and logs of several lengths.
+
+The search injects its faults into these runs. `scenarios/moves.py` explains the methods of `world`.
+"""
 
 import random
 from collections.abc import Sequence
@@ -30,16 +33,20 @@ _WRITES_BEFORE_A_SNAPSHOT: Final = 3
 
 @record
 class SearchHistory:
-    """`play` restarts from the disks that a `preparation` leaves, so that no threshold for snapshots prolongs it."""
+    """A run for the search.
+
+    If there is a `preparation`, `play` restarts from the disks that it leaves. So the run stays short, however many
+    writes the node needs for a snapshot."""
 
     play: Play
     preparation: Play | None = None
     has_own_kinds: bool = False
-    """Whether its snapshots get faults even if shorter histories have similar events: only the logs differ."""
+    """Whether the snapshot events of this history get faults even if a shorter history has events of the same kind.
+    Such events differ only in the logs, which a kind does not include."""
 
 
 def _commit(world: DirectedNetwork, leader: str, *voters: str, writes: int) -> None:
-    """Elect a leader, and write. The first write is the last of its client."""
+    """Elect a leader, and write. The client of the first write sends no further requests."""
     world.elect(leader, *voters)
     for number in range(writes):
         call = world.request(leader)
@@ -47,7 +54,7 @@ def _commit(world: DirectedNetwork, leader: str, *voters: str, writes: int) -> N
             world.retired.add(call.client)
 
 
-def _reach(world: DirectedNetwork, leader: str, *others: str) -> None:
+def _bring_up_to_date(world: DirectedNetwork, leader: str, *others: str) -> None:
     """Give a leader the time to bring these servers up to date."""
     world.connect([leader, *others])
     world.heartbeat(leader)
@@ -69,7 +76,7 @@ def _repair(
         world.restart("s1")
     if repairer == "s3":
         world.elect("s3", "s2")
-    _reach(world, repairer, "s1")
+    _bring_up_to_date(world, repairer, "s1")
 
 
 def _rival(world: DirectedNetwork, writes: int, successor: str) -> None:
@@ -81,7 +88,7 @@ def _rival(world: DirectedNetwork, writes: int, successor: str) -> None:
     if successor == "s1":
         world.restart("s1")
     _commit(world, successor, "s1", "s2", writes=1)
-    _reach(world, successor, *world.names)
+    _bring_up_to_date(world, successor, *world.names)
 
 
 def _depose_after(world: DirectedNetwork, writes: int, rival: str) -> None:
@@ -107,7 +114,7 @@ def _burst(world: DirectedNetwork, followers: Sequence[str]) -> None:
     _commit(world, "s1", *followers, writes=1)
     for _ in range(_MAX_WAITING):
         world.request("s1", ms=TICK_MS)
-    _reach(world, "s1", *world.names)
+    _bring_up_to_date(world, "s1", *world.names)
 
 
 def _random(world: DirectedNetwork, seed: int) -> None:
@@ -125,7 +132,7 @@ def _random(world: DirectedNetwork, seed: int) -> None:
             world.restart(rng.choice(others))
         if rng.random() < 0.6:
             reached = rng.choice((1, 1, 2))
-            _reach(world, leader, *others[-reached:])
+            _bring_up_to_date(world, leader, *others[-reached:])
 
 
 def _ask(world: DirectedNetwork, rng: random.Random, leader: str, requests: int, ms: int) -> None:
@@ -151,15 +158,15 @@ def _far_behind(world: DirectedNetwork) -> None:
 def _catch_up(world: DirectedNetwork, writes: int, successor: str) -> None:
     """s1 brings s3 up to date while clients write. Then a successor does the same for the server that was left out."""
     _commit(world, "s1", "s3", writes=writes)
-    _reach(world, "s1", "s3")
+    _bring_up_to_date(world, "s1", "s3")
     _commit(world, successor, "s3", "s2", writes=1)
-    _reach(world, successor, *world.names)
+    _bring_up_to_date(world, successor, *world.names)
 
 
 def _commit_unannounced(world: DirectedNetwork, unconfirmed: int) -> None:
     """s1 commits enough for a snapshot, and sends no commit index. s3 has more entries, but has not confirmed them."""
     _commit(world, *world.names, writes=0)
-    _reach(world, *world.names)
+    _bring_up_to_date(world, *world.names)
     sent_before = len(world.between("s2", "s1"))
     for followers, writes in ((["s2", "s3"], _WRITES_BEFORE_A_SNAPSHOT), (["s3"], unconfirmed)):
         world.connect(one_way=product(["s1"], followers))
@@ -181,24 +188,24 @@ def _late_replies(world: DirectedNetwork) -> None:
     world.delayed(replies)
     world.run(TICK_MS)
     world.checkpoint()
-    _reach(world, "s1", "s3")
+    _bring_up_to_date(world, "s1", "s3")
 
 
 def _stale_tail(world: DirectedNetwork, stale: int, newer: int) -> None:
-    """s3 leads in vain. Then s1 repairs its log, which has all entries of a snapshot, and stale ones behind them."""
+    """s3 leads, but commits nothing. Then s1 repairs the log of s3, which has stale entries after a snapshot's end."""
     _commit_unannounced(world, unconfirmed=0)
     world.strand("s1", 1)  # So its first message to s3 is refused, and many designs go back further than necessary.
     world.elect("s3", "s2")
     world.strand("s3", stale)
     _commit(world, "s1", "s2", writes=newer)
-    _reach(world, "s1", "s3")
+    _bring_up_to_date(world, "s1", "s3")
 
 
 def _idle_successor(world: DirectedNetwork, writes: int) -> None:
     """s2 gets the last commit index of s1 only in the next term, which has no entry unless s1 adds a no-op."""
     _depose_after(world, writes, rival="s2")
     world.elect("s1", "s2")
-    _reach(world, "s1", "s2")
+    _bring_up_to_date(world, "s1", "s2")
 
 
 def _plays() -> list[Play]:

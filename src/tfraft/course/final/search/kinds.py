@@ -16,15 +16,18 @@ _SHRINKING_SAVE: Final = "save -1"
 
 
 class SearchEventKind(NamedTuple):
-    """`message` is its size as a power of two, and the sign of its term minus that of the server."""
+    """What is known about an event without the contents of messages and saves."""
 
     message: tuple[int, int] | None
+    """For a received message: the bit length of its size, and the sign of its sender's term minus the server's term."""
     role_before: str
     role_after: str
     has_new_term: bool
     waiting_clients: int
-    """Counted up to 1 at a leader. Where a save shrinks, up to 2, which means that entries remain in the log."""
+    """The number of waiting clients, capped at 2 if a save shrinks, at 1 for a leader, and otherwise at 0. With 2,
+    entries remain in the log after the snapshot."""
     has_rival: bool
+    """Whether a server that is not involved in the event is a candidate in the same term."""
     actions: tuple[str, ...]
     """The saves, sends and replies. Equal ones in a row count once."""
 
@@ -55,7 +58,7 @@ class EventSorter:
         """The kind of an event whose call has returned."""
         assert event.turn is not None
         before = self._before[event.server]
-        saved_bytes = self._note_actions(event, before.saved_bytes)
+        saved_bytes = self._record_actions(event, before.saved_bytes)
         self._before[event.server] = _Before(event.turn.role, event.turn.term, saved_bytes)
         for packet in event.sent:
             self._terms[packet.number] = event.turn.term
@@ -82,8 +85,8 @@ class EventSorter:
             actions=tuple(action for action, _ in groupby(self.actions)),
         )
 
-    def _note_actions(self, event: Handled, saved_bytes: int) -> int:
-        """Returns the size of the disk after the event."""
+    def _record_actions(self, event: Handled, saved_bytes: int) -> int:
+        """Set `actions` for this event, and return the size of the disk after it."""
         assert event.turn is not None
         self.actions = []
         for action, subject, value in event.turn.effects:

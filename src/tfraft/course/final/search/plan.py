@@ -1,4 +1,7 @@
-"""The runs of a search. Each is a scene of its own, whose title is enough to play it again."""
+"""Plans the runs of the fault search (see `__init__.py`).
+
+Each run is a scene of its own, whose title is enough to play it again.
+"""
 
 import re
 from collections.abc import Iterator
@@ -14,7 +17,8 @@ from tfraft.course.final.search.kinds import EventSorter, SearchEventKind
 from tfraft.course.final.symptoms import Milestone
 
 MAX_FAULTS: Final = 600
-"""A node has about 300. The limit is for one whose events are all different."""
+"""Maximum number of runs with a fault. A typical node needs about 300; the limit is for a node whose events are all
+different."""
 MAY_HAVE_MOVED: Final = "An edit can move the events of this run, so only the whole check shows that a mistake is gone."
 _NAME: Final = re.compile(
     r"search(?P<snapshots>-with-snapshots)?-history-(?P<history>[1-9][0-9]{0,3})"
@@ -27,8 +31,8 @@ def is_run_of_the_search(title: str) -> bool:
     return title.lower().startswith("search")
 
 
-class _Place(NamedTuple):
-    """The earliest event of a kind. Places sort by the length of their runs."""
+class _FirstEvent(NamedTuple):
+    """The earliest event of a kind, and the faults to inject there. These tuples sort by the length of their runs."""
 
     call: int
     history: int
@@ -36,7 +40,7 @@ class _Place(NamedTuple):
 
 
 class FailureSearch:
-    """Play each of `scenes` before you take the next, because later ones depend on what the node has done."""
+    """Generates the scenes of a search. Play each before taking the next: later scenes depend on what the node did."""
 
     def __init__(self, has_snapshots: bool) -> None:
         self.progress = ""
@@ -44,8 +48,8 @@ class FailureSearch:
         self._title = "search with snapshots" if has_snapshots else "search"
         self._milestone = Milestone.SNAPSHOTS if has_snapshots else Milestone.CLIENTS
         self._histories = dict(enumerate(HISTORIES_WITH_SNAPSHOTS if has_snapshots else HISTORIES, 1))
-        self._places: dict[tuple[SearchEventKind, int], _Place] = {}
-        """By kind, and by the number of a history that `has_own_kinds`, or else 0."""
+        self._first_events: dict[tuple[SearchEventKind, int], _FirstEvent] = {}
+        """The key is a kind and 0, or a kind and the number of a history that `has_own_kinds`."""
 
     @classmethod
     def scene_named(cls, name: str) -> NodeScene | None:
@@ -67,8 +71,8 @@ class FailureSearch:
         for history in self._histories:
             self.progress = f"{label}: history {history} of {len(self._histories)}"
             yield self._plain(history)
-        places = sorted(self._places.values())
-        rest = [self._with_fault(place.history, place.call, fault) for place in places for fault in place.faults]
+        first_events = sorted(self._first_events.values())
+        rest = [self._with_fault(event.history, event.call, fault) for event in first_events for fault in event.faults]
         del rest[MAX_FAULTS:]
         rest += map(self._with_copies, self._histories)
         for number, scene in enumerate(rest, 1):
@@ -76,7 +80,7 @@ class FailureSearch:
             yield scene
 
     def _plain(self, history: int) -> NodeScene:
-        return self._scene(history, "", partial(self._watch, history=history))
+        return self._scene(history, "", partial(self._record_kinds, history=history))
 
     def _with_fault(self, history: int, call: int, fault: str) -> NodeScene:
         play = partial(with_fault, history=self._histories[history].play, call=call, fault=fault)
@@ -91,8 +95,8 @@ class FailureSearch:
         preparation = self._histories[history].preparation
         return NodeScene(self._milestone, title, [play], preparation=preparation, needs_audit=False)
 
-    def _watch(self, world: DirectedNetwork, history: int) -> None:
-        """Play a history, and note where it has a kind of event earlier than all others."""
+    def _record_kinds(self, world: DirectedNetwork, history: int) -> None:
+        """Play a history, and record each event that is the earliest of its kind in all histories so far."""
         sorter = EventSorter(world)
         calls = 0
 
@@ -104,8 +108,8 @@ class FailureSearch:
             kind = sorter.kind_of(event)
             is_own = kind.has_snapshot and self._histories[history].has_own_kinds
             key = kind, history if is_own else 0
-            if key not in self._places or calls < self._places[key].call:
-                self._places[key] = _Place(calls, history, faults_for(sorter.actions))
+            if key not in self._first_events or calls < self._first_events[key].call:
+                self._first_events[key] = _FirstEvent(calls, history, faults_for(sorter.actions))
 
         world.after_call = note
         try:

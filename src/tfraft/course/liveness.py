@@ -1,8 +1,9 @@
-"""Progress: when a majority of the servers can talk to each other, they elect a leader and commit a client's write.
+"""The liveness check: a majority of servers that can talk to each other must elect a leader and commit a write.
 
 Each run ends with this check. The conditions are ideal: no message is lost, the server with the most up-to-date
 log times out undisturbed, and it has several times the attempts that it needs. So any strategy passes, however slow,
-and only code that is stuck fails. What the code left undone in the last attempt is then the explanation.
+and only code that is stuck fails. The explanation is then a suspicion: something that the code has left undone in the
+last attempt (see `suspects` in guarantees.py).
 """
 
 from dataclasses import replace
@@ -12,21 +13,21 @@ from tfraft.course.server import LEADER, Server
 from tfraft.course.student import Broken, Guarantee, Mistake, Rule
 from tfraft.course.world import CourseWorld, Evidence
 
-GROUPS: Final = ("majority", "failover", "all")
-"""The servers that take part: just enough for a majority, the same without the leader, or all."""
+PARTICIPANT_SETS: Final = ("majority", "failover", "all")
+"""The sets of servers with which the check runs: a bare majority, a bare majority without the leader, or all."""
 MAKES_PROGRESS: Final = Rule(
     "A majority of servers that can talk to each other elects a leader, and commits writes.", "§2.1", Guarantee.PROGRESS
 )
-_ELECTIONS: Final = 5
+_MAX_ELECTIONS: Final = 5
 
 
 class ProgressCheck:
-    """One check of progress with a group of servers, in which `most` entries fit into a message."""
+    """One liveness check. `group` is one of PARTICIPANT_SETS, and a message has at most `max_entries` entries."""
 
-    def __init__(self, world: CourseWorld, group: str, most: str) -> None:
+    def __init__(self, world: CourseWorld, group: str, max_entries: str) -> None:
         self._world = world
-        self._most = most
-        self._servers = _chosen(world, group)
+        self._most = max_entries
+        self._servers = _participants(world, group)
         self._names = [server.server_id for server in self._servers]
         self._last_attempt = 0
         """The number of suspicions before the last attempt."""
@@ -44,24 +45,26 @@ class ProgressCheck:
         world.report_action("Tell", leader, f"from now on {text}")
         reports = world.reports
         if harm := self._elect(leader) or self._commit(leader):
-            if not world.mistakes:
-                world.mistakes.append(self._cause(harm, reports))
+            if not world.evidence:
+                world.evidence.append(self._cause(harm, reports))
             raise Broken(Mistake(MAKES_PROGRESS, harm, harm=harm))
 
     def _elect(self, server: Server) -> str:
-        for _ in range(_ELECTIONS):
+        """Try to elect the server. Returns a description of the harm if that fails, and otherwise ""."""
+        for _ in range(_MAX_ELECTIONS):
             if server.role != LEADER:
                 self._last_attempt = len(self._world.suspicions)
                 self._world.do("timeout", server.server_id)
                 self._deliver()
             if server.role == LEADER and any(other.current_term > server.current_term for other in self._servers):
-                self._round(server)  # It learns that its term is over.
+                self._replicate_once(server)  # It learns that its term is over.
         if server.role == LEADER or not self._world.may_campaign(server):
             return ""
-        timeouts = f"{_ELECTIONS} timeouts of {server.server_id}"
+        timeouts = f"{_MAX_ELECTIONS} timeouts of {server.server_id}"
         return f"{listed(self._names)} are a majority, but have no leader after {timeouts}"
 
     def _commit(self, leader: Server) -> str:
+        """Try to commit a write on all participants. Returns a description of the harm if that fails, or else ""."""
         self._world.do("write", leader.server_id)
         index = leader.last_index
         rounds = 3 * leader.last_index + 5
@@ -69,12 +72,12 @@ class ProgressCheck:
         for _ in range(rounds):
             if not behind or not self._world.may_campaign(leader):  # A leader that was removed steps down.
                 return ""
-            self._round(leader)
+            self._replicate_once(leader)
             behind = [server.server_id for server in self._servers if server.commit_index < index]
         stuck = f"{behind[0]} never applies it" if leader.commit_index >= index else "it is never committed"
         return f"a client's write is entry {index} of {leader.server_id}, and {stuck}" if behind else ""
 
-    def _round(self, leader: Server) -> None:
+    def _replicate_once(self, leader: Server) -> None:
         self._last_attempt = len(self._world.suspicions)
         for name in self._names[1:]:
             self._world.do("send", leader.server_id, name, self._most)
@@ -96,8 +99,8 @@ class ProgressCheck:
         return Evidence(Mistake(MAKES_PROGRESS, harm), world.student.last_call, len(world.performed), reports)
 
 
-def _chosen(world: CourseWorld, group: str) -> list[Server]:
-    """The server that can lead, followed by those that it can reach; none if these are no majority."""
+def _participants(world: CourseWorld, group: str) -> list[Server]:
+    """The server that can lead, followed by the servers that it can reach. Empty if they are no majority."""
     servers = [server for server in world.servers.values() if group != "failover" or server.role != LEADER]
     term = max((server.current_term for server in servers), default=0)
     leaders = [server for server in servers if server.role == LEADER and server.current_term == term]
