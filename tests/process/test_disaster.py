@@ -27,8 +27,8 @@ def recover(site, backup):
 
 @pytest.mark.parametrize(("repair", "contents", "balance"), [(restore, b"saved", 1), (recover, b"later", 11)])
 def test_program_with_a_watch_a_lock_and_an_object_continues(tmp_path, monkeypatch, repair, contents, balance):
-    monkeypatch.setattr(succession, "PATIENCE_S", 0)
-    monkeypatch.setattr(succession, "PATIENCE_WITH_COPY_S", 0)
+    monkeypatch.setattr(succession, "REQUIRED_SILENCE_S", 0)
+    monkeypatch.setattr(succession, "REQUIRED_SILENCE_WITH_COPY_S", 0)
     backup = str(tmp_path / "backup")
     with Site(tmp_path) as site:
         site.serve("n1", "--bootstrap", *OBJECTS)

@@ -28,6 +28,7 @@ logger = logging.getLogger(__name__)
 
 _COMPLETE: Final = "_TF_RAFT_COMPLETE"
 _LOGIN_IN_URL: Final = re.compile(r"([?&]password=).+|(://).+(@)")
+"""Matches a password in the query of a URL, or the login before its host. The groups are the text to keep."""
 
 app = typer.Typer(
     cls=CommandGroup,
@@ -48,7 +49,7 @@ def run(argv: Sequence[str] | None) -> int:
 
 def _code_of(args: list[str]) -> int:
     try:
-        # Not `app()`: if standard output has lost its reader, that ends the process itself, with code 1.
+        # We do not call `app()`. If the reader of standard output has gone, Typer would end the process with code 1.
         command = typer.main.get_command(app)
         if completion_request := os.environ.get(_COMPLETE):  # A shell asks for completions.
             return shell_complete(command, {}, "tf-raft", _COMPLETE, completion_request)
@@ -84,7 +85,7 @@ def _failed(text: str, code: ExitCode) -> ExitCode:
 
 
 def _without_passwords(text: str, args: Sequence[str]) -> str:
-    """A message that may quote the arguments, without the passwords of URLs among them."""
+    """The message `text`, with the password of any URL in `args` replaced by ***."""
     for argument in args:
         found = _LOGIN_IN_URL.search(argument)
         if found:
@@ -95,7 +96,7 @@ def _without_passwords(text: str, args: Sequence[str]) -> str:
 
 
 def _answer_failure(args: Sequence[str], error: TfRaftError) -> None:
-    """Print the error as JSON, if the user has asked for that, even if the command could not start."""
+    """Print the error as JSON if the user has asked for JSON. This works even if the arguments could not be parsed."""
     command = load(args[0]) if args and runs_here(args[0]) else None
     takes_json = command is not None and any(parameter.name == "as_json" for parameter in command.params)
     wants_json = "--json" in args or os.environ.get("TFRAFT_JSON", "").lower() in ("1", "true", "t", "yes", "y", "on")

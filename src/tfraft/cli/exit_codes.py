@@ -24,7 +24,7 @@ _TEMPORARY: Final = (
     errno.ESTALE,
     errno.ETIMEDOUT,
 )
-"""Errors of files that can pass without a change of settings or data."""
+"""File errors that can go away without a change of settings or data."""
 
 CANNOT_RUN = 127
 """What shells, and `tf-raft lock`, return for a command that cannot be run."""

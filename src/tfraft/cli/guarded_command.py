@@ -21,13 +21,16 @@ _PASSED_ON: Final = (SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINC
 
 
 async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float) -> tuple[int, str]:
-    """Run the program while the lease lasts. Returns the exit code, and an error or nothing, once it is gone."""
+    """Run the program while the lease lasts, and wait until all its processes have ended.
+
+    Returns the exit code, and an error message, which is empty if there was no error."""
     guard = _Guard(lease, grace_s)
     loop = asyncio.get_running_loop()
-    for number in _PASSED_ON:  # Before the start, so that none is missed. They are called later, by the loop.
+    # Install the handlers before the start, so that no signal is missed. The loop calls them only after the start.
+    for number in _PASSED_ON:
         if signal.getsignal(number) is not signal.SIG_IGN:
             loop.add_signal_handler(number, guard.send, b"signal %d" % number)
-    loop.add_signal_handler(signal.SIGTSTP, lambda: None)  # Ctrl-Z would end the renewals.
+    loop.add_signal_handler(signal.SIGTSTP, lambda: None)  # Ignore Ctrl-Z, which would stop us from renewing the lease.
     guard.start(program)
     ended: asyncio.Future[object] = asyncio.ensure_future(asyncio.to_thread(guard.read_reports))
     lost: asyncio.Future[object] = asyncio.create_task(lease.lost())
@@ -39,9 +42,8 @@ async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float)
         return ExitCode.COMMAND_FAILED, f"these processes of the command still run: {' '.join(map(str, left))}"
     match guard.reports:
         case {b"exited": [code]}:
-            exit_code = (
-                code if code >= 0 else 128 - code
-            )  # A negative code is a signal, which shells report as 128 + N.
+            # A negative code is the number of a signal, which shells report as 128 + N.
+            exit_code = code if code >= 0 else 128 - code
             return exit_code, ""
         case {b"failed": [error]}:
             return CANNOT_RUN, f"{program[0]}: {os.strerror(error)}"
@@ -57,6 +59,7 @@ class _Guard:
         self._grace_s = grace_s
         self._channel, self._other_end = socket.socketpair()
         self.reports: dict[bytes, list[int]] = {}
+        """The lines that the guard has sent: the numbers of each line, by its first word."""
         self.was_killed = False
 
     def start(self, program: Sequence[str]) -> None:
@@ -71,7 +74,7 @@ class _Guard:
         self.extend()
 
     def extend(self) -> bool:
-        """Let the command run for the remaining time of the lease. Returns whether there is any."""
+        """Let the command run for the remaining time of the lease. Returns whether any time remains."""
         now = time.monotonic()
         remaining_s = self._lease.remaining_s
         if remaining_s:
@@ -84,14 +87,14 @@ class _Guard:
             self._channel.send(line + b"\n", socket.MSG_DONTWAIT)
 
     def read_reports(self) -> None:
-        """Return when the guard has ended."""
+        """Store the guard's lines in `reports`. Blocks until the guard has ended."""
         with suppress(ConnectionError), self._channel.makefile("rb") as lines:
             for line in lines:
                 word, *numbers = line.split()
                 self.reports[word] = [int(number) for number in numbers]
 
     async def stop(self, ended: asyncio.Future[object]) -> None:
-        """Let the guard stop what is left of the command. Do that here if the guard is killed or frozen."""
+        """Let the guard stop the remaining processes of the command. If the guard is killed or frozen, we stop them."""
         gone_by = time.monotonic() + self._grace_s
         with suppress(OSError):
             self._channel.shutdown(socket.SHUT_WR)

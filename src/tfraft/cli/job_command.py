@@ -13,7 +13,9 @@ from tfraft.system.shell import process_arguments
 
 
 async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float) -> tuple[int, str]:
-    """Run the program until `grace_s` before the end of the lease. Returns the exit code, and an error or nothing."""
+    """Run the program until `grace_s` before the end of the lease.
+
+    Returns the exit code, and an error message, which is empty if there was no error."""
     environment = environment_for_others()
     environment["TFRAFT_LOCK_TOKEN"] = str(lease.token)
     try:

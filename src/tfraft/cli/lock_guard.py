@@ -1,21 +1,23 @@
-"""The parent of the command of `tf-raft lock`. It stops all processes of the command in time, even if `tf-raft lock`
-itself is killed or frozen. It is run as a script, and so imports nothing of tf-raft.
+"""The guard: the parent process of the command that `tf-raft lock` runs.
 
-Its arguments are a socket, a period of grace in seconds, and the command. It receives these lines:
+It stops all processes of the command before the lock expires, even if `tf-raft lock` itself is killed or frozen. It is
+run as a script, and so imports nothing of tf-raft.
+
+Its arguments are a socket, a grace period in seconds, and the command. It receives these lines on the socket:
 
     until T     the command must be gone at this time on the monotonic clock
     signal N    send this to the process group of the command
 
-It sends SIGTERM one period before that time, at the end of its input, or soon after the first process of the command
-has ended, and SIGKILL one period later. It answers with these lines:
+The guard sends SIGTERM one grace period before T, or when the socket is closed, or soon after the main process of the
+command has ended. SIGKILL follows one grace period later. The guard answers with these lines:
 
     started PID
     failed ERRNO
     left PID …  processes that could not be stopped
     exited CODE     only if the command ended without being stopped
 
-The processes of the command are all descendants of this one, in whatever process group or session. On Linux, that
-includes those whose parents have ended. Elsewhere, these are found only while they stay in the session of the command.
+The processes of the command are all descendants of the guard, in any process group or session. On Linux, that includes
+orphans, whose parents have ended. On other systems, orphans are found only while they stay in the command's session.
 """
 
 import ctypes
@@ -51,7 +53,7 @@ def adopt_orphans() -> None:
 def stop(session: int, gone_by: float) -> list[int]:
     """End all descendants, and the processes of a session: with SIGTERM now, and with SIGKILL at `gone_by`.
 
-    Returns those that are left, for example because they belong to another user."""
+    Returns the processes that still run, for example because they belong to another user."""
     running = _running(session, [])
     _send(running, signal.SIGTERM)
     while running and time.monotonic() < gone_by:
@@ -72,7 +74,7 @@ def _send(processes: list[int], number: int) -> None:
 
 
 def _running(session: int, known: list[int]) -> list[int]:
-    """The processes of the command, parents first. Those that are `known` may have lost their parents since."""
+    """The running processes of the command, parents first. The `known` processes count even if they are orphans."""
     children: dict[int, list[int]] = {}
     found = [os.getpid()]
     earlier = set(known)
@@ -88,7 +90,7 @@ def _running(session: int, known: list[int]) -> list[int]:
 
 
 def _processes() -> Iterator[tuple[int, int]]:
-    """The ids of all processes that have not ended, each with that of its parent."""
+    """The id of each process that has not ended, with the id of its parent."""
     if _IS_LINUX:
         for name in sorted(filter(str.isdecimal, os.listdir("/proc")), key=int):
             with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
@@ -108,7 +110,7 @@ def _processes() -> Iterator[tuple[int, int]]:
 
 
 def _spawn(program: list[str]) -> "subprocess.Popen[bytes]":
-    """Like cron and shells, this gives a script without `#!` to sh. Raises OSError."""
+    """Start the program. A script without `#!` is run by sh, as cron and shells do. Raises OSError."""
     try:
         return subprocess.Popen(program, start_new_session=True, close_fds=False)
     except OSError as error:
@@ -118,13 +120,13 @@ def _spawn(program: list[str]) -> "subprocess.Popen[bytes]":
         if path is None:
             raise
         with open(path, "rb") as file:
-            if b"\0" in file.readline(256):
+            if b"\0" in file.readline(256):  # It is a binary file, and no script.
                 raise
     return _spawn(["/bin/sh", "--", path, *program[1:]])
 
 
 class LockGuard:
-    """Runs `program` as the lines from `channel` allow."""
+    """Runs `program`, controlled by the lines from `channel` (see the top of this file)."""
 
     def __init__(self, channel: socket.socket, grace_s: float, program: list[str]) -> None:
         self._channel = channel
@@ -132,21 +134,22 @@ class LockGuard:
         self._program = program
         self._command: subprocess.Popen[bytes] | None = None
         self._gone_by = 0.0
-        self._rest = b""
+        self._partial_line = b""
+        """The start of a line whose end has not arrived yet."""
         self._code: int | None = None
 
     def run(self, wakeups: int) -> None:
         """Return when all processes have been stopped. `wakeups` becomes readable when a child has ended."""
         try:
             while self._code is None:
-                left_s = None if self._command is None else max(0.0, self._left_s)
+                left_s = None if self._command is None else max(0.0, self._until_sigterm_s)
                 ready, _, _ = select.select([self._channel.fileno(), wakeups], [], [], left_s)
                 if wakeups in ready:
                     os.read(wakeups, 4096)
                     self._reap()
                 if self._channel.fileno() in ready and not self._receive():
                     break
-                if self._command is not None and self._left_s <= 0:
+                if self._command is not None and self._until_sigterm_s <= 0:
                     break
             else:
                 self._linger()
@@ -160,10 +163,11 @@ class LockGuard:
         self._reap()
 
     def _linger(self) -> None:
+        """After the main process has ended, give the other processes up to `LINGER_S` to finish."""
         assert self._command is not None
         ends_at = time.monotonic() + LINGER_S
         while True:
-            left_s = min(ends_at - time.monotonic(), self._left_s)
+            left_s = min(ends_at - time.monotonic(), self._until_sigterm_s)
             if left_s <= 0 or not _running(self._command.pid, []):
                 return
             ready, _, _ = select.select([self._channel], [], [], min(0.02, left_s))
@@ -171,22 +175,22 @@ class LockGuard:
                 return
 
     @property
-    def _left_s(self) -> float:
+    def _until_sigterm_s(self) -> float:
         return self._gone_by - self._grace_s - time.monotonic()
 
     def _receive(self) -> bool:
-        """Follow the next lines. Returns whether to go on."""
+        """Carry out the next lines from the socket; the first ones start the command. Returns whether to continue."""
         data = b""
         with suppress(ConnectionError):
             data = self._channel.recv(65536)
-        *lines, self._rest = (self._rest + data).split(b"\n")
+        *lines, self._partial_line = (self._partial_line + data).split(b"\n")
         orders = [line.split() for line in lines]
         for word, value in orders:
             if word == b"until":
                 self._gone_by = max(self._gone_by, float(value))
         if not data:
             return False
-        if self._command is None and not (self._left_s > 0 and self._start()):
+        if self._command is None and not (self._until_sigterm_s > 0 and self._start()):
             return False
         assert self._command is not None
         for word, value in orders:
@@ -221,7 +225,8 @@ class LockGuard:
 
 def main(descriptor: str, grace_s: str, *program: str) -> None:
     """See the top of this file."""
-    # Supervisors send signals to all processes of a service. The command would inherit SIG_IGN, but not a handler.
+    # Supervisors send signals to all processes of a service, and the guard must survive them. We use an empty handler
+    # and not SIG_IGN, which the command would inherit.
     for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2:
         if signal.getsignal(number) is not signal.SIG_IGN:
             signal.signal(number, lambda *_: None)

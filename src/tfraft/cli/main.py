@@ -19,7 +19,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _load(*, owns_process: bool) -> Callable[[Sequence[str] | None], int]:
-    """Import the program. Modules live until the end, so searching them for garbage only delays the start and exit."""
+    """Import the program, without garbage collection. Modules are never garbage, so collecting would only cost time."""
     if owns_process:
         gc.disable()
         from tfraft.system.own_process import claim_process

@@ -52,7 +52,7 @@ _REPEAT: Final = "run the command again with --flush or --replace"
 
 
 def existing_data(*, replace: bool, flush: bool) -> ExistingData:
-    """What these options say about data in the target."""
+    """What to do with existing data in the target, according to --replace and --flush."""
     if replace and flush:
         raise SettingError("use either --replace or --flush")
     if replace:
@@ -73,7 +73,9 @@ def redis_options(password_file: str | None, ca: str | None, cert: str | None, k
 
 
 class MoveDisplay:
-    """Shows progress and problems on standard error: on a terminal in one line, and otherwise every five seconds."""
+    """Shows progress and problems on standard error, and counts the problems.
+
+    On a terminal, the progress is one line that is updated. Otherwise a line is printed every five seconds."""
 
     def __init__(self) -> None:
         self.status = StatusLine()
@@ -119,7 +121,7 @@ class _Signalled(BaseException):
 
 
 def _raise_signalled(code: ExitCode) -> None:
-    """An exception lets temporary files and processes be removed."""
+    """Turn a signal into an exception, so that temporary files and processes are cleaned up."""
     raise _Signalled(code)
 
 

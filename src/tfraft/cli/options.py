@@ -46,6 +46,7 @@ _CREDENTIAL_OPTIONS: Final = {
     "tls_cert": ("--tls-cert", "FILE", "The client certificate, if servers require one."),
     "tls_key": ("--tls-key", "FILE", "The private key of the client certificate."),
 }
+"""The option, the metavar and the help text for each credential, by the name of its parameter."""
 
 
 def command_option(command: str, name: str, metavar: str | None, help_: str) -> Any:

@@ -50,7 +50,7 @@ def with_plain_arguments(command: Command) -> Command:
 
 def _make_plain(argument: Any) -> None:
     word = argument.metavar or argument.name.upper()
-    # Our metavar for several arguments already shows which of them are optional.
+    # If the argument takes several values, its metavar already shows which are optional, and needs no brackets.
     is_complete = argument.required or argument.nargs != 1 or word.startswith("[")
     argument.get_usage_pieces = lambda ctx: [word if is_complete else f"[{word}]"]
     argument.display_type_rich = lambda ctx: None

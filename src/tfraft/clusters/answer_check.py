@@ -1,4 +1,4 @@
-"""Turns the answer to a membership change or leadership transfer into an error if it failed."""
+"""Raises an error if the answer to a membership change or a leadership transfer reports a failure."""
 
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import OutcomeUnknown, Refused

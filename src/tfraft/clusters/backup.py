@@ -1,4 +1,4 @@
-"""The released path of `tfraft.backup.backup`."""
+"""Keeps the import path of earlier releases working. The code is in `backup/backup.py`."""
 
 from tfraft.backup.backup import take_backup
 

@@ -18,7 +18,7 @@ from tfraft.trace.traced_raft import OnStep
 
 
 async def snapshot_of(backup: AsyncGenerator[Snapshot | bytes, None]) -> Snapshot:
-    """The description of the snapshot that the node has taken. Raises Unavailable if it has taken none."""
+    """The description at the start of a backup stream. Raises Unavailable if the node has taken no snapshot."""
     async with aclosing(backup) as parts:
         async for part in parts:
             if isinstance(part, Snapshot):
@@ -105,8 +105,8 @@ class Cluster(Protocol):
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
     ) -> bytes:
-        """Run one command of the store and return its reply (RESP3 bytes, see `store/replies.py`). A read may be as stale
-        as `consistency` allows. Commands such as BLPOP wait; `timeout_s` begins after their own timeout.
+        """Run one command of the store and return its reply (RESP3 bytes, see `store/replies.py`). A read may be as
+        stale as `consistency` allows. Commands such as BLPOP wait; `timeout_s` begins after their own timeout.
 
         Waits through leader changes and retries only where that is safe. Raises `CommandError` for a malformed command,
         `Refused` if it was not executed, `OutcomeUnknown` for a write that may or may not take effect, `Unavailable`

@@ -22,12 +22,12 @@ from tfraft.record import inspected, record
 class Button:
     """A button on the page, for a selected node in one of the `states`.
 
-    `hint` is shown below the label, and `tooltip` explains the effect; `leader_hint` and `leader_tooltip` replace them
-    for the leader. With an `outage`, the hint says whether a quorum remains. `body` is the request. A `LastingFault`
-    derives both the body and the tooltip from `amount`.
+    `hint` is shown below the label, and `tooltip` explains the effect. `leader_hint` and `leader_tooltip` replace these
+    texts if the node is the leader. If the fault causes an `outage` of the node, the hint says whether a quorum
+    remains. `body` is the body of the HTTP request. A `LastingFault` derives its body and its tooltip from `amount`.
 
-    In the texts and the body, {node} stands for the selected node, and {others} for the list of the other voters. A
-    fault of a link has one button for each other node, for which {other} stands."""
+    The texts and the body may have placeholders: {node} is the selected node, and {others} the list of the other
+    voters. A fault of a link has one button for each possible second node, which is {other}."""
 
     label: str
     hint: str = ""
@@ -62,7 +62,10 @@ class _Fault:
 
 @dataclass(frozen=True, kw_only=True)
 class NodeFault(_Fault):
-    """An operation on the process of a node, at /nodes/{id}:NAME. `done` reports it, after the id of the node."""
+    """An operation on the process of a node. Its HTTP route is /nodes/{id}:NAME.
+
+    `done` completes the sentence that reports success: "killed" gives "n2 killed". With `asks_first`, the prompt may
+    ask for confirmation."""
 
     run: Callable[[Cluster, ServerId], Awaitable[None]]
     done: str
@@ -71,9 +74,10 @@ class NodeFault(_Fault):
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterFault(_Fault):
-    """An operation with a request `body` of its own, which `run` takes; it returns a sentence for the user.
+    """An operation on the whole cluster, such as a partition. `route` is its HTTP route.
 
-    `arguments` is the syntax after the verb."""
+    `run` takes a request of the type `body`, and returns a sentence for the user. `arguments` is the syntax after the
+    verb at the prompt."""
 
     route: str
     run: Callable[[Cluster, Any], Awaitable[str]]
@@ -107,9 +111,9 @@ class Unit:
     scale: int
     """The factor by which the prompt and all texts multiply the amount."""
     word: str
-    """Its name in the usage of a command."""
+    """The name of the argument in the usage of a verb, such as "ms"."""
     description: str
-    """Its name in error messages."""
+    """The name of the argument in error messages."""
     symbol: str
     """The symbol after a number."""
 
@@ -142,8 +146,11 @@ SHARE: Final = Unit(
 class LastingFault(_Fault):
     """A fault of the network or of a disk that lasts until HEAL, or until its amount is set to 0.
 
-    Without a `unit`, users give no amount, and it is 1. `effect` and `ended` are sentences with {node}, for a link also
-    with {other}; `effect` may have {amount}, and {now} where the prompt says "now". `why` explains how Raft reacts."""
+    If the fault has no `unit`, users give no amount, and the amount is 1. `why` explains how Raft reacts.
+
+    `effect` and `ended` are sentences that report the start and the end of the fault. Their placeholders are {node},
+    and {other} for the second node of a link. `effect` may also have {amount}, and {now}, which the prompt replaces
+    with the word "now"."""
 
     route: str
     target: Target = Target.NODE
@@ -154,11 +161,11 @@ class LastingFault(_Fault):
 
     @property
     def node_count(self) -> int:
-        """The number of nodes that it applies to."""
+        """The number of nodes that the fault applies to."""
         return 1 if self.target is Target.NODE else 2
 
     def check(self, nodes: Sequence[ServerId], amount: float) -> None:
-        """Raise SettingError unless it can be injected with these arguments."""
+        """Raise SettingError unless the fault can be injected with these arguments."""
         if len(nodes) != self.node_count:
             raise SettingError(f"{self.name} needs {'two nodes' if self.node_count == 2 else 'one node'}")
         if len(set(nodes)) < len(nodes):

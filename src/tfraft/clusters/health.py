@@ -21,14 +21,15 @@ _POLL_S = 0.02
 
 
 def _recency(status: NodeStatus) -> tuple[int, bool, int]:
-    """A sort key: first the term, then whether it is the leader, then the last index."""
+    """A sort key that puts the most up-to-date status last: by term, then leader after follower, then by index."""
     return status.current_term, status.role == "leader", status.last_index
 
 
 @record
 class ClusterHealth:
-    """The status of all nodes, requested at the same time (None for a node that did not answer), and the injected
-    network faults. Unless the cluster `is_local`, its network may also have real faults."""
+    """The status of all nodes, requested at the same time. A node that did not answer has the status None.
+
+    `network` has the injected faults. Unless the cluster `is_local`, its network may also have real faults."""
 
     members: tuple[Member, ...]
     statuses: dict[ServerId, NodeStatus | None]
@@ -72,8 +73,8 @@ class ClusterHealth:
 class Quorum:
     """The voters of a cluster, and which of them can form a quorum.
 
-    `connected` is the largest set of running voters in which one reaches all the others. `cut` says whether there are
-    network faults."""
+    `connected` is the largest set of running voters in which one voter reaches all the others. `cut` says whether
+    network faults have been injected."""
 
     voters: tuple[ServerId, ...]
     connected: tuple[ServerId, ...]
@@ -95,7 +96,7 @@ class Quorum:
         return self.spare >= 0
 
     def sentence(self) -> str:
-        """What is left, and the consequence."""
+        """How many voters are left, and whether they are a quorum, as a sentence for the user."""
         left = f"{len(self.connected)} of {len(self.voters)} {'connected' if self.cut else 'left'}"
         if not self.holds:
             return f"{left}, but a quorum needs {self.majority}: writes and reads will wait."
@@ -136,7 +137,7 @@ async def _query(cluster: Cluster) -> ClusterHealth:
     is_local = cluster.info.is_ours
     statuses = await asyncio.gather(*(cluster.status(member.server_id) for member in members))
     by_id = dict(zip((member.server_id for member in members), statuses, strict=True))
-    if not is_local:  # The state of a remote member is from the last survey, when it may still have been down.
+    if not is_local:  # The state of a remote member is from the last refresh, when it may still have been down.
         members = tuple(
             replace(member, state=NodeState.RUNNING, detail="") if by_id[member.server_id] else member
             for member in members
@@ -152,7 +153,7 @@ async def quorum_of(cluster: Cluster) -> Quorum:
 def quorum_in(health: ClusterHealth) -> Quorum:
     """Like `quorum_of`, for a `ClusterHealth` that was already requested."""
     running = {member.server_id for member in health.members if member.state is NodeState.RUNNING}
-    running_voters = [voter for voter in health.voters if voter in running and _works(health, voter)]
+    running_voters = [voter for voter in health.voters if voter in running and _can_acknowledge(health, voter)]
     # The leader must reach the others; they need not reach each other.
     groups = [
         tuple(other for other in running_voters if are_connected(health.network, voter, other))
@@ -161,7 +162,7 @@ def quorum_in(health: ClusterHealth) -> Quorum:
     return Quorum(health.voters, max(groups, key=len, default=()), cut=health.network != Network())
 
 
-def _works(health: ClusterHealth, server: ServerId) -> bool:
+def _can_acknowledge(health: ClusterHealth, server: ServerId) -> bool:
     """Whether a running server can acknowledge entries: it reaches its leader, its disk works, and it keeps up."""
     status = health.statuses.get(server)
     if status is not None:
@@ -173,7 +174,9 @@ def _works(health: ClusterHealth, server: ServerId) -> bool:
 
 
 def _is_frozen_or_cut_off(health: ClusterHealth, server: ServerId) -> bool:
-    """Whether a server does not answer the leader, and its own status, or the lack of one, confirms a problem."""
+    """Whether a server does not answer the leader, and we have a second sign of a problem.
+
+    That sign is a missing status, or the status of a remote server that is behind or has no leader."""
     status = health.statuses.get(server)
     if status is None:
         is_suspect = True
@@ -224,7 +227,7 @@ def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
     size = f"quorum {quorum.majority} of {voters}"
     if health.leader is None:
         return f"no leader · {size}"
-    # A wrong setup shows at the next failure, so no number of tolerated failures can be promised.
+        # A wrong setup may cause an outage at the next failure, so we do not say how many failures are tolerated.
     if problems := health.setup_problems:
         return f"{_state_of(health, quorum)} · {size} · {problems[0].summary}"
     nodes = "1 node" if quorum.spare == 1 else f"{quorum.spare} nodes"

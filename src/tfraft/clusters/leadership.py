@@ -5,7 +5,7 @@ from tfraft.node.reporting.status import Event, EventKind
 
 
 class Leadership:
-    """Accepts events of different nodes in any order, and repeated events."""
+    """The current leader and its term. Events of different nodes may arrive in any order, and more than once."""
 
     def __init__(self) -> None:
         self.term = 0

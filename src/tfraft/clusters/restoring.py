@@ -1,4 +1,4 @@
-"""The released path of `tfraft.backup.restore`."""
+"""Keeps the import path of earlier releases working. The code is in `backup/restore.py`."""
 
 from tfraft.backup.restore import Restored, check, refuse_used, restore
 

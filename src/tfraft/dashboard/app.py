@@ -37,16 +37,18 @@ logger = logging.getLogger(__name__)
 
 
 async def server_sent(feed: Feed, last_event_id: str) -> AsyncIterator[bytes]:
-    """The stream for one browser, from the event after `last_event_id` on. After a header event, it starts over."""
+    """The server-sent events for one browser, starting after `last_event_id`. An id has the form RUN-NUMBER.
+
+    A `header` event tells the browser that the trace starts again."""
     run, _, number = last_event_id.partition("-")
-    is_same_run = run == _run(feed) and number.isdecimal()
+    is_same_run = run == _run_id(feed) and number.isdecimal()
     async with aclosing(feed.follow(int(number) if is_same_run else None)) as batches:
         async for batch in batches:
-            yield _events(batch, _run(feed))
+            yield _events(batch, _run_id(feed))
 
 
-def _run(feed: Feed) -> str:
-    """Distinguishes this run from earlier ones at the same address."""
+def _run_id(feed: Feed) -> str:
+    """An id that distinguishes this run of the process from earlier runs at the same address."""
     return f"{feed.started_at * 1000:.0f}"
 
 
@@ -217,9 +219,10 @@ def debugger(answer: Callable[[bytes], bytes]) -> ASGIApp:
 def _guarded(
     routes: list[Route], mode: str, hint: str, hosts: Iterable[str], node_guard: NodeGuard = NO_GUARD
 ) -> ASGIApp:
-    """An application with these routes and the page, which gets the `mode` and a random token.
+    """An application with these routes and the page, behind an `HttpGuard`.
 
-    Requests for other paths are answered with the `hint`."""
+    The `mode` and a random token are written into the HTML of the page. A request for any other path gets an error with
+    the `hint`."""
     token = secrets.token_urlsafe(32)
 
     async def index(request: Request) -> Response:
@@ -230,7 +233,7 @@ def _guarded(
 
     page: list[BaseRoute] = [Route("/", index), *page_files()]
     handlers: dict[Any, Callable[[Request, Exception], Awaitable[Response]]] = {
-        HTTPException: partial(_on_http, routes, hint),
+        HTTPException: partial(_on_http_error, routes, hint),
         TfRaftError: _on_error,
         Exception: _on_error,  # Starlette then raises it again, and the web server logs it.
     }
@@ -238,7 +241,7 @@ def _guarded(
     return without_caching(HttpGuard(app, token, hosts, node_guard))
 
 
-async def _on_http(routes: Iterable[Route], hint: str, request: Request, error: Exception) -> Response:
+async def _on_http_error(routes: Iterable[Route], hint: str, request: Request, error: Exception) -> Response:
     assert isinstance(error, HTTPException)
     # The route for the page's files matches every path, so Starlette does not detect a wrong method.
     path = request.scope["path"].removeprefix(request.scope.get("root_path", ""))

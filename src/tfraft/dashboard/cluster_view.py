@@ -20,7 +20,7 @@ Statuses = Mapping[ServerId, NodeStatus | None]
 
 
 class Forks(Protocol):
-    """The forks of a cluster, each with its own page."""
+    """The forks of a cluster, each with its own page. A fork is a copy that starts from an earlier state."""
 
     async def begin(self, at_s: float | None, name: str) -> str:
         """Start a new fork from the state at `at_s`; returns the path of its page, relative to that of the cluster."""
@@ -33,8 +33,10 @@ class Forks(Protocol):
 
 
 class ClusterView(Protocol):
-    """A cluster shown as `name`. `hosts` are additional host names, `guard` is the access control, and `forks` has the
-    forks, if they are supported. `lacks` names the operations that the cluster does not support (see `ClusterInfo`)."""
+    """A cluster that the dashboard shows under `name`.
+
+    `hosts` are further host names under which the dashboard may be reached. `guard` is its access control. `forks` is
+    None if the cluster cannot be forked. `lacks` names the operations that it does not support (see `ClusterInfo`)."""
 
     name: str
     hosts: Sequence[str]
@@ -86,9 +88,9 @@ class OwnCluster:
 
 
 class ClusterOfNode:
-    """The cluster of a node in this process, to which it connects at `address` on the first request.
+    """The cluster of a node in this process. On the first request, we connect to that node at `address`.
 
-    It uses all nodes of the cluster, so any of them may stop. `guards` are the access control of the node."""
+    We then use all nodes of the cluster, so any of them may stop. `guards` are the access control of the node."""
 
     def __init__(self, node: RaftNode, address: str, hosts: Sequence[str], guards: Guards = NO_GUARDS) -> None:
         self.name = f"the cluster of {node.server_id}"

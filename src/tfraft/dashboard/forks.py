@@ -1,4 +1,7 @@
-"""Forks of the displayed cluster. Each has its own dashboard on a path below the first one, with its own token."""
+"""Runs forks of the displayed cluster. A fork is a copy that starts from an earlier state (`clusters/local/fork.py`).
+
+Each fork has its own dashboard with its own token, at /forks/NUMBER/.
+"""
 
 import asyncio
 import re
@@ -24,7 +27,9 @@ MakeApp = Callable[[ClusterView], "ASGIApp"]
 
 
 def forks_of(cluster: Cluster, hosts: Sequence[str], make_app: MakeApp) -> Forks | None:
-    """Forks are possible for clusters in memory, except for forks themselves, which would allow any number of them."""
+    """The manager of the forks of `cluster`, or None unless that is a cluster in memory that records its past.
+
+    A fork cannot be forked again, since that would get around `MAX_FORKS`."""
     if isinstance(cluster, MemoryCluster) and cluster.remembers and not isinstance(cluster, Fork):
         return MemoryForks(cluster, hosts, make_app)
     return None
@@ -45,9 +50,9 @@ class MemoryForks(Forks):
         self._end_tasks: set[asyncio.Task[None]] = set()
 
     async def begin(self, at_s: float | None, name: str) -> str:
-        """If there are too many forks, an unused one is ended.
+        """Start a fork, and return the path of its page. If there are too many forks, an unused one is ended first.
 
-        Raises SettingError if all are in use, or if the state is not available."""
+        Raises SettingError if all forks are in use, or if the state at `at_s` is no longer known."""
         async with self._lock:
             moment = self._cluster.moment(at_s)
             if len(self._open) >= MAX_FORKS:
@@ -95,7 +100,9 @@ class MemoryForks(Forks):
 
 
 class ForkDashboard:
-    """A fork with its dashboard; create it before entering the fork. `on_idle` is called when it is unused."""
+    """A fork with its dashboard. Create this object before entering the fork.
+
+    `on_idle` is called when there has been no request for `IDLE_TIMEOUT_S`."""
 
     def __init__(
         self, cluster: Fork, name: str, hosts: Sequence[str], make_app: MakeApp, on_idle: Callable[[], None]
@@ -106,24 +113,24 @@ class ForkDashboard:
         self._view = OwnCluster(cluster, name, hosts)
         self._app = make_app(self._view)
         self._on_idle = on_idle
-        self._end = self._end_later()
+        self._idle_timer = self._start_idle_timer()
 
     async def serve(self, scope: "Scope", receive: "Receive", send: "Send") -> None:
         """Handle a request; meanwhile the fork does not end."""
-        self._end.cancel()
+        self._idle_timer.cancel()
         self.active_requests += 1
         try:
             await self._app(scope, receive, send)
         finally:
             self.active_requests -= 1
             if not self.active_requests:
-                self._end = self._end_later()
+                self._idle_timer = self._start_idle_timer()
 
     async def close(self) -> None:
         """Close the event streams and end the nodes."""
         await self._view.end_streams()
         await self._cluster.__aexit__(None, None, None)
-        self._end.cancel()
+        self._idle_timer.cancel()
 
-    def _end_later(self) -> asyncio.TimerHandle:
+    def _start_idle_timer(self) -> asyncio.TimerHandle:
         return asyncio.get_running_loop().call_later(IDLE_TIMEOUT_S, self._on_idle)

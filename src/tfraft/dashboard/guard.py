@@ -1,13 +1,13 @@
 """Access control for HTTP: programs and our own page are permitted, other web pages in the same browser are not.
 
-Such a page cannot read the token that every change requires, because the responses do not allow other origins to read
-them. Nor can it pretend to be ours by pointing its own host name to this server (DNS rebinding), because a name in the
-Host header must be known. IP addresses are safe: they cannot be redirected.
+Every change requires a token, which is part of our page. A foreign page cannot read the token, because our responses do
+not allow other origins to read them. Nor can it pretend to be ours by pointing its own host name to this server (DNS
+rebinding), because a name in the Host header must be known. IP addresses are safe: they cannot be redirected.
 
 If the node has users or certificates, its own access control applies as well: browsers log in with user name and
-password. Probes can present neither a password nor a certificate. So the TLS handshake accepts clients without a
-certificate, and this guard refuses them everything but the probes if the node requires one. A response that
-is still open when its user loses access is broken off.
+password. A *rank* is a level of permissions (see `security/rank.py`). Health checks can present neither a password nor
+a certificate. So the TLS handshake accepts clients without a certificate. If the node requires a certificate, this
+guard allows such clients only the health checks. A response that is still open when its user loses access is aborted.
 """
 
 import hmac
@@ -37,10 +37,10 @@ _PROBES: Final = ("/livez", "/readyz")
 HAS_CERTIFICATE: Final = "has_certificate"
 """A key in the state of a request: whether the TLS handshake has verified a certificate of the client."""
 _API: Final = "/v1/"
-_FOR_READERS: Final = re.compile(r"/v1/(status|doctor|nodes/[^/]+)")
-"""All other parts of the API contain data written by clients."""
-_EXPENSIVE: Final = "/v1/backup"
-"""It changes nothing, but makes a server write its whole state."""
+_PATHS_FOR_READERS: Final = re.compile(r"/v1/(status|doctor|nodes/[^/]+)")
+"""The paths of the API that the rank READ may get. All other paths can return data written by clients."""
+_BACKUP_PATH: Final = "/v1/backup"
+"""This request changes nothing, but makes a server write its whole state. So foreign pages must not trigger it."""
 _SAFE_METHODS: Final = ("GET", "HEAD", "OPTIONS")
 _HOST: Final = re.compile(r"(?:\[(?P<v6>[0-9a-fA-F:.]+)\]|(?P<name>[^:/?#\[\]]+))(?::[0-9]{1,5})?")
 
@@ -123,7 +123,7 @@ class HttpGuard:
             )
         if method in _SAFE_METHODS:
             # Browsers set this header for links and images in other pages, and pages cannot change it.
-            if path.startswith(_EXPENSIVE) and headers.get("sec-fetch-site") in ("cross-site", "same-site"):
+            if path.startswith(_BACKUP_PATH) and headers.get("sec-fetch-site") in ("cross-site", "same-site"):
                 raise RequestRefused(
                     403, "cross-origin requests are not allowed", "a page of another origin cannot send requests"
                 )
@@ -166,12 +166,12 @@ def minimum_rank(method: str, path: str) -> Rank:
     """The minimum rank for this request.
 
     Paths open to lower ranks than admin are listed explicitly, because a route also matches some similar paths: a
-    trailing line feed is ignored."""
+    trailing line feed is ignored. A path that is not listed exactly therefore needs the rank ADMIN."""
     if method not in _SAFE_METHODS:
         return Rank.WRITE if path == "/v1/commands" else Rank.ADMIN
     if path in _PROBES:
         return Rank.UNAUTHENTICATED
-    return Rank.ADMIN if path.startswith(_API) and not _FOR_READERS.fullmatch(path) else Rank.READ
+    return Rank.ADMIN if path.startswith(_API) and not _PATHS_FOR_READERS.fullmatch(path) else Rank.READ
 
 
 def _host_in(authority: str) -> str:

@@ -30,7 +30,8 @@ SHUTDOWN_TIMEOUT_S: Final = 1
 """Maximum time for active requests when the server ends."""
 POLL_INTERVAL_S: Final = 0.1
 MAX_REQUESTS: Final = 256
-"""Maximum number of simultaneous requests; further ones get an error. Half as many connections may wait for one."""
+"""Maximum number of simultaneous requests. Further requests get an error. Half as many connections may be open without
+having sent a request."""
 
 logger = logging.getLogger(__name__)
 logger.setLevel(logging.ERROR)  # The warnings of uvicorn are about invalid requests, and clients could fill the log.
@@ -88,17 +89,17 @@ class HttpConnection(H11Protocol):
 
 
 class ConfigWithoutLogging(uvicorn.Config):
-    """Settings that concern only one server."""
+    """A configuration of uvicorn that leaves the loggers of the process alone."""
 
     def configure_logging(self) -> None:
-        """uvicorn would change the levels and handlers of all its servers in this process."""
+        """Do nothing. uvicorn would change the log levels and handlers of all its servers in this process."""
 
 
 class HttpServer(uvicorn.Server):
     """Serves `app` until `end` is called; uses TLS if `tls` is given."""
 
     def __init__(self, app: ASGIApp, tls: Callable[[], SSLContext] | None = None) -> None:
-        max_requests = within_file_limit(MAX_REQUESTS, 16)
+        max_requests = within_file_limit(MAX_REQUESTS, divisor=16)
         config = ConfigWithoutLogging(
             app,
             ws="none",
@@ -133,7 +134,7 @@ class HttpServer(uvicorn.Server):
         self.should_exit = True
 
     async def _serve_quietly(self, sockets: list[socket.socket]) -> None:
-        """Like `serve`, which would take over the signals, and log that the process starts and shuts down."""
+        """Like uvicorn's `serve`, but without installing signal handlers, or logging the start and the shutdown."""
         self.lifespan = self.config.lifespan_class(self.config)
         await self.startup(sockets)
         await self.main_loop()

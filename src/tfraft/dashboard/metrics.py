@@ -122,7 +122,7 @@ class _Nodes(Collector):
             name: Metric(PREFIX + name.removesuffix("_total"), text, kind) for name, (kind, text) in METRICS.items()
         }
         families["build_info"].add_sample(f"{PREFIX}build_info", {"version": self._version}, 1)
-        # All nodes of a process belong to one cluster, including those that do not answer.
+        # All nodes of a process belong to one cluster. So a node that does not answer gets another's `cluster_info`.
         known = [sample for status in self._statuses.values() if status for sample in samples_of(status)]
         info: Sample = next((sample for sample in known if sample[0] == "cluster_info"), ("cluster_info", {}, 1))
         for node, status in self._statuses.items():

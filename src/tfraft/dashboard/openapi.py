@@ -89,7 +89,7 @@ def _describe_operation(operation: ApiOperation, schemas: dict[type, dict[str, A
 
 
 def _describe_button(fault: Fault, button: Button) -> dict[str, Any]:
-    """The button that the page shows for this fault: see `server/actions.js`."""
+    """The button that the page shows for this fault (see `static/server/actions.js`)."""
     if isinstance(fault, LastingFault):
         nodes = ("{node}", "{other}")[: fault.node_count]
         body: dict[str, Any] = dict(zip(node_fields(fault), nodes, strict=True))

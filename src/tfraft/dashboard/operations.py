@@ -32,7 +32,10 @@ PREFIX: Final = "/v1"
 
 @record
 class OperationCall:
-    """One request: the cluster, the node id in the path (or empty), the body, and the numbers in the query."""
+    """One request to the API.
+
+    `began_s` is the start of the trace, in seconds since 1970. `server_id` is the node id in the path, or empty.
+    `query` has the numbers in the query string."""
 
     cluster: Cluster
     view: ClusterView
@@ -44,8 +47,9 @@ class OperationCall:
 
 @record
 class ApiOperation:
-    """One operation. Those that change something have a body; those with a `fault` need nodes managed by this
-    process."""
+    """One operation of the API. `body_type` is the type of its request body, if it has one.
+
+    An operation that injects a `fault` works only if this process has started the nodes."""
 
     method: str
     path: str
@@ -98,7 +102,8 @@ async def _command(call: OperationCall) -> doc.ReplyDocument:
         )
     began = time.perf_counter()
     words = [word.encode("utf-8", "surrogatepass") for word in call.body.command]
-    # BLPOP returns at once: if the HTTP client left while it waited, the next item would be lost.
+    # A command such as BLPOP must not wait here: if the HTTP client left meanwhile, the next item would be lost. The
+    # `execute` of the client, unlike that of the cluster, returns at once.
     cluster = call.cluster
     would_wait = timeout_of(words) is not None
     execute = cluster.client.execute if would_wait and isinstance(cluster, StoreCommands) else cluster.execute

@@ -30,7 +30,7 @@ _KINDS: Final[list[tuple[type[Exception], int, str, str]]] = [
     (TfRaftError, 500, "it failed", ""),
     (TimeoutError, 504, "there was no answer in time", "check the state before you repeat it"),
 ]
-"""The status, the title and the hint for each class of exception. The first one that matches counts."""
+"""The status, the title and the hint for each class of exception. The first class that matches is used."""
 
 
 _RELEASED_TYPES: Final = {
@@ -46,7 +46,8 @@ _RELEASED_TYPES: Final = {
     "the request is invalid": "this-makes-no-sense",
     "it may have been partly executed": "it-may-have-been-partly-done",
 }
-"""The types of problems whose titles have changed since the first release: programs compare the type."""
+"""The original `type` of each problem whose title has changed since the first release. A type is otherwise derived from
+the title, but must stay the same, since programs compare it."""
 
 
 class RequestRefused(TfRaftError):

@@ -23,14 +23,15 @@ from tfraft.trace.entries import described
 
 LONGEST_TEXT: Final = 1_000
 MAX_ENTRIES: Final = 1_000
-_KINDS: Final = {name: kind for kind, name in KIND_NAMES.items() if kind is not EntryKind.VERSION}
+_KIND_BY_NAME: Final = {name: kind for kind, name in KIND_NAMES.items() if kind is not EntryKind.VERSION}
+"""The kind of a log entry by its name."""
 
 
 async def status(cluster: Cluster, name: str, *, can_fork: bool) -> StatusDocument:
     """The cluster and all its nodes; takes about a second if one does not answer."""
-    now = await health.request_health(cluster)
-    nodes = [_node(member, now.statuses[member.server_id]) for member in now.members]
-    return StatusDocument(_cluster(cluster, name, now, can_fork), nodes)
+    cluster_health = await health.request_health(cluster)
+    nodes = [_node(member, cluster_health.statuses[member.server_id]) for member in cluster_health.members]
+    return StatusDocument(_cluster(cluster, name, cluster_health, can_fork), nodes)
 
 
 async def node(cluster: Cluster, server_id: ServerId) -> NodeDocument:
@@ -55,15 +56,15 @@ def find_member(cluster: Cluster, server_id: ServerId) -> Member:
     raise RequestRefused(404, "there is no such node", f"the nodes are {names}")
 
 
-def _cluster(cluster: Cluster, name: str, now: ClusterHealth, can_fork: bool) -> ClusterDocument:
-    quorum = health.quorum_in(now)
-    leader = now.leader
-    latest = now.latest
+def _cluster(cluster: Cluster, name: str, cluster_health: ClusterHealth, can_fork: bool) -> ClusterDocument:
+    quorum = health.quorum_in(cluster_health)
+    leader = cluster_health.leader
+    latest = cluster_health.latest
     return ClusterDocument(
         name=name,
         kind=cluster.info.kind,
-        healthy=health.is_healthy(now, quorum),
-        sentence=health.describe_health(now, quorum),
+        healthy=health.is_healthy(cluster_health, quorum),
+        sentence=health.describe_health(cluster_health, quorum),
         quorum=QuorumDocument(len(quorum.connected), quorum.majority, len(quorum.voters)),
         leader=leader.server_id if leader else None,
         term=latest.current_term if latest else 0,
@@ -75,18 +76,18 @@ def _cluster(cluster: Cluster, name: str, now: ClusterHealth, can_fork: bool) ->
     )
 
 
-def _node(member: Member, now: NodeStatus | None) -> NodeDocument:
+def _node(member: Member, node_status: NodeStatus | None) -> NodeDocument:
     return NodeDocument(
         id=member.server_id,
         address=member.address,
         redis=member.redis,
         state=member.state.value,
         detail=member.detail,
-        status=None if now is None else replace(now, metrics=[]),
-        metrics={} if now is None else by_name(now),
+        status=None if node_status is None else replace(node_status, metrics=[]),
+        metrics={} if node_status is None else by_name(node_status),
     )
 
 
 def _entry(entry: LogEntry) -> EntryDocument:
-    text = described(_KINDS[entry.kind], entry.data, LONGEST_TEXT)
+    text = described(_KIND_BY_NAME[entry.kind], entry.data, LONGEST_TEXT)
     return EntryDocument(entry.index, entry.term, entry.kind, text)

@@ -10,5 +10,5 @@
     class_check, object_copy the command `check-class`, which tries a class on a copy of its data
 
 The other files contain the rules, grouped by topic. A rule is a pure function from facts to diagnoses, so it can be
-tested with artificial facts. To add a rule, also add it to the list in `rules`.
+tested with artificial facts. To add a rule, also add it to the list in `rules.py`.
 """

@@ -8,7 +8,7 @@ from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names
 
 WARN_BEFORE_S: Final = 30 * 86400
-"""The same time as for the warning in the log of a server."""
+"""A server starts to log a warning at the same time."""
 _TEXTS: Final = {
     "server": (
         "The certificate of {}",
@@ -20,7 +20,7 @@ _TEXTS: Final = {
         "authority. If only an intermediate authority expires, new certificates are enough. No restart is needed.",
     ),
 }
-"""The subject and the remedy, by the label of the metric."""
+"""The subject and the remedy of the diagnosis, by the label `certificate` of the metric."""
 
 
 def expiring_certificates(facts: Facts) -> Iterator[Diagnosis]:

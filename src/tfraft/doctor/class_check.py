@@ -1,4 +1,6 @@
-"""Finds out what a class would do to the data of its object, by trying it on a copy (see `object_copy.py`).
+"""Predicts what deploying a changed class of a replicated object would do to the stored data.
+
+The class is tried on a copy of the data (see `object_copy.py`). A *schema* is the version number of a class.
 
 1. If the class has a higher schema, its migration runs on the copy, with the limits of a server.
 2. The class is compared with the data, by the same rule as on a server (see `objects/deploys/comparison.py`).
@@ -70,7 +72,7 @@ class FieldCheck:
 
 @record
 class MigrationCheck:
-    """What a successful migration has needed."""
+    """The time that a successful migration took, and the size of its writes."""
 
     took_s: float
     written_bytes: int
@@ -136,7 +138,9 @@ def _has_migrate(declared: ObjectType) -> bool:
 
 
 def _run_migration(migration: Migration, limit_s: float) -> float:
-    """Returns the seconds that it has taken. If it exceeds the limit, its thread ends with the process."""
+    """Run the migration, and return its duration in seconds.
+
+    A thread cannot be killed. So a migration that exceeds the limit may keep running until this process ends."""
     thread = threading.Thread(target=migration.run, name="migration", daemon=True)
     began = time.monotonic()
     thread.start()
@@ -171,27 +175,28 @@ def _sizes_of_fields(declared: ObjectType, database: Database) -> dict[str, int]
             sizes.update(dict.fromkeys(value, 1))
         else:
             sizes[key.removeprefix(first_key + b":")] = len(value) if isinstance(value, HashValue) else 1
+    # Names that start with $ are tf-raft's own bookkeeping, such as $schema.
     return {name.decode(errors="replace"): size for name, size in sizes.items() if not name.startswith(b"$")}
 
 
 def _check_fields(
     declared: ObjectType, database: Database, sizes_before: dict[str, int], served: list[str]
 ) -> list[FieldCheck]:
-    """The fields of the class, followed by those that only the data have, or had before the migration.
+    """Check the fields of the class, and then the stored fields that the class lacks or the migration has removed.
 
-    `served` are the fields of the class that has served the data last, if they are known."""
+    `served` are the fields of the class that was deployed last; empty if they are unknown."""
     comparison = compare_with_data(declared, database)
     sizes = _sizes_of_fields(declared, database)
     checks = []
-    for own in declared.fields.values():
-        name = own.stored_name
-        check = _check_field(declared, own, database, comparison.of_field(name), has_data=name in sizes)
+    for declared_field in declared.fields.values():
+        name = declared_field.stored_name
+        check = _check_field(declared, declared_field, database, comparison.of_field(name), has_data=name in sizes)
         if check.verdict is DeployVerdict.SAFE:
             amount = _describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0))
             check = replace(check, detail=amount + check.detail)
         checks.append(check)
-    own_names = {own.stored_name for own in declared.fields.values()}
-    for name in sorted((sizes.keys() | sizes_before.keys()) - own_names):
+    declared_names = {declared_field.stored_name for declared_field in declared.fields.values()}
+    for name in sorted((sizes.keys() | sizes_before.keys()) - declared_names):
         if name not in sizes:
             checks.append(FieldCheck(name, DeployVerdict.SAFE, f"{_values(sizes_before[name])} taken by migrate()"))
         elif name in comparison.conflicts:
@@ -208,34 +213,36 @@ def _check_fields(
 
 
 def _check_field(
-    declared: ObjectType, own: DeclaredField, database: Database, comparison: Comparison, *, has_data: bool
+    declared: ObjectType, declared_field: DeclaredField, database: Database, comparison: Comparison, *, has_data: bool
 ) -> FieldCheck:
     if (refusal := refusal_of(declared, comparison)) is not None:
-        return FieldCheck(own.name, DeployVerdict.NEEDS_MIGRATION, str(refusal))
+        return FieldCheck(declared_field.name, DeployVerdict.NEEDS_MIGRATION, str(refusal))
     state = ObjectState(database, declared, is_query=True)
-    failure = _failure_to_read(declared, own, state) if has_data else ""
+    failure = _failure_to_read(declared, declared_field, state) if has_data else ""
     if failure:
-        return FieldCheck(own.name, DeployVerdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
+        return FieldCheck(declared_field.name, DeployVerdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
     dropped = comparison.dropped
-    if has_data and own.inner_shape and own.stored_name not in shapes_in(stored_shapes(database, declared)).fields:
-        dropped = _lost_when_stored_again(declared, own, database)
+    if has_data and declared_field.inner_shape:
+        fields_with_shapes = shapes_in(stored_shapes(database, declared)).fields
+        if declared_field.stored_name not in fields_with_shapes:
+            dropped = _lost_when_stored_again(declared, declared_field, database)
     if dropped:
-        return FieldCheck(own.name, DeployVerdict.DROPS, ", ".join(dropped), tuple(dropped))
-    return FieldCheck(own.name, DeployVerdict.SAFE, _NEW_FACTORY if state.has_completed_records() else "")
+        return FieldCheck(declared_field.name, DeployVerdict.DROPS, ", ".join(dropped), tuple(dropped))
+    return FieldCheck(declared_field.name, DeployVerdict.SAFE, _NEW_FACTORY if state.has_completed_records() else "")
 
 
-def _failure_to_read(declared: ObjectType, own: DeclaredField, state: ObjectState) -> str:
+def _failure_to_read(declared: ObjectType, declared_field: DeclaredField, state: ObjectState) -> str:
     """The error of a query that reads all values of a field; empty if there is none."""
     try:
-        UserCode(declared).run(own.title, state, partial(_read_all, state, own))
+        UserCode(declared).run(declared_field.title, state, partial(_read_all, state, declared_field))
     except Exception as error:  # A validator may raise anything.
         return str(error) if isinstance(error, TypeMismatch) else f"{type(error).__name__}: {error}"
     return ""
 
 
-def _read_all(state: ObjectState, own: DeclaredField) -> None:
-    value: Any = state.read(own)
-    if own.kind is None:
+def _read_all(state: ObjectState, declared_field: DeclaredField) -> None:
+    value: Any = state.read(declared_field)
+    if declared_field.kind is None:
         return
     if not isinstance(value, Mapping):
         value.copy()
@@ -247,17 +254,21 @@ def _read_all(state: ObjectState, own: DeclaredField) -> None:
             raise TypeMismatch(f"at the key {key!r:.100}: {error}") from None
 
 
-def _lost_when_stored_again(declared: ObjectType, own: DeclaredField, database: Database) -> list[str]:
-    """The attributes that the values of a field would lose. Releases up to 0.2 have stored no shapes to compare."""
+def _lost_when_stored_again(declared: ObjectType, declared_field: DeclaredField, database: Database) -> list[str]:
+    """The attributes that the values of a field would lose, found by decoding each value.
+
+    This is for data of releases up to 0.2, which stored no description of their types to compare with."""
     key = PREFIX + declared.name.encode()
-    stored = database.get(key if own.kind is None else key + own.suffix)
+    stored = database.get(key if declared_field.kind is None else key + declared_field.suffix)
     if not isinstance(stored, HashValue):
         return []
-    values = [stored[own.stored_name.encode()]] if own.kind is None else stored.values()
+    values = [stored[declared_field.stored_name.encode()]] if declared_field.kind is None else stored.values()
     paths = set()
     for before in values:
         with suppress(TypeMismatch):  # The member of a union may need its note to be decoded.
-            for difference in differences(msgspec.json.decode(before), own.values.decode(before), own.stored_name):
+            for difference in differences(
+                msgspec.json.decode(before), declared_field.values.decode(before), declared_field.stored_name
+            ):
                 paths.update(difference.dropped)
     return sorted(paths)
 

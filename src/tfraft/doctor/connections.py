@@ -53,7 +53,7 @@ def slow_answers(facts: Facts) -> Iterator[Diagnosis]:
     leader = facts.cluster.leader
     if leader is None:
         return
-    if is_overloaded(leader):  # The replies wait for its own scripts.
+    if is_overloaded(leader):  # Then the replies seem slow because the leader is busy with scripts.
         return
     for peer in leader.peers:
         if peer.answered_s is None or not leader.election_timeout_s:

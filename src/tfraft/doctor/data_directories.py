@@ -37,7 +37,7 @@ def removed_server(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def data_remarks(facts: Facts) -> Iterator[Diagnosis]:
-    """The data look damaged, but are not."""
+    """A data directory has an irregularity that is harmless, and that the next start repairs."""
     for stored in facts.stored:
         for remark in stored.remarks:
             yield Diagnosis(

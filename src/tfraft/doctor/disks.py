@@ -14,6 +14,7 @@ from tfraft.server.health.cluster_status import shortages_among
 SLOW_SYNCS: Final = 3
 """Minimum number of slow syncs: a single one may be a coincidence, especially if there were few syncs."""
 ENOUGH_BYTES: Final = 1 << 30
+"""A disk with less free space than this is nearly full."""
 
 
 def hanging_disk(facts: Facts) -> Iterator[Diagnosis]:
@@ -31,7 +32,7 @@ def hanging_disk(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def slow_disk(facts: Facts) -> Iterator[Diagnosis]:
-    """One of a hundred syncs takes longer than the heartbeat interval."""
+    """At least 1 % of the syncs of a server take longer than the heartbeat interval."""
     for server, status in facts.cluster.statuses.items():
         heartbeat_s = status.heartbeat_interval_s
         timeout_s = status.election_timeout_s
@@ -53,6 +54,7 @@ def slow_disk(facts: Facts) -> Iterator[Diagnosis]:
 
 def slowest_syncs_s(status: NodeStatus) -> tuple[float, float]:
     """The range that contains the 99th percentile of the sync duration; (0, 0) if there were too few slow syncs."""
+    # The buckets of a histogram are cumulative: each counts the syncs that took at most its bound "le".
     buckets = [
         (float(labels["le"]), count)
         for name, labels, count in status.metrics
@@ -83,7 +85,7 @@ def writes_refused(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def full_disk(facts: Facts) -> Iterator[Diagnosis]:
-    """A disk is nearly full. Uses the measurements of running servers, and those of the data directory for others."""
+    """A disk is nearly full. A running server reports its free space. For a stopped one, we measure its directory."""
     free_space: dict[ServerId, tuple[float, int]] = {
         stored.server_id: (stored.free_bytes, ENOUGH_BYTES) for stored in facts.stored
     }

@@ -12,6 +12,7 @@ from tfraft.doctor.facts_from_cluster import StatusReply, request_status
 from tfraft.server.health.cluster_status import ClusterStatus, members_of
 
 ANSWER_S: Final = 2.0
+"""The timeout of a request for the status."""
 BUSY_ANSWER_S: Final = 5.0
 """The timeout of a second request to a server that gave no status, but recently replied to its leader."""
 
@@ -57,7 +58,9 @@ class FactCollector:
 
 
 def _missing_addresses(replies: Mapping[str, StatusReply]) -> list[str]:
-    """The addresses of members that have not answered at another address, as a proxy may be in between."""
+    """The addresses of the members that still have to be queried.
+
+    A member that has already answered at another address, such as that of a proxy, is left out."""
     cluster = cluster_status_of(replies)
     unseen = [address for server, address in cluster.addresses.items() if server not in cluster.statuses]
     return [address for address in unseen if address and address not in replies]

@@ -18,6 +18,7 @@ WAIT_TIMEOUTS: Final = 6
 """Without a leader, wait for this many election timeouts, as one may be elected at any moment."""
 RETRY_INTERVAL_S: Final = 0.1
 LATE_HEARTBEATS: Final = 3
+"""A follower that has not replied for this many heartbeat intervals may just have failed."""
 
 
 _REASONS: Final = {
@@ -41,7 +42,10 @@ class StatusReply:
 
 
 async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
-    """Request a status. The clock in it was correct at some moment between the request and the answer."""
+    """Request a status, and estimate how far the server's clock is ahead of ours.
+
+    The server read its clock at some moment between the request and the answer. We assume the middle, so the estimate
+    is uncertain by half the round trip."""
     requested_at_s = time.time()
     try:
         status = await request
@@ -59,7 +63,9 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
 
 
 async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
-    """Collect facts twice, as changes take a moment to show, then until it is clear whether there is a leader."""
+    """Collect facts twice, an election timeout apart, since a change takes a moment to show.
+
+    Then collect them again for as long as they `may_change`, but for at most `WAIT_TIMEOUTS` election timeouts."""
     facts = await collect()
     timeout_s = max((status.election_timeout_s for status in facts.cluster.statuses.values()), default=0.0)
     now = asyncio.get_running_loop().time
@@ -73,8 +79,11 @@ async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
 
 
 def may_change(facts: Facts) -> bool:
-    """Whether there is no leader despite enough voters, or a leader that may just have lost its followers, or has
-    not yet connected to a restarted one."""
+    """Whether the facts may be different in a moment. That is so if there are enough voters, and:
+
+    * there is no leader yet,
+    * the leader has not yet connected to a restarted follower, or
+    * a follower's replies are late, but not yet for long enough to call it unreachable."""
     latest = facts.cluster.latest
     leader = facts.cluster.leader
     if latest is None or tolerated_failures(latest, facts.available_voters) < 0:

@@ -28,5 +28,7 @@ def _stored(data_dir: Path, log: StoredLog) -> StoredServer:
             in_use = True
         except DataError as error:
             problems = (str(error),)
-    room = disk_usage(data_dir).free
-    return StoredServer(str(data_dir), log.server_id, log.cluster_id, room, in_use, problems, remarks, log.removed)
+    free_bytes = disk_usage(data_dir).free
+    return StoredServer(
+        str(data_dir), log.server_id, log.cluster_id, free_bytes, in_use, problems, remarks, log.removed
+    )

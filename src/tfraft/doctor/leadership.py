@@ -11,7 +11,7 @@ from tfraft.doctor.formatting import join_names, with_verb
 
 
 def no_leader(facts: Facts) -> Iterator[Diagnosis]:
-    """There are enough voters, but no leader. If there are too few voters, `quorum` reports that instead."""
+    """There are enough voters, but no leader. If there are too few voters, `quorum.py` reports that instead."""
     latest = facts.cluster.latest
     available_voters = facts.available_voters
     if latest is None or facts.cluster.leader is not None or tolerated_failures(latest, available_voters) < 0:

@@ -13,6 +13,7 @@ from tfraft.server.health.object_problems import object_problems
 
 CLOCKS_APART_S: Final = 0.5
 COMPARISON_OVERDUE_S: Final = 3600.0
+"""Servers regularly compare hashes of their states. A comparison that is due for longer than this is reported."""
 
 
 def two_clusters(facts: Facts) -> Iterator[Diagnosis]:
@@ -25,16 +26,17 @@ def two_clusters(facts: Facts) -> Iterator[Diagnosis]:
         return
     ours, *others = cluster_ids
     for other in others:
-        places = {server: place for cluster_id, server, place in servers if cluster_id == other}
+        locations = {server: location for cluster_id, server, location in servers if cluster_id == other}
         yield Diagnosis(
             "two-clusters",
             Severity.CRITICAL,
-            f"{with_verb(places, 'is', 'are')} of another cluster, and cannot connect to the rest.",
-            f"{join_names(server + place for server, place in places.items())}: cluster {other[:8]}; the rest: cluster "
-            f"{ours[:8]}. Each --bootstrap creates a separate cluster, and so do restore and recover.",
+            f"{with_verb(locations, 'is', 'are')} of another cluster, and cannot connect to the rest.",
+            f"{join_names(server + location for server, location in locations.items())}: "
+            f"cluster {other[:8]}; the rest: cluster {ours[:8]}. "
+            "Each --bootstrap creates a separate cluster, and so do restore and recover.",
             "Decide which cluster has the valid data. Then stop each server of the other one, and start it with an "
             "empty data directory, and --join or --founders. It needs a new id if the kept cluster has or had its id.",
-            tuple(places),
+            tuple(locations),
         )
 
 
@@ -88,7 +90,7 @@ def comparison_overdue(facts: Facts) -> Iterator[Diagnosis]:
 def objects_missing(facts: Facts) -> Iterator[Diagnosis]:
     """A server lacks the class of a replicated object that another one has, or that clients have called."""
     schemas: dict[str, dict[str, float]] = {}
-    asked: list[str] = []
+    called_without_class: list[str] = []
     for server, status in facts.cluster.statuses.items():
         for metric, labels, value in status.metrics:
             if metric == "object_classes":  # Older releases do not report their classes.
@@ -96,13 +98,13 @@ def objects_missing(facts: Facts) -> Iterator[Diagnosis]:
             elif metric == "object_schema":
                 schemas.setdefault(server, {})[labels["object"]] = value
             elif metric == "object_calls_total" and not labels["object"] and value:
-                asked.append(server)
+                called_without_class.append(server)
     remedy = "Start all servers with the same --objects, from the same version of the application."
     # While a deploy must stop or wait, the servers that lack the new class are those that still serve the object.
     blocked = {problem.status.name for problem in object_problems(facts.cluster.statuses.values())}
-    for name in sorted({name for own in schemas.values() for name in own} - blocked):
-        newest = max(own.get(name, 0) for own in schemas.values())
-        lacking = tuple(server for server, own in schemas.items() if own.get(name, -1) < newest)
+    for name in sorted({name for server_schemas in schemas.values() for name in server_schemas} - blocked):
+        newest = max(server_schemas.get(name, 0) for server_schemas in schemas.values())
+        lacking = tuple(server for server, server_schemas in schemas.items() if server_schemas.get(name, -1) < newest)
         if lacking:
             what = f"schema {newest:g} of" if any(name in schemas[server] for server in lacking) else "the class of"
             yield Diagnosis(
@@ -114,7 +116,7 @@ def objects_missing(facts: Facts) -> Iterator[Diagnosis]:
                 remedy,
                 lacking,
             )
-    if asked and not any(schemas.values()):
+    if called_without_class and not any(schemas.values()):
         what = "Clients have called a replicated object, but no server has any."
         yield Diagnosis("objects-missing", Severity.NOTE, what, "The calls were refused.", remedy, tuple(schemas))
 
@@ -140,7 +142,7 @@ def clocks_apart(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def clock_behind(facts: Facts) -> Iterator[Diagnosis]:
-    """The leader's wall clock is behind log time, which never decreases."""
+    """The leader's wall clock is behind *log time*, the time that is recorded in the log and never decreases."""
     leader = facts.cluster.leader
     if leader is None or leader.log_time_ahead_s < CLOCKS_APART_S:
         return

@@ -24,7 +24,9 @@ BATCH_BYTES: Final = 1024 * 1024
 
 @record
 class ObjectCopy:
-    """The keys of one object, without those of `once`. If it `has_changed` meanwhile, they mix several states."""
+    """The keys of one object, except the markers that the option `once` stores.
+
+    If the object `has_changed` while it was copied, the keys may be from different states."""
 
     database: Database
     has_changed: bool = False
@@ -90,5 +92,6 @@ def _read_hash(client: Client, key: bytes) -> HashValue:
         start += len(batch)
         size_bytes = sum(map(len, found.values()))
         fitting = BATCH_BYTES * len(batch) // max(size_bytes, 1)
+        # Aim for `BATCH_BYTES`, but grow by at most eight times, since later values may be larger.
         count = max(1, min(fitting, 8 * count, BATCH_ENTRIES))
     return entries

@@ -48,9 +48,11 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def _running_but_absent(facts: Facts, name: str, why: str) -> Diagnosis | None:
-    """The diagnosis for a member or an address, if its server has shown why it gives no status."""
+    """The diagnosis for a server that gives no status because it is starting, or refuses our connection; else None.
+
+    `name` is the id of a member, or an address."""
     subject = name if name in facts.silent else f"The server at {name}"
-    reason, _, remedy = why.partition("   (")
+    reason, _, remedy = why.partition("   (")  # Error messages have the form "reason   (remedy)".
     if name in facts.starting:
         return Diagnosis("starting", Severity.WARNING, f"{subject} is starting.", f"{reason}.", _WAIT)
     if name in facts.refused:

@@ -63,7 +63,7 @@ RULES: Final[tuple[Rule, ...]] = (
     removed_server,
     data_remarks,
 )
-"""The rules whose results explain other problems come first."""
+"""A rule whose results explain other problems comes before the rules for those problems."""
 
 
 def examine(facts: Facts) -> list[Diagnosis]:

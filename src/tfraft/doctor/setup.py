@@ -7,6 +7,7 @@ from tfraft.doctor.facts import Facts
 from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
 
 _CRITICAL = ("two-clusters", "certificate-refused")
+"""The kinds of setup problems that are critical. All others are warnings."""
 
 
 def wrong_setup(facts: Facts) -> Iterator[Diagnosis]:

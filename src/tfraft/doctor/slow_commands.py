@@ -8,6 +8,7 @@ from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names
 
 NOTICEABLE_S: Final = 0.25
+"""Commands that take at least this long are reported."""
 MAX_NAMED: Final = 5
 
 

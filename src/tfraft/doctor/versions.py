@@ -1,4 +1,8 @@
-"""Rules for upgrades: the versions of the servers, and that of the cluster."""
+"""Rules for upgrades.
+
+The *cluster version* decides which features all servers use. It can be raised, but never lowered. Each release of
+tf-raft supports the cluster versions up to some number.
+"""
 
 from collections.abc import Iterator
 
@@ -77,7 +81,9 @@ def describe_versions(facts: Facts) -> str:
         by_version.setdefault(describe_version(status, statuses.values()), []).append(server)
     if not any(by_version):
         return ""
-    parts = [f"{with_verb(there, 'has', 'have')} {version or 'an older one'}" for version, there in by_version.items()]
+    parts = [
+        f"{with_verb(servers, 'has', 'have')} {version or 'an older one'}" for version, servers in by_version.items()
+    ]
     version = cluster_version_of(statuses.values())
     if version:
         parts.append(f"the cluster has version {version}")

@@ -20,7 +20,7 @@ from tfraft.store.transactions import replies_in, together, transaction
 
 
 class ClusterEndpoint(Endpoint):
-    """A connection to a cluster, on the thread of `loop`: the next batch is prepared while the cluster works."""
+    """A connection to a cluster. It runs in the thread of `loop`, so the caller can prepare the next batch."""
 
     name = "the cluster"
 
@@ -30,7 +30,7 @@ class ClusterEndpoint(Endpoint):
         self.timeout_s = timeout_s
 
     def has_server(self, info: Mapping[str, str]) -> bool:
-        """Whether the server with these fields of INFO belongs to this cluster, whatever name it was reached by."""
+        """Whether the server that sent these fields of INFO belongs to this cluster, under any address."""
         status = self.cluster.latest_status
         if status is None:
             raise Unavailable("no server of the cluster answers")
@@ -43,7 +43,7 @@ class ClusterEndpoint(Endpoint):
         for words in commands:
             command = codec.encode(in_database(database, words) if database else words)
             if writes and len(command) > SHORT_BYTES:
-                command = _checked(words, command)
+                command = _refused_if_too_large(words, command)
             encoded.append(command)
 
         async def start() -> asyncio.Task[list[Any] | TfRaftError]:
@@ -77,7 +77,7 @@ class ClusterEndpoint(Endpoint):
             return error
 
     def require_writable(self, *, flushes: bool) -> None:
-        # The cluster admits this like any other write. It then fails, because its time is not a number.
+        # The cluster accepts or refuses this like any other write. It changes nothing, since its time is not a number.
         wait_for_reply = self.send(0, [[b"EXPIRE", b"", b"only a trial"]], writes=True)
         wait_for_reply()
 
@@ -91,8 +91,8 @@ class ClusterEndpoint(Endpoint):
         return {database: count for database, count in counts.items() if count.keys}
 
 
-def _checked(words: Words, encoded: bytes) -> bytes:
-    """Returns `encoded`. If the command is too long, returns one that the cluster answers with that error instead."""
+def _refused_if_too_large(words: Words, encoded: bytes) -> bytes:
+    """Returns `encoded`, unless the command exceeds a limit. Then returns a TF.REFUSE, whose reply is that error."""
     try:
         check_limits(words)
     except CommandError as error:

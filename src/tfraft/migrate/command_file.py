@@ -21,9 +21,10 @@ from tfraft.store.selection import DATABASES
 from tfraft.terminal.escapes import quoted
 
 _MAX_LINE_BYTES: Final = 4 * registry.MAX_COMMAND_BYTES
-"""A byte takes up to four characters."""
+"""In a typed line, one byte can take four characters: a backslash, an x and two digits."""
 _PIECE_BYTES: Final = 256 * 1024
 _WITHOUT_EFFECT: Final = frozenset(b"MULTI EXEC PING ECHO AUTH HELLO QUIT EXIT SAVE BGSAVE".split())
+"""Commands that a file may contain, but that an import skips."""
 _NOT_FOR_REPLACE: Final = ("FLUSHALL", "FLUSHDB", "SWAPDB", "MOVE", "COPY")
 """Commands that can change keys which their arguments do not name."""
 _ONLY_CHANGING: Final = frozenset(
@@ -32,7 +33,7 @@ _ONLY_CHANGING: Final = frozenset(
 )
 """Commands that add data, but never create a key."""
 _IF_IT_EXISTS: Final = frozenset([b"XX", b"FXX", b"IFEQ", b"IFDEQ", b"NOMKSTREAM"])
-"""Options with which a command changes only a key that exists."""
+"""Options that make a command change a key only if it already exists."""
 
 
 class _FileWrite(NamedTuple):
@@ -54,9 +55,9 @@ class CommandFile:
         self._version = source.version()
         self._line = 0
         self.has_end_mark = False
-        """After `check`, whether the file ends with the end mark of an export. If not, it may be cut off unnoticed."""
+        """Set by `check`: whether the file has the end mark of an export. Without it, the file may be cut off."""
         self.writes_keys = False
-        """After `check`, whether it has other writes than those of function libraries and scripts."""
+        """Set by `check`: whether the file writes keys, and not only function libraries and scripts."""
 
     def check(self, observer: MoveObserver, *, replaces: bool) -> int:
         """Read the whole file, and return the number of its writes."""
@@ -97,7 +98,7 @@ class CommandFile:
             pass
 
     def execute(self, target: Endpoint, total: int, observer: MoveObserver) -> int:
-        """Execute the writes in order, and report those that get an error. Returns the number of the others."""
+        """Execute the writes in order, and report each one that fails. Returns the number of successful writes."""
         done = 0
         writes = (write for write, _ in self._writes(self._commands()))
         for lines, replies in exchange(target, _batches(writes), writes=True):
@@ -135,7 +136,7 @@ class CommandFile:
         except DataError as error:
             self._refuse(self._line, str(error))
         self.has_end_mark = marks.has_just_ended
-        # Editors often leave out the last line ending. In a pipe, that is what a failed program leaves behind.
+        # Editors often leave out the last line ending. But in a pipe, it is a sign that the writing program has failed.
         if self._source.is_from_pipe and not self.ends_its_line:
             self._refuse(self._line, "the pipe ends within this line   (if it is whole, add a line ending)")
 
@@ -170,7 +171,9 @@ class CommandFile:
             raise DataError(f"{self._source.name} was written to while it was read")
 
     def _regular_commands(self, start: int) -> Iterator[tuple[int, Words]]:
-        """The fast path: the commands of the next piece, if all are in standard RESP. Three times faster."""
+        """The fast path: yield the commands of the next piece if all are in standard RESP, and otherwise nothing.
+
+        It is three times faster than `_any_commands`."""
         piece = self._file.read(_PIECE_BYTES)
         commands = RequestReader(RespLimits()).feed(piece) if piece.startswith(b"*") else []
         texts = list(map(in_resp, commands))
@@ -199,7 +202,7 @@ class CommandFile:
                 self._refuse(self._line + 1, f"a line may have at most {_MAX_LINE_BYTES:,} bytes")
             for typed in text.splitlines():  # Lines can also end with CR alone.
                 self._line += 1
-                if b"\0" in typed:  # It would end the line. A crash can leave zeros in place of the last blocks.
+                if b"\0" in typed:  # The parser would stop there. A crash can leave zeros at the end of a file.
                     self._refuse(self._line, 'a zero byte, so the file is damaged   (in an argument, write "\\x00")')
                 found = [] if typed.lstrip().startswith(b"#") else split_inline(typed)
                 if found is None:
@@ -239,6 +242,7 @@ class CommandFile:
 
 def _created_by(command: Command, words: Words) -> list[bytes]:
     """The keys that a command creates if they are missing. What a script does with its keys is not known."""
+    # "denyoom" is the flag of Redis for commands that can add data.
     adds = "denyoom" in command.flags or command.name in ("SMOVE", "RENAME", "RENAMENX")
     if not adds or command.name in _ONLY_CHANGING or _needs_its_key(command.name, words):
         return []

@@ -30,6 +30,7 @@ from tfraft.migrate.transfer import Batch, DataTransfer, ExistingData, MoveObser
 from tfraft.record import record
 
 _GZIP_BITS: Final = 16 + zlib.MAX_WBITS
+"""This value of `wbits` makes zlib write the gzip format."""
 _MAY_LAG: Final = (
     "the source is a replica, and cannot know of writes that are still on their way: check that INFO shows the same "
     "master_repl_offset there and on its master"
@@ -40,8 +41,8 @@ _MAY_LAG: Final = (
 class MoveSettings:
     """The settings of an import or export: how to reach the cluster, and how to treat the other side.
 
-    `redis_options` are arguments for a connection of redis-py; those in the URL take precedence. `redis_server` is the
-    program that reads the files of a Redis."""
+    `existing` says what happens to data that the target already has. `redis_options` are arguments for a connection of
+    redis-py; options in the URL take precedence. `redis_server` is the program that reads the files of a Redis."""
 
     addresses: Sequence[str]
     credentials: Credentials
@@ -53,7 +54,9 @@ class MoveSettings:
 
 @record
 class Moved:
-    """What was imported from `place`, or exported to it. An imported file of commands has no count of keys."""
+    """The result of an import from `place`, or of an export to it. `place` is the name of a file or a server.
+
+    For an imported file of commands, only `commands` is counted, and not `keys` or `libraries`."""
 
     place: str
     keys: int = 0
@@ -102,7 +105,7 @@ def _import_commands(file: local_files.InputFile, settings: MoveSettings, observ
         total = commands.check(observer, replaces=settings.existing is ExistingData.REPLACE)
         # A source with only function libraries may replace a target that has no keys either.
         if not commands.writes_keys and (not total or cluster.key_count().keys):
-            _refuse_to_empty(cluster, file.name, settings)
+            _refuse_flush_for_empty_source(cluster, file.name, settings)
         _prepare_target(cluster, settings, observer)
         if settings.existing is ExistingData.REPLACE:
             commands.delete_keys(cluster)
@@ -148,7 +151,7 @@ def _import_redis(server: RedisSide, cluster: Endpoint, settings: MoveSettings, 
         server.require_whole()
         # A source with only function libraries may replace a target that has no keys either.
         if not staged.keys and (not staged.libraries or cluster.key_count().keys):
-            _refuse_to_empty(cluster, server.name, settings)
+            _refuse_flush_for_empty_source(cluster, server.name, settings)
         _prepare_target(cluster, settings, observer)
         transfer = DataTransfer(staged.keys, cluster, observer)
         transfer.copy(staged)
@@ -158,7 +161,7 @@ def _import_redis(server: RedisSide, cluster: Endpoint, settings: MoveSettings, 
 
 
 def _eviction_warnings(server: RedisSide) -> list[str]:
-    """A cache relies on eviction, and would fill the cluster."""
+    """Warn if the source evicts keys. It is then probably a cache, whose writes would fill the cluster."""
     policies = {node.info(b"default").get("maxmemory_policy", "noeviction") for node in server.servers}
     return [
         f"the source has maxmemory-policy {policy}, but tf-raft never evicts keys, and refuses more data when it is "
@@ -211,7 +214,7 @@ def _export_to_redis(
         server.connect()  # A Redis with a `timeout` has closed the idle connection.
         # A source with only function libraries may replace a target that has no keys either.
         if not total and (not data_in(cluster) or server.key_count().keys):
-            _refuse_to_empty(server, cluster.name, settings)
+            _refuse_flush_for_empty_source(server, cluster.name, settings)
         _prepare_target(server, settings, observer)
         transfer = DataTransfer(total, server, observer)
         evicted_before = _evicted_keys(server)
@@ -253,7 +256,7 @@ def file_at(target: str) -> LocalFile:
 
 @contextmanager
 def _creating(place: LocalFile) -> Iterator[BackupSink]:
-    """A file that appears only when it is complete."""
+    """Write a file that appears only when it is complete. An exception in the block discards it."""
     try:
         sink = place.create()
         try:
@@ -298,8 +301,9 @@ def _write_commands(
 def _snapshot(
     cluster: ClusterEndpoint, settings: MoveSettings, observer: MoveObserver
 ) -> Iterator[tuple[BackupPlace, int]]:
-    """A backup in a temporary file, and its approximate number of keys. The file keeps a slow target from holding up a
-    server."""
+    """Take a backup into a temporary file. Yields the file, and the approximate number of keys.
+
+    The backup is not streamed to the target, since a slow target would hold up the server that sends it."""
     observer.progress("waiting for a snapshot of the cluster", 0, None)
     with TemporaryDirectory(prefix="tf-raft-") as directory:
         backup = LocalFile(Path(directory, "backup"))
@@ -316,7 +320,7 @@ def _check_target(target: Endpoint, settings: MoveSettings) -> None:
         raise DataError(f"{target.name} already has {data}; nothing was changed   ({hint})")
 
 
-def _refuse_to_empty(target: Endpoint, source_name: str, settings: MoveSettings) -> None:
+def _refuse_flush_for_empty_source(target: Endpoint, source_name: str, settings: MoveSettings) -> None:
     """Refuse --flush for an empty source: it is usually the wrong one, or has lost its data in a restart."""
     if settings.existing is not ExistingData.FLUSH:
         return

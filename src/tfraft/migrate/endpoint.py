@@ -1,4 +1,4 @@
-"""The interface of both sides of a move, a Redis and a tf-raft cluster: they execute batches of commands."""
+"""The interface of the source and the target of an import or export. Each executes batches of commands."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
@@ -9,7 +9,8 @@ from tfraft.migrate.parts import Words
 from tfraft.record import record
 
 Replies = Callable[[], list[Any]]
-"""Waits for the replies to a batch. Errors are among them, as CommandError. Other replies to writes may be None."""
+"""A function that waits for the replies to a batch. An error reply is returned as a CommandError, and not raised. The
+reply to a successful write may be None."""
 
 _STOPPING_ERRORS: Final = frozenset(
     ["OOM", "BUSY", "READONLY", "NOPERM", "MISCONF", "NOREPLICAS", "CLUSTERDOWN", "MASTERDOWN", "UNKNOWN"]

@@ -38,7 +38,7 @@ class MarkChecker:
 
     def __init__(self) -> None:
         self._checksum: int | None = None
-        """None outside an export."""
+        """The CRC-32 of the commands since the start mark. None outside an export."""
         self.has_just_ended = False
         """Whether the last command was the end of a whole export."""
 

@@ -25,12 +25,12 @@ _PACKED: Final = {
     "compressed with xz": (0, b"\xfd7zXZ"),
     "compressed with zstd": (0, b"\x28\xb5\x2f\xfd"),
 }
-"""The position and the bytes by which each format is recognized."""
+"""The archive formats that must be unpacked first, each with the offset and the bytes of its signature."""
 
 
 @record
 class InputFile:
-    """A file that is not empty, and can be read repeatedly. Standard input has no `path`."""
+    """A file that is not empty, and can be read repeatedly. `path` is None for standard input."""
 
     file: IO[bytes]
     name: str
@@ -55,8 +55,9 @@ class InputFile:
 
 @contextmanager
 def opened(path: str) -> Iterator[InputFile]:
-    """The file, or standard input for `-`. It is unpacked if it is compressed with gzip, and text is converted to UTF-8
-    without a byte order mark. Raises DataError if it is empty, or visibly cut off."""
+    """Open the file, or standard input for `-`. Raises DataError if it is empty, or visibly cut off.
+
+    A gzip file is unpacked. Text with a byte order mark is converted to UTF-8 without the mark."""
     is_standard_input = path == "-"
     name = "standard input" if is_standard_input else path
     with ExitStack() as stack:
@@ -88,7 +89,7 @@ def opened(path: str) -> Iterator[InputFile]:
 
 
 @contextmanager
-def needing_room() -> Iterator[None]:
+def reporting_write_errors() -> Iterator[None]:
     """Convert an error from writing a temporary file to MoveFailed, with a hint."""
     try:
         yield
@@ -101,18 +102,18 @@ def needing_room() -> Iterator[None]:
 def temporary_file() -> Iterator[IO[bytes]]:
     """A file that only this user can read."""
     with ExitStack() as stack:
-        with needing_room():
+        with reporting_write_errors():
             file = stack.enter_context(NamedTemporaryFile(prefix="tf-raft-"))
         try:
             yield file
         finally:
-            with suppress(OSError):  # Closing repeats a write that has failed.
+            with suppress(OSError):  # Closing flushes the buffer, and would raise a write error again.
                 stack.close()
 
 
 def _copy(pieces: Iterable[bytes], stack: ExitStack) -> IO[bytes]:
     copy = stack.enter_context(temporary_file())
-    with needing_room():
+    with reporting_write_errors():
         copy.writelines(pieces)
         copy.flush()
     return copy

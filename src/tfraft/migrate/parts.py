@@ -1,4 +1,8 @@
-"""Parts of keys, each with the commands that write it to a target, and those that verify it there."""
+"""Divides keys into *parts*, which are small enough to be sent at once.
+
+Each part has the commands that write it to a target, and the commands that read it back for verification. A *deadline*
+is the time at which a key or a hash field expires, in milliseconds since 1970.
+"""
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -25,6 +29,7 @@ class PendingEntry(NamedTuple):
 
 
 NO_DEADLINE: Final = -1
+"""The reply of PEXPIRETIME and HPEXPIRETIME for a key or a field that never expires."""
 MISSING: Final = -2
 """The reply for the deadline of a key or a field that does not exist."""
 _DEADLINE_ERROR_MS: Final = 1000
@@ -32,13 +37,15 @@ _DEADLINE_ERROR_MS: Final = 1000
 _CLOCK_ERROR_MS: Final = 5000
 """A key that expires within this time may be missing in the target, whose clock can differ from ours."""
 _WORD_BYTES: Final = 16
-"""Added to the size of each member, so that parts with short members do not take too long."""
+"""Each member counts as this much larger, which limits the number of short members in a part."""
 _LENGTH_COMMANDS: Final = {b"list": b"LLEN", b"set": b"SCARD", b"zset": b"ZCARD", b"hash": b"HLEN", b"stream": b"XLEN"}
 
 
 @record
 class KeyPart:
-    """A part of a key, or several strings. A function library has no `database`, and its name as the only key."""
+    """A part of one key, or several whole string keys, or a function library.
+
+    For a library, `database` is None, and `keys` has only the name of the library."""
 
     database: int | None
     keys: Sequence[bytes]
@@ -72,16 +79,17 @@ def is_due(deadline_ms: int) -> bool:
     return deadline_ms != NO_DEADLINE and deadline_ms <= time.time() * 1000 + _CLOCK_ERROR_MS
 
 
-def _is_near(found: Any, deadline_ms: int) -> bool:
+def _is_same_deadline(found: Any, deadline_ms: int) -> bool:
     if deadline_ms == NO_DEADLINE or not isinstance(found, int):
         return bool(found == deadline_ms)
     return abs(found - deadline_ms) <= _DEADLINE_ERROR_MS
 
 
 def string_part(database: int, values: dict[bytes, bytes], deadlines_ms: dict[bytes, int]) -> KeyPart:
-    """Several strings, and the deadlines of those that have one.
+    """A part with several string keys. `deadlines_ms` has only the keys that expire.
 
-    Asking for the deadlines of the others would take most of the time. The transfer counts expiring keys instead."""
+    Checking that each other key has no deadline would take most of the time. Instead, `DataTransfer.verify` compares
+    the total numbers of expiring keys."""
     writes = [[b"SET", key, values[key], b"PXAT", b"%d" % deadline_ms] for key, deadline_ms in deadlines_ms.items()]
     without_deadline = [(key, value) for key, value in values.items() if key not in deadlines_ms]
     if without_deadline:
@@ -93,7 +101,7 @@ def string_part(database: int, values: dict[bytes, bytes], deadlines_ms: dict[by
             return list(values)
         keys = [key for key, found_value in zip(values, found_values, strict=True) if found_value != values[key]]
         for key, found_ms in zip(deadlines_ms, found_deadlines_ms, strict=True):
-            if not _is_near(found_ms, deadlines_ms[key]):
+            if not _is_same_deadline(found_ms, deadlines_ms[key]):
                 keys.append(key)
         return [key for key in keys if not is_due(deadlines_ms.get(key, NO_DEADLINE))]
 
@@ -149,7 +157,7 @@ class _GroupSummary:
 
 
 class KeyDivider:
-    """Creates the parts of a key that is not a string: `begin`, then those for its type, then `end`.
+    """Creates the parts of a key that is not a string. Call `begin`, then the methods for its type, and then `end`.
 
     Each part verifies that the target has its members. The last part verifies that the target has no others."""
 
@@ -162,9 +170,9 @@ class KeyDivider:
         self._missing_fields = 0
         """The number of fields that the target lacks, minus those that may have expired."""
         self._groups: dict[bytes, _GroupSummary] = {}
-        self._positions: list[Words] = []
-        """Commands that set how many entries each group has read. They come last, because Redis 8 allows no more than
-        were added."""
+        self._entries_read_commands: list[Words] = []
+        """Commands that set how many entries each consumer group has read. They come last, because Redis 8 refuses a
+        count above the number of entries that were added."""
 
     def _part(
         self, writes: list[Words], reads: list[Words], is_same: Callable[..., bool], *, is_last: bool = False
@@ -200,15 +208,15 @@ class KeyDivider:
         return self._unverified_part([[b"DEL", self.key]])
 
     def end(self) -> KeyPart:
-        """The part that sets the deadline. If the key expired earlier, later parts would recreate it without one."""
+        """The part that sets the deadline. It comes last, or a later part could recreate the key after its expiry."""
         key = self.key
         deadline_ms = self.deadline_ms
 
         def is_same(length: int, found_ms: int) -> bool:
             if self._missing_fields > 0 or length > self._length:
                 return False
-            has_expired = self.type_name == b"hash" and found_ms == MISSING  # With its last field.
-            return has_expired or _is_near(found_ms, deadline_ms)
+            has_expired = self.type_name == b"hash" and found_ms == MISSING  # Its last field has expired.
+            return has_expired or _is_same_deadline(found_ms, deadline_ms)
 
         writes = [] if deadline_ms == NO_DEADLINE else [[b"PEXPIREAT", key, b"%d" % deadline_ms]]
         reads = [[_LENGTH_COMMANDS[self.type_name], key], [b"PEXPIRETIME", key]]
@@ -244,7 +252,7 @@ class KeyDivider:
         return self._part([[b"ZADD", self.key, *chain.from_iterable(pairs)]], [read], is_same)
 
     def fields(self, pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[KeyPart]:
-        """Names and values of a hash. Their deadlines follow."""
+        """Names and values of the fields of a hash. Call `field_deadlines` afterwards for the fields that expire."""
         return map(self._fields, divide(pairs, _pair_size))
 
     def _fields(self, pairs: list[tuple[bytes, bytes]]) -> KeyPart:
@@ -279,7 +287,9 @@ class KeyDivider:
         """A consumer group."""
         self._groups[name] = _GroupSummary(last_id)
         if entries_read is not None and entries_read >= 0:
-            self._positions.append([b"XGROUP", b"SETID", self.key, name, last_id, b"ENTRIESREAD", b"%d" % entries_read])
+            self._entries_read_commands.append(
+                [b"XGROUP", b"SETID", self.key, name, last_id, b"ENTRIESREAD", b"%d" % entries_read]
+            )
         return self._unverified_part([[b"XGROUP", b"CREATE", self.key, name, last_id, b"MKSTREAM"]])
 
     def consumers(self, group: bytes, names: list[bytes]) -> KeyPart:
@@ -290,8 +300,8 @@ class KeyDivider:
     def pending(self, group: bytes, pending: list[PendingEntry]) -> KeyPart:
         """Pending entries of a group, in order.
 
-        XCLAIM needs an entry, but a pending one may have been deleted. So all of them are claimed from placeholders,
-        after which the stream is empty again."""
+        Only XCLAIM can create a pending entry, and it needs the entry in the stream. But the real entry may have been
+        deleted. So we add a placeholder for each entry, claim the placeholders, and empty the stream again."""
         key = self.key
         self._groups[group].pending += len(pending)
         writes = [[b"XADD", key, entry.entry_id, b"", b""] for entry in pending]
@@ -325,7 +335,7 @@ class KeyDivider:
         if not self._length and not self._groups:  # No earlier part has created the stream, so create an empty one.
             writes.append([b"XADD", key, b"MAXLEN", b"0", b"0-1", b"", b""])
         writes.append([b"XSETID", key, last_id, b"ENTRIESADDED", b"%d" % added, b"MAXDELETEDID", max_deleted_id])
-        writes += self._positions
+        writes += self._entries_read_commands
 
         def is_same(stream_info: Any, groups: list[Any]) -> bool:
             found = {

@@ -1,7 +1,8 @@
 """A Redis Cluster or Valkey Cluster as a source or a target. To the other modules, it looks like one Redis.
 
 redis-py's `RedisCluster` finds the masters and their slots. The commands are then sent over one connection to each
-master, and redirections are not followed: SCAN misses keys that move between masters, so a move stops if slots do.
+master, and redirections are not followed. SCAN misses keys that move between masters, so an import or export stops if
+slots are moved.
 """
 
 from collections.abc import Callable, Mapping
@@ -31,7 +32,7 @@ _WAIT: Final = "repeat the command when `redis-cli --cluster check` finds nothin
 
 
 class RedisClusterEndpoint(RedisSide):
-    """The Redis Cluster of the node `seed`. It supports only the commands that `parts` and `redis_source` use."""
+    """The Redis Cluster of the node `seed`. It supports only the commands that `parts.py` and `redis_source.py` use."""
 
     def __init__(self, seed: RedisEndpoint, timeout_s: float) -> None:
         self.name = f"the Redis Cluster of {seed.name}"
@@ -217,7 +218,7 @@ def _values(replies: list[Any]) -> Any:
 
 
 def _common_libraries(replies: list[Any]) -> Any:
-    """A library counts as loaded only if every master has it."""
+    """The libraries that every master has. Only these count as loaded."""
     first = _first(replies)
     if isinstance(first, CommandError):
         return first

@@ -39,12 +39,13 @@ _CODES: Final[dict[type, str]] = {
     exceptions.AskError: "ASK ",
     exceptions.TryAgainError: "TRYAGAIN ",
 }
-"""The error codes that redis-py removes."""
+"""redis-py removes the error code from the message of these exceptions. `_text_of` puts it back."""
 _CLOSED: Final = re.compile("EOF occurred|certificate required|handshake failure|reset by peer|Broken pipe|closed by")
 """The errors with which a connection ends if a required client certificate is missing. Timing decides which one."""
 _CONNECT_TIMEOUT_S: Final = 10.0
 _POLL_S: Final = 0.05
 _QUIET_S: Final = 0.5
+"""A replica has caught up if it has received nothing for this long (see `wait_for_master`)."""
 _USE_THE_MASTER: Final = (
     "import from the master, or run REPLICAOF NO ONE on the replica if its data are all that is left"
 )
@@ -56,7 +57,7 @@ def is_url(text: str) -> bool:
 
 
 def parse_redis_url(url: str) -> tuple[str, dict[str, Any]]:
-    """The URL without secrets, and the arguments for a connection. Raises SettingError, which does not quote it."""
+    """The URL without secrets, and the arguments for a connection. Raises SettingError, without quoting the URL."""
     scheme, _, rest = url.strip().partition("://")
     if scheme.lower() not in _SCHEMES:
         raise SettingError(f"the address of a Redis must have the form {_FORM}")
@@ -65,11 +66,11 @@ def parse_redis_url(url: str) -> tuple[str, dict[str, Any]]:
     is_password_in_query = re.match(r"[^@]*[?&]password=", rest) is not None
     if is_password_in_query:
         login = ""
-        place = rest
+        location = rest
     else:
-        login, _, place = rest.rpartition("@")
+        login, _, location = rest.rpartition("@")
     try:
-        options = dict(redis.connection.parse_url(f"{scheme}://{place}"))  # type: ignore[no-untyped-call]
+        options = dict(redis.connection.parse_url(f"{scheme}://{location}"))  # type: ignore[no-untyped-call]
     except ValueError:
         options = {}
     if "host" not in options and "path" not in options:
@@ -144,7 +145,7 @@ class RedisEndpoint(RedisSide):
     def connect(self) -> None:
         self.close()
         self._database = 0
-        with self._errors():
+        with self._as_unavailable():
             self._connection.connect()
         info = self.info(b"server")
         numbers = re.findall("[0-9]+", info.get("redis_version", "7.0"))
@@ -161,7 +162,7 @@ class RedisEndpoint(RedisSide):
         self._connection.disconnect()
 
     def require_whole(self) -> None:
-        self._offsets()  # It raises an error if this is a replica without its master.
+        self._replication_offsets()  # It raises an error if this is a replica without its master.
 
     def require_writable(self, *, flushes: bool) -> None:
         info = self.info(b"default")
@@ -180,7 +181,7 @@ class RedisEndpoint(RedisSide):
             raise MoveFailed(f"{self.name} refuses {command}: {str(reply).rstrip('.')}; nothing was changed")
 
     def is_replica(self) -> bool:
-        """Whether it may lack writes that its master has acknowledged."""
+        """Whether the server is a replica, and so may lack writes that its master has acknowledged."""
         return _is_replica(self.info(b"default"))
 
     def wait_for_master(self, timeout_s: float, observer: MoveObserver) -> None:
@@ -190,7 +191,7 @@ class RedisEndpoint(RedisSide):
 
         The status of the link is not enough: it stays `up` for a minute after the network has failed, and forever if
         the master is itself a replica that has lost its master."""
-        first = self._offsets()
+        first = self._replication_offsets()
         last = first
         began_at = time.monotonic()
         changed_at = began_at
@@ -198,7 +199,7 @@ class RedisEndpoint(RedisSide):
             observer.progress("waiting for the replica to catch up with its master", 0, None)
             time.sleep(_POLL_S)
             now = time.monotonic()
-            offsets = self._offsets()
+            offsets = self._replication_offsets()
             if offsets != last:
                 last = offsets
                 changed_at = time.monotonic()
@@ -212,8 +213,10 @@ class RedisEndpoint(RedisSide):
                 problem = f"is a replica that {state} its master for {timeout_s:g} s, so it may lack some writes"
                 raise DataError(f"{self.name} {problem}: {_USE_THE_MASTER}")
 
-    def _offsets(self) -> list[str]:
-        """How many bytes a replica has received, and how many it has executed. Empty for a master."""
+    def _replication_offsets(self) -> list[str]:
+        """How many bytes a replica has received, and how many it has executed. Empty for a master.
+
+        Raises DataError if the replica has lost the link to its master."""
         info = self.info(b"default")
         if not _is_replica(info):
             return []
@@ -263,13 +266,13 @@ class RedisEndpoint(RedisSide):
         return with_deadlines
 
     def _send(self, commands: list[Words]) -> Replies:
-        with self._errors():
+        with self._as_unavailable():
             self._connection.send_packed_command([b"".join(map(in_resp, commands))])
 
         def replies() -> list[Any]:
             found = []
             read = self._connection.read_response
-            with self._errors():
+            with self._as_unavailable():
                 for _ in commands:
                     try:
                         found.append(read())
@@ -280,7 +283,7 @@ class RedisEndpoint(RedisSide):
         return replies
 
     @contextmanager
-    def _errors(self) -> Iterator[None]:
+    def _as_unavailable(self) -> Iterator[None]:
         try:
             yield
         except exceptions.AuthenticationError as error:

@@ -31,6 +31,7 @@ _LAST_BYTES: Final = rb"\xff.{8}(?:[0-9a-f]{40})?"
 _RDB_END: Final = re.compile(_LAST_BYTES + rb"\Z", re.S)
 _NEXT_RDB: Final = re.compile(_LAST_BYTES + rb"(?:REDIS|VALKEY)0[0-9]{2}", re.S)
 _SAVED_AT: Final = re.compile(rb"\xfa\x05ctime\xc2(.{4})", re.S)
+"""The field `ctime` in an RDB header: the time of the save, in seconds since 1970."""
 _SLOT_INFO: Final = re.compile(rb"\xfe\x00\xfb(?:[\x00-\x3f]|[\x40-\x7f].|\x80.{4}){2}(?:\xf4|\xfa\x09slot-info)", re.S)
 """What the nodes of a cluster write after the size of database 0, since Redis 7.4 and Valkey 8."""
 _HEADER_BYTES: Final = 512
@@ -38,9 +39,11 @@ _BASE_FIELD: Final = b"\xfa\x08aof-base\xc0\x01"
 _PREAMBLE_FIELD: Final = b"\xfa\x0caof-preamble\xc0\x01"
 """The header fields that mark RDB data as the start of an append-only file: since Redis 7.0, and before it."""
 _PART_NAME: Final = re.compile(r"\.[0-9]+\.(?:base|incr)\.(?:rdb|aof)(?:\.gz)?$")
-_ABSOLUTE: Final = (b"PXAT", b"ABSTTL")
+_DEADLINE_OPTIONS: Final = (b"PXAT", b"ABSTTL")
 """The options with which Redis logs deadlines."""
-_BUILDING: Final = frozenset(b"RPUSH SADD ZADD HSET HPEXPIREAT XADD XCLAIM XGROUP XSETID XTRIM PEXPIREAT".split())
+_BUILDING_COMMANDS: Final = frozenset(
+    b"RPUSH SADD ZADD HSET HPEXPIREAT XADD XCLAIM XGROUP XSETID XTRIM PEXPIREAT".split()
+)
 """The commands with which an export builds a key. They read no other key."""
 _MANIFEST: Final = ".manifest"
 _ONLY_THIS_PART: Final = "if it is all that you have, move it to another directory, and name it data.aof"
@@ -48,7 +51,9 @@ _ONLY_THIS_PART: Final = "if it is all that you have, move it to another directo
 
 @record
 class RedisFiles:
-    """What a redis-server has to load, and with which `settings`. `files` maps names in its directory to paths."""
+    """The files that a redis-server has to load, and the `settings` that it needs for them.
+
+    `files` maps each name in the server's directory to the path of the original. `name` is for messages."""
 
     name: str
     files: dict[str, str]
@@ -57,8 +62,9 @@ class RedisFiles:
     warnings: list[str]
     """Signs that the user may have meant more data, or other data."""
     rdb_beside: Path | None
-    """The dump.rdb of the Redis that wrote this append-only file. If Redis last ran with `appendonly no`, it has the
-    later data. Modification times do not show that: Redis also saves it when it stops, and copies have new times."""
+    """The dump.rdb of the Redis that wrote this append-only file. If Redis last ran with `appendonly no`, dump.rdb has
+    the newer data. Modification times do not show which is newer: Redis also saves dump.rdb when it stops, and copied
+    files have new times."""
 
     def provide(self, directory: Path) -> None:
         """Put the files into `directory`. Redis writes to append-only files, so it gets copies of them."""
@@ -89,16 +95,16 @@ def in_directory(source: str) -> RedisFiles | None:
         raise SettingError(f"{error.filename} cannot be read: {error.strerror}") from None
     files = {f"parts/{part.name}": str(part) for part in parts}
     files[f"parts/appendonly.aof{_MANIFEST}"] = str(manifest)
-    # Redis 6.2 refuses the second setting. Without it, it would find no file, and start empty.
+    # Redis 6.2 refuses `appenddirname`, as it should: it would otherwise find no file, and start empty.
     settings = {"appendonly": "yes", "appenddirname": "parts"}
-    home = manifest.parent.resolve().parent
+    data_directory = manifest.parent.resolve().parent
     return RedisFiles(
         name=source,
         files=files,
         settings=settings,
         is_of_valkey=starts[0].startswith(b"VALKEY"),
-        warnings=_warnings(starts[0], home),
-        rdb_beside=_rdb_file_in(home),
+        warnings=_warnings(starts[0], data_directory),
+        rdb_beside=_rdb_file_in(data_directory),
     )
 
 
@@ -213,7 +219,8 @@ def _is_single_rdb_file(source: InputFile, start: bytes) -> bool:
         )
     if source.path is not None:
         _refuse_outdated(source.path, start)
-    # Redis ignores all that follows the checksum of an RDB file, but not that of an append-only file.
+    # Redis ignores any data after the checksum of an RDB file. So a file with a second RDB is loaded as an append-only
+    # file, in which Redis does not ignore them.
     with mmap.mmap(source.file.fileno(), 0, access=mmap.ACCESS_READ) as data:
         return _NEXT_RDB.search(data) is None
 
@@ -244,9 +251,9 @@ def _refuse_part(path: Path) -> None:
 
 
 def _refuse_outdated(path: Path, start: bytes) -> None:
-    """Refuse a dump.rdb that is older than the append-only file beside it. Redis would load only the latter.
+    """Refuse a dump.rdb that is older than the append-only file beside it. Redis would load only the append-only file.
 
-    Copies have new modification times, in any order. So this also uses the time of the save, from the RDB header."""
+    Copied files have new modification times, in any order. So this also uses the time of the save in the RDB header."""
     if path.name != "dump.rdb":
         return
     saved_at = path.stat().st_mtime
@@ -261,10 +268,11 @@ def _refuse_outdated(path: Path, start: bytes) -> None:
 
 
 def _is_append_only(commands: Iterator[Words], is_named_aof: bool) -> bool:
-    """Whether a redis-server has to load these commands in RESP.
+    """Whether these commands in RESP are an append-only file, which a redis-server has to load.
 
-    Without its name, an append-only file differs from a file for `redis-cli --pipe` only by its start: Redis always
-    selects a database first. Other programs do so, too, so redis-server is only required if it makes a difference."""
+    Apart from its name, only its start distinguishes an append-only file from a file for `redis-cli --pipe`: Redis
+    always selects a database first. Other programs do so, too. So we require a redis-server only if executing the
+    commands could give different data, because of deadlines that have passed."""
     try:
         for words in commands:
             if is_mark(words):
@@ -285,11 +293,11 @@ def _may_renew_deadlines(commands: Iterable[Words]) -> bool:
     the exports without marks."""
     has_deadlines = False
     builds_on_earlier = False
-    current_key = None  # The key that is being written from scratch. It is a list, which is empty if there is no key.
+    current_key = None  # The key that is being written from scratch, as a list of at most one key.
     expiring_fields: set[bytes] = set()  # The fields of the current key that have a deadline.
     for words in commands:
         name = words[0].upper()
-        if name.endswith(b"PEXPIREAT") or any(word[:7].upper() in _ABSOLUTE for word in words[3:]):
+        if name.endswith(b"PEXPIREAT") or any(word[:7].upper() in _DEADLINE_OPTIONS for word in words[3:]):
             has_deadlines = True
         key = words[2:3] if name == b"XGROUP" else words[1:2]
         is_plain_set = name == b"SET" and len(words) == 3
@@ -300,7 +308,7 @@ def _may_renew_deadlines(commands: Iterable[Words]) -> bool:
         elif name in (b"SELECT", b"FUNCTION", b"MSET") or is_set_with_deadline:
             current_key = None
         else:
-            if key != current_key or name not in _BUILDING:
+            if key != current_key or name not in _BUILDING_COMMANDS:
                 builds_on_earlier = True
             if name == b"PEXPIREAT":
                 current_key = None

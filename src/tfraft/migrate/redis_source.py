@@ -51,6 +51,7 @@ class _PageSize:
     def adapt(self, words: Iterable[bytes]) -> None:
         """Choose the size of the next page, given the contents of the last one."""
         fitting = self.count * _READ_BYTES // (sum(map(len, words)) + 1)
+        # Aim for `_READ_BYTES`, but grow by at most four times, since later members may be larger.
         self.count = max(1, min(fitting, 4 * self.count, _MEMBERS_AT_ONCE))
 
 
@@ -90,7 +91,7 @@ class RedisSource:
             strings = set(found)
             yield from self._strings_of_any_size(database, [key for key in keys if key in strings])
             others = [key for key in keys if key not in strings]
-        types = dict(zip(others, self._ask(database, [b"TYPE"], others), strict=True))
+        types = dict(zip(others, self._read_each(database, [b"TYPE"], others), strict=True))
         for key, type_name in types.items():
             if isinstance(type_name, CommandError):
                 yield self._left_out(database, key, type_name)
@@ -101,13 +102,13 @@ class RedisSource:
         collections = {key: type_name for key, type_name in types.items() if type_name in _READERS}
         yield from self._collections(database, collections)
 
-    def _ask(self, database: int, command: Words, keys: Iterable[bytes]) -> list[Any]:
+    def _read_each(self, database: int, command: Words, keys: Iterable[bytes]) -> list[Any]:
         """The reply to a command for each key."""
         return self._server.read(database, [[*command, key] for key in keys])
 
     def _strings_of_any_size(self, database: int, keys: list[bytes]) -> Iterator[KeyPart | LeftOut]:
         sizes = {}
-        for key, size in zip(keys, self._ask(database, [b"STRLEN"], keys), strict=True):
+        for key, size in zip(keys, self._read_each(database, [b"STRLEN"], keys), strict=True):
             if isinstance(size, int) and size <= MAX_VALUE_BYTES:
                 sizes[key] = size
             else:
@@ -121,7 +122,7 @@ class RedisSource:
             yield from self._strings(database, group)
 
     def _strings(self, database: int, keys: list[bytes]) -> Generator[KeyPart, None, list[bytes]]:
-        """Yields the part with those of the keys that are strings, and returns the others."""
+        """Yield one part with all string keys among `keys`. Returns the other keys."""
         if not keys:
             return []
         count = self._server.key_counts().get(database)  # Before MGET, since the last expiring key may be among these.
@@ -130,7 +131,7 @@ class RedisSource:
         others = [key for key in keys if key not in values]
         deadlines_ms = {}
         if count is None or count.expiring:
-            for key, deadline_ms in zip(list(values), self._ask(database, [b"PEXPIRETIME"], values), strict=True):
+            for key, deadline_ms in zip(list(values), self._read_each(database, [b"PEXPIRETIME"], values), strict=True):
                 if isinstance(deadline_ms, CommandError):
                     raise MoveFailed(f"{self._server.name} refuses PEXPIRETIME: {deadline_ms}")
                 if deadline_ms == MISSING:
@@ -142,7 +143,7 @@ class RedisSource:
         return others
 
     def _collections(self, database: int, types: dict[bytes, bytes]) -> Iterator[KeyPart | LeftOut]:
-        usages = self._ask(database, [b"MEMORY", b"USAGE"], types)
+        usages = self._read_each(database, [b"MEMORY", b"USAGE"], types)
         sizes = {}
         for key, usage in zip(types, usages, strict=True):
             # Some providers of Redis disable MEMORY USAGE, and the size is then guessed.
@@ -185,7 +186,7 @@ class RedisSource:
                 yield self._left_out(database, key, error)
 
     def _left_out(self, database: int, key: bytes, error: CommandError) -> LeftOut:
-        """Raises MoveFailed if the key could be carried at another time, or with other permissions."""
+        """Describe a key that cannot be read. Raises MoveFailed instead if the error is not specific to this key."""
         if is_stopping(error):
             raise MoveFailed(f"{self._server.name} refuses to read the {label(database, key)}: {error}")
         return LeftOut(database, key, str(error))
@@ -306,8 +307,8 @@ def _read_stream(key: KeyDivider, page: _PageSize) -> _Reader:
 def _read_pending(key: KeyDivider, group: bytes, known: PendingEntry) -> _Reader:
     """Read the pending entries of a group, starting with the entry `known`.
 
-    XPENDING has idle times instead of delivery times. So each page starts with an entry whose delivery time is known,
-    from which the others follow."""
+    XPENDING reports idle times instead of delivery times. So each page starts with an entry whose delivery time is
+    known. Its idle time gives the server's current time, and that gives the delivery times of the other entries."""
     repeated = 0  # Each page but the first starts with the last entry of the page before.
     while True:
         rows = yield [b"XPENDING", key.key, group, known.entry_id, b"+", b"%d" % _MEMBERS_AT_ONCE]

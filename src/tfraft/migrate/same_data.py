@@ -23,7 +23,7 @@ class _Comparison:
         self._observer.progress("keys compared", done, self._total)
 
     def not_carried(self, what: str, reason: str) -> None:
-        """The import reports these."""
+        """Ignored: the import itself reports such keys."""
 
     def differs(self, what: str) -> None:
         raise _Differs
@@ -32,7 +32,7 @@ class _Comparison:
 def has_same_data(first: RedisSide, second: RedisSide, observer: MoveObserver) -> bool:
     """Whether both have the same keys and function libraries, apart from those that cannot be moved.
 
-    It compares in both directions. Comparing the numbers of keys would not do, since they include expired keys."""
+    We verify each server against the other. Comparing the numbers of keys is not enough: they include expired keys."""
     try:
         for source, target in ((first, second), (second, first)):
             total = source.key_count().keys

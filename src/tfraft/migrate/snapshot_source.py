@@ -1,4 +1,7 @@
-"""Reads the rows of a backup one by one (see `store/snapshots/snapshot.py`), without building its state in memory."""
+"""The source of an export: turns a backup into parts (see `parts.py`), without building its state in memory.
+
+The backup is read row by row (see `store/snapshots/snapshot.py`). A row has a key, its content and its deadline.
+"""
 
 from collections.abc import Iterable, Iterator
 from itertools import chain, groupby
@@ -35,7 +38,7 @@ _SIZE_BYTES: Final = 4
 def parts_in_backup(place: BackupPlace) -> Iterator[KeyPart]:
     """The keys and function libraries in a backup."""
     database = 0
-    unconfirmed = unconfirmed_in(_rows_in(place))  # This takes a pass of its own, since they come after the keys.
+    unconfirmed = unconfirmed_in(_rows_in(place))  # An extra pass, since these items are stored after the keys.
     for kind, rows in groupby(_rows_in(place), _kind_of):
         if kind == "string":
             for strings in divide(rows, _string_bytes):
@@ -54,7 +57,8 @@ def parts_in_backup(place: BackupPlace) -> Iterator[KeyPart]:
         elif kind == "library":
             for name, content, _ in rows:
                 yield library_part(name, decode_library(content.data).code)
-    for (database, name), taken in unconfirmed.items():  # These were the last members of their keys.
+    # Any remaining items were the last members of their keys, so these keys are not in the backup.
+    for (database, name), taken in unconfirmed.items():
         emptied = KeyDivider(database, name, type_of(taken[-1]), taken[-1].expires_ms or NO_DEADLINE)
         yield from _all_parts(emptied, (), taken)
 
@@ -121,7 +125,7 @@ def _members(key: KeyDivider, content: Any) -> Iterable[KeyPart]:
 
 
 def _stream(key: KeyDivider, parts: Iterator[bytes]) -> Iterator[KeyPart]:
-    """The parts of a stream. Its entries come first in a snapshot, but are written last, so they are kept in a file."""
+    """The parts of a stream. A snapshot has the entries first, but we write them last, so they wait in a file."""
     [(_, _, last_id, max_deleted_id, added)] = _rows_of(next(parts))
     with SpooledTemporaryFile(_IN_MEMORY_BYTES) as waiting:
         for part in parts:

@@ -6,7 +6,7 @@ from typing import IO, Final
 from msgspec import msgpack
 
 from tfraft.errors import DataError, MoveFailed
-from tfraft.migrate.local_files import needing_room
+from tfraft.migrate.local_files import reporting_write_errors
 from tfraft.migrate.parts import KeyPart, LeftOut
 from tfraft.migrate.transfer import MoveObserver, label
 
@@ -24,7 +24,7 @@ class StagedParts:
 
     def add(self, parts: Iterable[KeyPart | LeftOut], total: int, observer: MoveObserver) -> None:
         """Read a source with about `total` keys, and report what cannot be carried."""
-        with needing_room():
+        with reporting_write_errors():
             for part in _readable(parts):
                 if isinstance(part, LeftOut):
                     observer.not_carried(label(part.database, part.key), part.reason)

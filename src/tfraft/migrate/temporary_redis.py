@@ -13,7 +13,7 @@ from typing import IO, Final
 import redis
 
 from tfraft.errors import DataError, MoveFailed, SettingError, Unavailable
-from tfraft.migrate.local_files import needing_room
+from tfraft.migrate.local_files import reporting_write_errors
 from tfraft.migrate.redis_endpoint import RedisEndpoint
 from tfraft.migrate.redis_files import RedisFiles
 from tfraft.migrate.transfer import MoveObserver
@@ -34,7 +34,7 @@ _POLL_S: Final = 0.02
 _MAX_SOCKET_PATH_BYTES: Final = 103
 _LOG_BYTES: Final = 1024 * 1024
 _FAILED_COMMAND: Final = re.compile(r"error to its AOF-loading-client: '(.*)' after processing the command '(.*)'")
-"""Redis only logs this, and continues. An older Redis thus skips the commands with options that it does not know."""
+"""Redis only logs a failed command, and continues. So an older Redis skips commands with options that it lacks."""
 
 _NEWER: Final = "if it is from a newer Redis or Valkey, name such a server with --redis-server PROGRAM"
 _ADVICE: Final = {
@@ -58,15 +58,16 @@ _ADVICE: Final = {
 def serving(
     files: RedisFiles, program: str | None, timeout_s: float, observer: MoveObserver
 ) -> Iterator[RedisEndpoint]:
-    """A Redis with all data of the files, on a Unix socket that only this user can reach. Raises DataError if it cannot
-    load all of them."""
+    """Run a temporary Redis that has loaded the files. It listens on a Unix socket that only this user can reach.
+
+    Raises DataError if it cannot load all data."""
     require_unix("reading the files of Redis")
     found = _find_program(program, files)
     with TemporaryDirectory(prefix="tf-raft-") as directory, Path(directory, "log").open("a+b") as log:
         options = {"connection_class": redis.UnixDomainSocketConnection, "path": f"{directory}/socket"}
         if len(os.fsencode(f"{directory}/socket")) > _MAX_SOCKET_PATH_BYTES:
             raise SettingError(f"the path of {directory} is too long for a socket: set TMPDIR to a shorter one")
-        with needing_room():
+        with reporting_write_errors():
             files.provide(Path(directory))
         with (
             subprocess.Popen(

@@ -16,7 +16,7 @@ Batch = tuple[int, list[Words], T]
 
 BATCH_BYTES: Final = 256 * 1024
 BATCH_COMMANDS: Final = 4000
-"""A batch takes a server about 10 ms, so its other clients can continue."""
+"""The limits of a batch. A server executes such a batch in about 10 ms, so its other clients do not wait long."""
 
 _SHOWN_KEY_BYTES: Final = 200
 

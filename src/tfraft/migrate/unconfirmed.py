@@ -1,7 +1,8 @@
-"""The items in a backup that were popped for waiting clients, but not confirmed (see `store/state/deliveries.py`).
+"""Finds the *unconfirmed* items in a backup, so that an export includes them.
 
-The cluster puts them back if no confirmation follows, so an export includes them. Items taken by BLMOVE and XREADGROUP
-need no such care: they are still in the second list, or pending.
+A blocking command such as BLPOP has popped such an item, but its client has not confirmed the delivery yet. The cluster
+puts the item back if no confirmation follows (see `store/state/deliveries.py`). Items taken by BLMOVE and XREADGROUP
+need no special handling: they are still in the destination list, or pending.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -38,7 +39,7 @@ def _taken(rows: Iterable[Row]) -> Iterator[tuple[int, Items]]:
 
 
 def type_of(items: Items) -> bytes:
-    """The type of the key from which they were taken."""
+    """The type of the key from which the items were taken."""
     return b"list" if items.scores is None else b"zset"
 
 

@@ -16,8 +16,8 @@ from tfraft.adapters.network.wire.identity import Identification, are_related, r
 from tfraft.clusters.remote import connection, succession
 from tfraft.clusters.remote.connect import open_connection
 from tfraft.clusters.remote.succession import (
-    PATIENCE_S,
-    PATIENCE_WITH_COPY_S,
+    REQUIRED_SILENCE_S,
+    REQUIRED_SILENCE_WITH_COPY_S,
     UNREACHABLE,
     Succession,
     probe,
@@ -52,17 +52,17 @@ def followed_at(*rounds, former_ids=()):
 @pytest.mark.parametrize(
     ("rounds", "at_s"),
     [
-        pytest.param([(NEW, "", "")], PATIENCE_S, id="old servers are gone"),
-        pytest.param([(NEW, UNREACHABLE, UNREACHABLE)], PATIENCE_S, id="old machines are gone"),
+        pytest.param([(NEW, "", "")], REQUIRED_SILENCE_S, id="old servers are gone"),
+        pytest.param([(NEW, UNREACHABLE, UNREACHABLE)], REQUIRED_SILENCE_S, id="old machines are gone"),
         pytest.param([(NEW, OLD, OLD), (NEW, UNREACHABLE, UNREACHABLE)], None, id="cut off together with a copy"),
-        pytest.param([(NEW, STRANGER, "")], PATIENCE_S, id="a stranger has an address"),
+        pytest.param([(NEW, STRANGER, "")], REQUIRED_SILENCE_S, id="a stranger has an address"),
         pytest.param([(NEW, "", OLD)], None, id="one old server lives"),
         pytest.param([(STRANGER,) * 3], None, id="unrelated cluster"),
         pytest.param([(NEW, THIRD, "")], None, id="two restores"),
-        pytest.param([(NEW, OLD, OLD), (NEW, "", "")], 1 + PATIENCE_WITH_COPY_S, id="copy, then silence"),
+        pytest.param([(NEW, OLD, OLD), (NEW, "", "")], 1 + REQUIRED_SILENCE_WITH_COPY_S, id="copy, then silence"),
         pytest.param([(NEW, OLD, OLD), *[(NEW, "", "")] * 20, (NEW, OLD, "")], None, id="restart beside a copy"),
-        pytest.param([(NEW, OLD, OLD), (NEW,) * 3], 1 + PATIENCE_S, id="servers are replaced in turn"),
-        pytest.param([(NEW, "", ""), ("", "", ""), (NEW, "", "")], 2 + PATIENCE_S, id="new server restarts"),
+        pytest.param([(NEW, OLD, OLD), (NEW,) * 3], 1 + REQUIRED_SILENCE_S, id="servers are replaced in turn"),
+        pytest.param([(NEW, "", ""), ("", "", ""), (NEW, "", "")], 2 + REQUIRED_SILENCE_S, id="new server restarts"),
     ],
 )
 def test_client_follows_only_after_the_old_cluster_has_been_silent(rounds, at_s):
@@ -70,12 +70,19 @@ def test_client_follows_only_after_the_old_cluster_has_been_silent(rounds, at_s)
 
 
 def test_client_returns_to_a_cluster_that_it_has_left_only_if_that_has_all_addresses():
-    assert [followed_at(found, former_ids={NEW}) for found in [("", NEW, NEW), (NEW,) * 3]] == [None, PATIENCE_S]
+    assert [followed_at(found, former_ids={NEW}) for found in [("", NEW, NEW), (NEW,) * 3]] == [
+        None,
+        REQUIRED_SILENCE_S,
+    ]
 
 
 def test_cluster_that_has_taken_no_address_of_an_old_server_counts_as_a_copy():
     deciding, found = Succession(OLD, ()), {"a": "", "seed": NEW}
-    assert [deciding.successor(found, "a", now) for now in (0, PATIENCE_S, PATIENCE_WITH_COPY_S)] == [None, None, NEW]
+    assert [deciding.successor(found, "a", now) for now in (0, REQUIRED_SILENCE_S, REQUIRED_SILENCE_WITH_COPY_S)] == [
+        None,
+        None,
+        NEW,
+    ]
 
 
 @pytest.mark.parametrize(
@@ -107,7 +114,7 @@ def rounds(monkeypatch):
     """Makes clients decide at once. Returns a list that gets the result of each round of probes."""
     results, decide = [], Succession.successor
     monkeypatch.setattr(Succession, "successor", lambda *args: results.append(decide(*args)) or results[-1])
-    for name in ("PATIENCE_S", "PATIENCE_WITH_COPY_S"):
+    for name in ("REQUIRED_SILENCE_S", "REQUIRED_SILENCE_WITH_COPY_S"):
         monkeypatch.setattr(succession, name, 0)
     for name in ("PROBE_INTERVAL_S", "POLL_INTERVAL_S"):
         monkeypatch.setattr(connection, name, 0.01)
@@ -143,7 +150,7 @@ def test_client_stays_beside_a_copy_until_the_last_old_server_stops(rounds):
 
 
 def test_program_that_starts_passes_over_a_leftover_server(rounds, monkeypatch, caplog):
-    monkeypatch.setattr(connection, "PATIENCE_S", 0)
+    monkeypatch.setattr(connection, "REQUIRED_SILENCE_S", 0)
     monkeypatch.setattr(connection, "OTHERS_TIMEOUT_S", DEADLINE_S)
     monkeypatch.setattr(connection, "ANSWER_TIMEOUT_S", DEADLINE_S)
 

@@ -107,7 +107,7 @@ def test_follower_continues_after_a_short_absence_and_restarts_after_a_long_one(
             after = await follow_until(feed, "AppendEntries", seen)
             assert [batch.header for batch in after] == [None] * len(after)
             assert sum(len(batch.lines) for batch in after) == after[-1].last_number - seen
-            feed._history._most_recent = 3
+            feed._history._max_recent = 3
             for _ in range(3):
                 feed._on_event(Event(0.0, "n1", EventKind.SNAPSHOT, 1, "something"))
             await until(lambda: asyncio.sleep(0, not feed._history.has(seen)))

@@ -1,1 +1,1 @@
-"""The commands of `tf-raft`, each in the module of its name. `table` lists them, and loads them when they are used."""
+"""The commands of `tf-raft`, each in the module of its name. `table.py` lists them, and loads each when it is used."""

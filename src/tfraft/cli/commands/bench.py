@@ -75,6 +75,7 @@ Cleanup = Annotated[bool, _option("--cleanup/--keep", None, "Remove the keys aft
 Html = Annotated[str | None, _option("--html", "FILE", "Also write a page with charts.")]
 
 _OTHER_FILES: Final = 64
+"""The number of open files that the process needs besides its connections."""
 
 
 @with_credential_options

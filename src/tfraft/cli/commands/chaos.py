@@ -98,9 +98,9 @@ def between(option: str, number: Any, least: float, most: float) -> Any:
 
 
 def chaos(plan: ChaosPlan, skipped: Mapping[str, str], page: Path | None, *, as_json: bool) -> ExitCode:
-    """Run the plan, print the result, and write it to the file `page`; returns VIOLATION unless everything held.
+    """Run the plan, print the result, and write it to the file `page`. Returns VIOLATION if any check has failed.
 
-    Raises Unavailable, SettingError."""
+    `skipped` has the faults that cannot be injected here, with the reasons. Raises Unavailable or SettingError."""
     for name, why in skipped.items():
         print_to_stderr(f"{name} is skipped: {why}")
     directory = Path(tempfile.mkdtemp(prefix=PREFIX))
@@ -152,7 +152,7 @@ def print_faults(*, as_json: bool) -> ExitCode:
 
 
 def with_verdict(result: ChaosResult) -> ChaosResult:
-    """The result, extended by the verdict on the history."""
+    """The result, with the errors added that a check of the clients' history finds."""
     done = result.answered.total()
     broken = list(result.broken)
     if done < result.plan.least_operations:

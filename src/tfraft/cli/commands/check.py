@@ -1,4 +1,4 @@
-"""The command `check`: tests whether a history is linearizable."""
+"""The command `check`: tests whether a history, a record of the operations of clients, is linearizable."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -48,8 +48,8 @@ Model = Annotated[
 Steps = Annotated[int, _option("--steps", "N", "Maximum number of steps; a million take about 20 s.")]
 Html = Annotated[str | None, _option("--html", "FILE", "Draw the violation to this file, if there is one.")]
 
-FEW: Final = 12
-"""The maximum number of operations that are listed, the latest ones."""
+MAX_LISTED_OPERATIONS: Final = 12
+"""Of a counterexample, only this many operations are listed, the latest ones."""
 
 
 def command(
@@ -86,7 +86,7 @@ def check(path: Path, kind: str | None, steps: int, page: Path | None, *, as_jso
 
 
 def drawing_of(history: Path) -> str:
-    """The command that draws the violation in the history in this file."""
+    """The command line that draws the violation in the file `history`."""
     return f"tf-raft check {as_argument(history)} --html {as_argument(history.with_suffix('.html'))}"
 
 
@@ -95,7 +95,7 @@ def lines_of(history: Sequence[Operation], verdict: Verdict, explanation: Explan
     clients = len({operation.client for operation in history})
     size = f"{len(history):,} operations of {clients:,} clients"
     if explanation is not None:
-        shown = explanation.counterexample[-FEW:]
+        shown = explanation.counterexample[-MAX_LISTED_OPERATIONS:]
         left_out = len(explanation.counterexample) - len(shown)
         lines = [f"FAILS: {explanation.sentence}"]
         if left_out:

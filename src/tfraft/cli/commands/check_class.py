@@ -60,7 +60,7 @@ _CONCLUSIONS: Final = {
     DeployVerdict.NEEDS_MIGRATION: "Do not deploy {}: it cannot use the data as they are.",
     DeployVerdict.FAILS: "Do not deploy {}.",
 }
-_USUAL: Final = NodeSettings()
+_DEFAULTS: Final = NodeSettings()
 
 Classes = Annotated[
     list[str], typer.Argument(metavar="CLASS…", help="The new classes, each as for --objects of serve.")
@@ -97,8 +97,8 @@ def command(
     classes: Classes,
     connect: Connect = LOCAL_SERVER,
     allow_new: AllowNew = False,
-    migration_time_limit_s: TimeLimit = _USUAL.migration_time_limit_s,
-    script_effect_bytes: EffectBytes = _USUAL.script_effect_bytes,
+    migration_time_limit_s: TimeLimit = _DEFAULTS.migration_time_limit_s,
+    script_effect_bytes: EffectBytes = _DEFAULTS.script_effect_bytes,
     timeout_s: Timeout = 10.0,
     as_json: AsJson = False,
 ) -> int:

@@ -31,8 +31,8 @@ from tfraft.system.signals import ENDING_SIGNALS
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
 
-GRACE: Final = 0.2
-"""The time between SIGTERM and SIGKILL, as a share of the time to live."""
+GRACE_FRACTION: Final = 0.2
+"""The time between SIGTERM and SIGKILL, as a fraction of the lock's time to live."""
 MAX_GRACE_S: Final = 10.0
 
 EPILOG = """
@@ -90,7 +90,7 @@ def command(
             try:
                 async with client.lock(os.fsencode(name), ttl, wait_s=wait, value=holder) as lease:
                     free_at = time.monotonic() + at_least
-                    code = await _run_holding(lease, program, min(GRACE * ttl, MAX_GRACE_S))
+                    code = await _run_holding(lease, program, min(GRACE_FRACTION * ttl, MAX_GRACE_S))
                     await _keep_until(free_at, lease)
                     return code
             except LockNotAcquired as error:
@@ -98,7 +98,7 @@ def command(
 
     async def run_until_signal() -> int:
         with Signals() as signals:
-            for number in ignored:  # As with nohup. The command inherits that.
+            for number in ignored:  # Keep ignoring them, as under nohup. The command inherits this.
                 signal.signal(number, signal.SIG_IGN)
             with suppress(asyncio.CancelledError):
                 return await run()
@@ -120,7 +120,7 @@ def _showing_warnings(logger: logging.Logger) -> Iterator[None]:
 
 
 async def _run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float) -> int:
-    """Run the program while the lease lasts. Returns the exit code, when none of its processes is left."""
+    """Run the program while the lease lasts. Returns its exit code once all its processes have ended."""
     if HAS_PROCESS_GROUPS:
         from tfraft.cli.guarded_command import run_holding
     else:
@@ -130,7 +130,7 @@ async def _run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float
 
 
 async def _keep_until(free_at: float, lease: AsyncLease) -> None:
-    """Leave the lock to expire at this time, without waiting for it."""
+    """Let the lock expire at `free_at` instead of releasing it now. This does not wait until then."""
     left_s = free_at - time.monotonic()
     if left_s > 0 and lease.remaining_s and not await lease.contender.leave_after(left_s):
         print_to_stderr("warning: the lock could not be kept for the time of --at-least")

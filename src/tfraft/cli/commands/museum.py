@@ -1,4 +1,8 @@
-"""The command `museum`: shows bugs of real systems, adds them to our code, and has the simulator find them."""
+"""The command `museum`: shows bugs of real systems, adds them to our code, and has the simulator find them.
+
+An *exhibit* is one such bug. Its *script* is a fixed sequence of faults that always shows the bug. A *story* is the
+list of events in a run that shows the bug.
+"""
 
 import os
 from collections.abc import Iterable, Iterator
@@ -53,7 +57,7 @@ Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; 
 
 WIDTH: Final = 100
 STORY_LINES: Final = 30
-"""The number of sentences shown of a story, from its end."""
+"""Only the last lines of a story are shown, at most this many."""
 SHRINK_RUNS: Final = 40
 
 
@@ -119,7 +123,7 @@ def show(exhibit: Exhibit, *, as_json: bool) -> ExitCode:
 
 
 def run(exhibit: Exhibit, seeds: int, trace: Path | None, *, as_json: bool) -> ExitCode:
-    """Have the simulator find the bug with random seeds, or with its script if there are none or they all miss it.
+    """Have the simulator find the bug with random seeds. If `seeds` is 0, or no seed finds the bug, run its script.
 
     Prints the shortest story that shows the bug."""
     story = None

@@ -50,7 +50,7 @@ def settings_of(context: typer.Context, config: str | None, options: Mapping[str
     commands = cast(TyperGroup, context.find_root().command).commands
 
     def is_of_other_command(variable: str) -> bool:
-        # Stops at the first command that has it, so a server rarely loads the test tools.
+        # `any` stops at the first command that has the variable, so a server rarely has to load the test commands.
         return any(parameter.envvar == variable for other in commands.values() for parameter in other.params)
 
     return read_settings(options, os.environ, config=config, is_of_other_command=is_of_other_command)

@@ -207,10 +207,11 @@ def chosen_in(text: str, what: str, kinds: Iterable[T], others: str) -> tuple[T,
 
 @record
 class CampaignSettings:
-    """The seeds to run, and how. `faults` is None for all kinds, `workloads` if each seed chooses its own, and
-    `at_most_s` without a time limit.
+    """The seeds to run, and the options of `tf-raft simulate` that apply to them.
 
-    `dask` is the address of a Dask scheduler that runs the seeds, instead of `workers` local processes."""
+    If `faults` is None, all kinds are injected. If `workloads` is None, each seed chooses its own. If `at_most_s` is
+    None, there is no time limit. `dask` is the address of a Dask scheduler that runs the seeds, instead of `workers`
+    local processes."""
 
     seeds: range
     nodes: int | None
@@ -237,6 +238,7 @@ class CampaignSettings:
             has_faults = self.upgrades or self.long_commands or self.shortages
             draws_clients = self.workloads is None
             draws_faults = self.faults is None
+            # A drill injects one fault at a time, and checks limits on how long clients wait.
             may_drill = draws_clients and not (has_faults or self.overlap)
             plan = mixed(plan, draws_clients=draws_clients, draws_faults=draws_faults, may_drill=may_drill)
         if self.workloads is not None:
@@ -261,7 +263,7 @@ class CampaignSettings:
 
 
 def simulate(settings: CampaignSettings, trace: Path | None, *, as_json: bool) -> ExitCode:
-    """Run the seeds and print the result; returns VIOLATION unless everything held."""
+    """Run the seeds and print the result. Returns VIOLATION if any check has failed."""
     campaign = Campaign(is_limited=settings.faults is not None or settings.workloads is not None)
     if not settings.basic:
         campaign.full_coverage_seeds = FULL_COVERAGE_MIXED_SEEDS
@@ -415,14 +417,14 @@ def history_of(path: Path) -> Path:
 
 
 def keep_history(path: Path, report: SeedResult) -> None:
-    """Write the client history next to the replay file, if it is what violates a property."""
+    """Write the history of the clients next to the replay file, if that history shows the violation."""
     if report.history:
         write_history(history_of(path), report.history, "simulator", f"seed {report.seed}")
 
 
 def features(plan: Plan) -> list[str]:
-    """The other kinds of faults and workloads in `plan`."""
-    held = {
+    """The names of the features that `plan` uses, besides its list of faults and the default workload."""
+    setting_by_feature = {
         "lost messages": plan.loss,
         "duplicated messages": plan.duplication,
         "delayed duplicates": plan.zombies,
@@ -450,7 +452,7 @@ def features(plan: Plan) -> list[str]:
         "drills": plan.has_drills,
         "an overload": plan.overload,
     }
-    names = [name for name, is_held in held.items() if is_held]
+    names = [name for name, value in setting_by_feature.items() if value]
     names.extend(workload for workload in plan.workloads if workload is not Workload.REGISTER)
     return names
 

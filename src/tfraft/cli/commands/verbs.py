@@ -1,4 +1,7 @@
-"""The verbs of the prompt that are also commands, such as `tf-raft status`. They work on a remote cluster."""
+"""Makes commands such as `tf-raft status` from the verbs of the prompt (see `cli/prompt/verb.py`).
+
+These commands work on a remote cluster.
+"""
 
 from collections.abc import Callable, Sequence
 from inspect import Parameter, Signature

@@ -1,4 +1,7 @@
-"""The interface for answers, with implementations for terminals, pipes and `--json`."""
+"""The interface through which the prompt prints its answers.
+
+It is implemented for terminals (`terminal.py`), for pipes (`plain.py`), and for `--json` (`json_lines.py`).
+"""
 
 from enum import StrEnum
 from typing import Protocol
@@ -40,7 +43,7 @@ Cell = str | int | bool | None
 
 @record
 class TableRow:
-    """One line of a table. `style` is `leader`, `faint` for what has no effect at present, or empty."""
+    """One line of a table. `style` is "leader", "faint" or empty. A stopped node or an uncommitted entry is faint."""
 
     cells: tuple[Cell, ...]
     style: str = ""

@@ -13,7 +13,7 @@ _LOG_PAUSE_S: Final = 5.0
 
 
 class StatusLine:
-    """On a terminal, each text replaces the one before. Otherwise one is printed every five seconds."""
+    """On a terminal, each text replaces the previous text. Otherwise at most one text is printed every five seconds."""
 
     def __init__(self) -> None:
         self._is_terminal = sys.stderr is not None and sys.stderr.isatty() and os.environ.get("TERM") != "dumb"

@@ -97,8 +97,8 @@ def _text(line: bytearray) -> str:
 async def _chunk(fd: int) -> bytes:
     """The next bytes of `fd`, empty at its end.
 
-    Reads in a thread, since an event loop cannot wait for files, and a thread does not keep the program from exiting
-    while a terminal or a pipe is silent. It holds no lock of Python's standard streams, so it can be killed safely."""
+    An event loop cannot wait for files, so this reads in a thread. As a daemon thread, it does not keep the program
+    from exiting while the input is silent. `os.read` holds no lock of Python's standard streams, so that is safe."""
     loop = asyncio.get_running_loop()
     answer: asyncio.Future[bytes] = loop.create_future()
 

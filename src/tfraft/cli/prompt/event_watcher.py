@@ -1,4 +1,4 @@
-"""Keeps what is known from the events of a cluster, and passes new ones on."""
+"""Tracks the roles of the nodes and the leader changes from the events of a cluster, and passes the events on."""
 
 import asyncio
 from collections import deque
@@ -17,6 +17,7 @@ _ROLES = {
     EventKind.STOPPED: "",
     EventKind.STORAGE_FAILED: "",
 }
+"""The role of a node after each kind of event; empty if the node no longer runs."""
 _MAX_LEADERS = 1000
 _SAME_INCIDENT_S = 2.0
 """Events further apart than this belong to different incidents, such as two elections."""
@@ -25,15 +26,16 @@ OnEvent = Callable[[Event], None]
 
 
 class EventWatcher:
-    """Pass `on_event` to `Cluster.observe`. `roles` maps each running node to its latest known role.
+    """Receives events through `on_event`, which the caller passes to `Cluster.observe`.
 
-    Leader changes before `since_s` are not known; 0 means that there were none."""
+    `roles` maps each running node to its latest known role. `since_s` is the time at which we began to observe the
+    cluster. It is 0 if we have observed the cluster from its start."""
 
     def __init__(self, since_s: float = 0.0) -> None:
         self._since_s = since_s
         self.roles: dict[ServerId, str] = {}
         self.latest: deque[Event] = deque(maxlen=50)
-        """The latest sequence of events that have a reason, one shortly after the other: WHY explains these."""
+        """The events of the latest incident that cite a section of the dissertation. WHY explains these sections."""
         self._leaders: deque[Event] = deque(maxlen=_MAX_LEADERS)
         self._observers: list[OnEvent] = []
 
@@ -56,7 +58,7 @@ class EventWatcher:
         return self._leaders[-1] if self._leaders else None
 
     def leader_changes(self, since_s: float) -> int | None:
-        """The number of leader changes since then, if known; the very first leader does not count."""
+        """The number of leader changes since `since_s`, or None if unknown. The very first leader does not count."""
         if since_s < self._since_s:
             return None
         return sum(event.at_s >= since_s for event in list(self._leaders)[1:])

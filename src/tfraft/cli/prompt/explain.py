@@ -8,6 +8,7 @@ from tfraft.terminal.escapes import as_word, shown
 
 _ASK_TIMEOUT_S = 1.0
 _READS = {"string": "GET {key}", "hash": "HGET {key} <field>", "set": "SHAS {key} <value>"}
+"""The command that reads a key of each type."""
 
 
 async def wrong_type(cluster: Cluster, command: StoreCommand) -> str | None:

@@ -14,7 +14,7 @@ _TIMEOUT_S = 0.5
 
 
 class KnownKeys:
-    """Never blocks: keys are requested in the background and are available the next time."""
+    """Iterates over the known keys without blocking. `refresh` requests more keys in the background."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster

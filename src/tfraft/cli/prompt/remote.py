@@ -50,7 +50,7 @@ async def run_verb(
             output = _output(settings, answers.append)
             session = UserSession(Context(cluster, output, watcher, VERBS, settings.timeout_s))
             result = await session.answer(" ".join([name, *map(as_word, words)]))
-            # Write after the session: inside it, an error of standard output would count as a failed verb.
+            # Write only now. Inside `answer`, an error of standard output would be reported as a failure of the verb.
             _write(b"".join(answers))
             if result is Result.FAILED:
                 return ExitCode.COMMAND_FAILED
@@ -64,13 +64,13 @@ async def run_verb(
     return await run_until_signal(work)
 
 
-def _exit_code_of_status(now: health.ClusterHealth) -> ExitCode:
-    """A deploy script stops at DATA_REFUSED, and waits after the other failures."""
-    problems = now.object_problems
+def _exit_code_of_status(cluster_health: health.ClusterHealth) -> ExitCode:
+    """The exit code of `tf-raft status`. A deploy script should stop at DATA_REFUSED, and wait at other failures."""
+    problems = cluster_health.object_problems
     if not all(problem.is_temporary for problem in problems):
         return ExitCode.DATA_REFUSED
-    is_split = any(found.problem.kind == "two-clusters" for found in now.setup_problems)
-    if is_split or not (now.leader and health.quorum_in(now).holds):
+    is_split = any(found.problem.kind == "two-clusters" for found in cluster_health.setup_problems)
+    if is_split or not (cluster_health.leader and health.quorum_in(cluster_health).holds):
         return ExitCode.UNHEALTHY
     is_migrating = any(problem.status.condition != ObjectCondition.UNKNOWN for problem in problems)
     return ExitCode.TRY_AGAIN if is_migrating else ExitCode.OK

@@ -23,10 +23,12 @@ from tfraft.terminal.escapes import shown
 
 logger = logging.getLogger(__name__)
 
-# The cluster enforces the timeout itself. These are added to it as a safety margin; a verb takes several steps.
+# The cluster enforces the timeout itself. We add these safety margins to it, a longer one for verbs, which take several
+# requests.
 _COMMAND_GRACE_S = 5.0
 _VERB_GRACE_S = 20.0
 _NOTICE_AFTER_S = 1.0
+"""If an answer takes longer than this, the prompt says what it is waiting for."""
 
 
 class Result(Enum):
@@ -51,7 +53,7 @@ class UserSession:
     async def answer(self, line: str) -> Result:
         """Execute `line` and send its answer, or its failure, to the output. Never raises.
 
-        Empty lines and those that begin with # have no answer. After a cancellation, call `interrupted`."""
+        Empty lines and lines that begin with # get no answer. If this call is cancelled, call `interrupted`."""
         if not line.strip() or line.lstrip().startswith("#"):
             return Result.NOTHING
         self._pending = None
@@ -170,7 +172,7 @@ class UserSession:
         return Result.FAILED
 
     def _unfinished(self, why: str) -> Failure:
-        """The failure of a line without a result. Commands that had not begun, or only read, have changed nothing."""
+        """The failure of a line that got no answer. Its outcome is unknown if it may have changed anything."""
         match self._pending:
             case StoreCommand() as command if command.wait_s:
                 return Failure(FailureOutcome.REFUSED, f"{why}; no item is lost")

@@ -50,9 +50,10 @@ class TerminalWithoutQuestions(Vt100_Output):
 
 
 def message(context: Context) -> StyleAndTextTuples:
-    """The text before the input: `n2★ t1> `, in a single style, so that it reaches the terminal in one piece.
+    """The text before the input, such as `n2★ t1> `.
 
-    A blank at the end is written only if it has a colour."""
+    It has a single style, so that it reaches the terminal in one piece. The style includes the final blank, since
+    prompt_toolkit writes a trailing blank only if it has a colour."""
     leader = context.cluster.leader
     if leader is None:
         return [("class:no-leader", "no leader> ")]

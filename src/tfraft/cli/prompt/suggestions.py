@@ -29,7 +29,7 @@ def most_similar(name: str, names: Iterable[str]) -> str | None:
     if synonym in names:
         return synonym
     typed = name.upper()
-    # Similarity alone would prefer GETEX to GET for GTE.
+    # First try swapping two adjacent letters. Similarity alone would prefer GETEX to GET for GTE.
     for at in range(min(len(typed), _MAX_LETTERS) - 1):
         swapped = typed[:at] + typed[at + 1] + typed[at] + typed[at + 2 :]
         if swapped in names:

@@ -11,7 +11,7 @@ IN_QUOTES = '(use quotes for an argument with spaces: "two words")'
 
 @record
 class StoreCommand:
-    """A command for the store: `args` are its name in capitals and its arguments, in a valid number."""
+    """A command for the store. `args` are its name in capitals and its arguments, whose number has been checked."""
 
     command: Command
     args: list[bytes]

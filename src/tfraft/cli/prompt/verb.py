@@ -15,10 +15,11 @@ Confirm = Callable[[str], Awaitable[bool]]
 
 @dataclass(slots=True)
 class Context:
-    """The cluster, and the user's settings for answers.
+    """What a verb works with: the cluster, the output, and the settings of the user's session.
 
-    `confirm` asks a yes/no question; None if the user must not be asked. On a terminal, `follow` shows the changes of
-    a watch from now on, instead of those of the last one."""
+    `confirm` asks a yes/no question. It is None if the user must not be asked. `follow` is set only on a terminal. It
+    takes a watch of keys, and prints its changes from now on, instead of those of the previous watch. EXIT sets
+    `ended`."""
 
     cluster: Cluster
     output: Output
@@ -52,7 +53,7 @@ class Verb:
     changes: bool = True
     asks_first: bool = False
     takes_values: bool = False
-    """Whether it gets its arguments as typed, instead of with unprintable characters escaped."""
+    """Whether the verb gets its arguments as typed. Otherwise, unprintable characters in them are escaped."""
 
     def takes(self, count: int) -> bool:
         """Whether the verb accepts this number of arguments."""

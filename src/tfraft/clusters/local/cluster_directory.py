@@ -19,7 +19,10 @@ MAX_NODES: Final = 15
 
 @record
 class DirectorySettings:
-    """The user's choices for a cluster's data. None means: as recorded in the directory, or else the default."""
+    """The user's choices for a cluster's data. A field that is None takes its recorded value, or else the default.
+
+    `nodes` is the number of nodes, and `data` the data directory. `state` is the storage adapter of the nodes. With
+    `fresh`, an existing cluster in `data` is removed first."""
 
     kind: ClusterKind
     nodes: int | None = None
@@ -120,7 +123,7 @@ class ClusterDirectory:
         self._directory.record_nodes(nodes)
 
     def record_started(self, server_ids: Iterable[ServerId]) -> None:
-        """Record that these nodes have run: from then on they may start only with their state."""
+        """Record that these nodes have run. From then on, they must not start if their saved state is missing."""
         self._directory.record_started(*server_ids)
 
     def lost(self) -> dict[ServerId, str]:

@@ -1,4 +1,7 @@
-"""Records what the disks of a cluster contained at any recent moment, so that a fork can start from there (§3.8)."""
+"""Records what the disks of a cluster contained at any recent moment (§3.8).
+
+A fork is a copy of the cluster that starts from such a moment (see `fork.py`).
+"""
 
 import time
 from collections import deque
@@ -33,7 +36,7 @@ class Timeline(Generic[T]):
         self._changes.append((time.time(), value))
 
     def at(self, moment_s: float) -> T:
-        """The value at a time in seconds since 1970; the oldest known one if that is too long ago."""
+        """The value at a time in seconds since 1970. For a time before the kept history, the oldest known value."""
         for at_s, value in reversed(self._changes):
             if at_s <= moment_s:
                 return value
@@ -42,10 +45,11 @@ class Timeline(Generic[T]):
 
 
 MAX_SAVES: Final = 2_000
-"""When there are more, the older half is replaced by its combined result."""
+"""When a history has more saves than this, the older half is merged into one save."""
 MAX_ENTRIES: Final = 100_000
 MAX_BYTES: Final = 64 * 1024 * 1024
-"""The size at which a log is compacted. A larger log would be kept only for this history, so the history is dropped."""
+"""A history that has saved more entries or bytes than this is dropped. The node compacts a log of this size, so only
+the history would keep it in memory."""
 
 
 class DiskHistory:
@@ -53,6 +57,7 @@ class DiskHistory:
 
     def __init__(self) -> None:
         self.runs = Timeline(first=False)
+        """Whether the server was running, at each time."""
         self._oldest_s = -inf
         """The earliest time for which the contents are known; infinite after the history has been dropped."""
         self._oldest = Save(0, None)
@@ -138,9 +143,10 @@ def save_of(saved: Saved) -> Save:
 
 
 def with_complete_log(saved: Saved, others: Iterable[Saved]) -> Saved | None:
-    """The same state with its complete log, if that was compacted; None if none of `others` has the missing entries.
+    """The state `saved`, with the entries that compaction has removed copied back from a log in `others`.
 
-    Logs with the same entry at an index are equal up to that entry (§3.5)."""
+    Returns None if no other log has these entries. Copying is safe because two logs that agree on the term of an entry
+    are equal up to that entry (§3.5)."""
     base = saved.base
     if not base.index:
         return saved
@@ -206,6 +212,6 @@ def latest_members(saved_states: Mapping[ServerId, Saved]) -> frozenset[ServerId
 
 
 def _last_entry_of(saved: Saved) -> tuple[int, int]:
-    """Term and index of the last entry; the log for which they are higher is more up-to-date (§3.6.1)."""
+    """The term and index of the last entry. A higher pair means a more up-to-date log (§3.6.1)."""
     term = saved.entries.terms[-1] if saved.entries else saved.base.term
     return term, saved.base.index + len(saved.entries)

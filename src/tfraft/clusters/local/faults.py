@@ -1,4 +1,8 @@
-"""The faults of the network and of disks that are in effect in a local cluster."""
+"""Keeps track of the network and disk faults that are in effect in a local cluster.
+
+A partition divides the nodes into groups. A cut drops the messages from one node to another. A lasting fault has an
+amount, such as a delay (see `clusters/faults.py`).
+"""
 
 from abc import abstractmethod
 from collections.abc import Iterable
@@ -51,7 +55,7 @@ class NetworkFaults:
         self._amounts = {}
 
     def forget(self, server: ServerId) -> None:
-        """Remove all faults of a removed server: another one with the same name starts without them."""
+        """Remove all faults of a removed server, so that a new server with the same id does not inherit them."""
         self._groups = [group - {server} for group in self._groups]
         self._cuts = {cut for cut in self._cuts if server not in cut}
         self._amounts = {

@@ -14,8 +14,9 @@ from tfraft.clusters.local.faults import NetworkFaults
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.slow_motion import SLOWEST
 
-CALM_S = 3.0
-"""A fork starts in slow motion, so that its first election begins after this time: enough to kill a node before it."""
+FIRST_ELECTION_DELAY_S = 3.0
+"""A fork starts in slow motion, so that its first election takes about this long to begin. That gives the user time to
+kill a node first."""
 
 
 class Fork(MemoryCluster):
@@ -31,12 +32,12 @@ class Fork(MemoryCluster):
         self._roster.prefix = of._roster.prefix
         self._moment = moment
         self._faults = NetworkFaults(moment.network)
-        self._networks.change(moment.network)
+        self._network_history.change(moment.network)
         for server_id, saved in moment.disks.items():
             self._disks[server_id] = MemoryDisk()
             self._disks[server_id].write(save_of(saved))
         assert self._clock is not None, "it has slow motion"
-        self._pace = max(SLOWEST, min(1.0, round(of._config.election_timeout_s / CALM_S, 3)))
+        self._pace = max(SLOWEST, min(1.0, round(of._config.election_timeout_s / FIRST_ELECTION_DELAY_S, 3)))
         self._clock.set_rate(self._pace)
 
     def _first_nodes(self) -> Sequence[NodeRecord]:

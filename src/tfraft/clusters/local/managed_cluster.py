@@ -1,4 +1,9 @@
-"""ManagedCluster: the base class of local clusters, which starts and stops nodes and changes the membership."""
+"""ManagedCluster: the base class of local clusters, which starts and stops nodes and changes the membership.
+
+The `Roster` (`roster.py`) records which nodes exist, and their states. A `Nodes` object (`nodes.py`) runs them, in this
+process or as child processes. `home` is the data directory, if there is one. The *founders* are the first voters of a
+new cluster.
+"""
 
 import asyncio
 import time
@@ -40,6 +45,7 @@ LEADER_TIMEOUT_S: Final = 5.0
 """How long `__aenter__` waits for the first leader. The cluster is usable without one: requests wait for it."""
 
 NOTHING_DONE: Final = (AnswerStatus.NOT_LEADER, AnswerStatus.REFUSED)
+"""After these answers, the membership is certain to be unchanged. After a timeout, it may still change."""
 
 
 class ManagedCluster(StoreCommands, FaultInjection, Cluster):
@@ -59,8 +65,8 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         self._client = ClusterClient(connect, {}, self._reachability)
         self._roster = Roster(on_leader=self._client.believe, on_stopped=self._client.drop)
         self._step_observers = StepObservers(self._watch_nodes)
-        # These are still running according to the roster, but `Nodes` no longer has them.
-        self._ending: set[ServerId] = set()
+        # The nodes that are being stopped. The roster still lists them as running, but `Nodes` no longer has them.
+        self._stopping_nodes: set[ServerId] = set()
         self._is_closed = False
         # Serialises operations on nodes.
         self._change_lock = asyncio.Lock()
@@ -105,7 +111,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             self._nodes.watch(on_step)
 
     async def status(self, server_id: ServerId) -> NodeStatus | None:
-        if self._roster.require(server_id).state is not NodeState.RUNNING or server_id in self._ending:
+        if self._roster.require(server_id).state is not NodeState.RUNNING or server_id in self._stopping_nodes:
             return None
         return await self._running_nodes.status(server_id)
 
@@ -115,7 +121,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
 
     def _require_running(self, server_id: ServerId) -> None:
         self._roster.require(server_id, NodeState.RUNNING)
-        if server_id in self._ending:
+        if server_id in self._stopping_nodes:
             raise SettingError(f"{server_id} is stopping, not running")
 
     def _reachability(self) -> str:
@@ -196,7 +202,8 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
     async def _close(self) -> None:
         """End all nodes, even if some of them fail to stop; then release all resources."""
         try:
-            await self._client.finish_background()  # Or a delivered item would return after a restart.
+            # Confirm delivered items first. Otherwise they would be back in their lists after a restart.
+            await self._client.finish_background()
             await self._drain()
             await run_all(self._end(server_id, NodeState.STOPPED, EndMode.STOP) for server_id in self._roster.alive)
         finally:
@@ -208,7 +215,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
                 self._home.close()
 
     async def _drain(self) -> None:
-        """Let all nodes answer pending requests while there is a quorum; the leader last, since the others need it."""
+        """Let all nodes answer their pending requests. The leader is drained last, since the others need it."""
         running = list(self._roster.running)
         leader_id = self._leader_id
         await run_all(self._running_nodes.drain(server_id) for server_id in running if server_id != leader_id)
@@ -276,7 +283,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
     ) -> tuple[ServerId, Answer]:
         async with self._change_lock:
             if server_id is None:
-                server_id = self._roster.next_name(await self._removed(self._roster.addresses))
+                server_id = self._roster.next_name(await self._removed_servers(self._roster.addresses))
             is_new = server_id not in self._roster
             if is_new:
                 await self._start_new(server_id)
@@ -296,7 +303,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
             if answer.status in NOTHING_DONE:
                 ended = new
             elif answer.status is AnswerStatus.OK:
-                removed = await self._removed(voters)
+                removed = await self._removed_servers(voters)
                 ended = [server_id for server_id in self._roster.addresses if server_id in removed]
             else:
                 ended = []
@@ -320,10 +327,10 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         status = await self._status_of_leader()
         return status is not None and server_id not in {*status.voters, *status.old_voters, *status.learners}
 
-    async def _removed(self, servers: Iterable[ServerId]) -> list[ServerId]:
+    async def _removed_servers(self, servers: Iterable[ServerId]) -> list[ServerId]:
         """All servers that have ever been removed, according to the latest configuration among `servers`.
 
-        After a change most voters have it, but there may be no leader yet."""
+        We do not ask the leader, because there may be none right after a change."""
         statuses = [await self.status(server_id) for server_id in servers]
         answered = [status for status in statuses if status is not None]
         latest = max(answered, key=lambda status: status.configuration_index, default=None)
@@ -336,7 +343,9 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         return await self.status(leader_id)
 
     async def _start_new(self, server_id: ServerId) -> None:
-        """Start a node that waits for the leader to contact it; recorded first, so that a crash cannot lose it."""
+        """Start a new node, which waits for the leader to contact it.
+
+        The node is recorded in the data directory before it starts, so that we still know of it after a crash."""
         nodes = self._running_nodes
         addresses, remarks = nodes.assign_addresses([NodeRecord(server_id)])
         self._remarks += remarks
@@ -361,11 +370,11 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
         self._roster.set_state(server_id, NodeState.RUNNING)
 
     async def _end(self, server_id: ServerId, state: NodeState, mode: EndMode) -> None:
-        self._ending.add(server_id)
+        self._stopping_nodes.add(server_id)
         try:
             await self._running_nodes.end(server_id, mode)
         finally:
-            self._ending.discard(server_id)
+            self._stopping_nodes.discard(server_id)
             self._roster.set_state(server_id, state)
 
     async def _remove_node(self, server_id: ServerId) -> None:
@@ -392,7 +401,7 @@ class ManagedCluster(StoreCommands, FaultInjection, Cluster):
 
         async def apply_faults(server_id: ServerId) -> None:
             # Checked in the task, because a node may begin to end before the task starts.
-            if server_id in self._roster.running and server_id not in self._ending:
+            if server_id in self._roster.running and server_id not in self._stopping_nodes:
                 await nodes.break_links(server_id, network)
 
         await run_all(apply_faults(server_id) for server_id in self._roster.running)

@@ -102,7 +102,8 @@ class MemoryCluster(ManagedCluster):
         self._clock = ScaledClock() if slow_motion else None
         self._disks: dict[ServerId, MemoryDisk] = {}
         self._histories: dict[ServerId, DiskHistory] = {}
-        self._networks = Timeline(self.network)
+        self._network_history = Timeline(self.network)
+        """The history of the network faults, for forks."""
 
     @property
     def info(self) -> ClusterInfo:
@@ -120,7 +121,7 @@ class MemoryCluster(ManagedCluster):
         if not self.remembers:
             raise SettingError("to fork from the past, create the cluster with slow_motion=True")
         at_s = time.time() if at_s is None else at_s
-        return cluster_moment(self._histories, self._networks.at(at_s), at_s)
+        return cluster_moment(self._histories, self._network_history.at(at_s), at_s)
 
     def machine_of(self, server_id: ServerId) -> StateMachine:
         """The state machine of a running node, to look at. Raises SettingError if the node does not run."""
@@ -144,7 +145,7 @@ class MemoryCluster(ManagedCluster):
         )
 
     async def _break_links(self) -> None:
-        self._networks.change(self.network)
+        self._network_history.change(self.network)
         await super()._break_links()
 
 
@@ -176,7 +177,7 @@ class MemoryNodes(Nodes):
         self._on_event = on_event
         self._redis_ports = redis_ports
         self._has_slow_motion = clock is not None
-        # Nodes with files need a clock that stops during a slow save, even if it cannot be slowed down.
+        # Nodes with files need a clock that stops during a slow save, even without slow motion (see `AwaitedDisk`).
         self._clock = ScaledClock() if clock is None and home is not None else clock
         self._loops: dict[ServerId, ScaledLoop] = {}
         self._disks = disks
@@ -198,7 +199,7 @@ class MemoryNodes(Nodes):
     async def start(self, server_id: ServerId, founders: Configuration, faults: Network) -> None:
         """Create a server, links and storage, and start a node with them."""
         if server_id in self._nodes:
-            # It has stopped after a disk failure or its removal, and still has its files open.
+            # The node has stopped after a disk failure or its removal, but still has its files open.
             await self.end(server_id, EndMode.STOP)
         server = MemoryServer()
         self._network.add(server_id, server)
@@ -266,7 +267,7 @@ class MemoryNodes(Nodes):
         await node.stop(hand_over=mode is EndMode.HAND_OVER)
 
     def forget(self, server_id: ServerId) -> None:
-        """Release the port only: a node that is added again under this id finds its disk."""
+        """Release only the port. The disk is kept, and a node that is added again under this id uses it."""
         self._redis_ports.forget(server_id)
 
     async def pause(self, server_id: ServerId) -> None:

@@ -37,10 +37,10 @@ class Nodes(Protocol):
         """The address for Redis clients that `assign_addresses` has given to a node; empty if it has none."""
 
     async def start(self, server_id: ServerId, founders: Configuration, faults: Network) -> None:
-        """Start a node at its address. Without a state it begins with `founders`; if these are empty, it waits to be
-        contacted.
+        """Start a node at its address. If this raises, all resources of the node have been released.
 
-        If this raises, everything that belongs to the node has been released."""
+        A node without a saved state uses `founders` as its first configuration. If that is empty, the node waits for a
+        leader to contact it."""
 
     async def drain(self, server_id: ServerId) -> None:
         """Let a node answer pending requests and accept no new ones; it keeps voting. Takes a second at most."""
@@ -70,7 +70,7 @@ class Nodes(Protocol):
         """The status of a node; None if it does not answer within a second."""
 
     def watch(self, on_step: OnStep | None) -> None:
-        """Pass the steps of all nodes, including later ones, to `on_step`; None ends this."""
+        """Pass the trace steps of all current and future nodes to `on_step`. None stops the tracing."""
 
     async def log(self, server_id: ServerId, first: int, last: int) -> list[LogEntry]:
         """The entries of a node's log. Raises Unavailable if it does not answer."""

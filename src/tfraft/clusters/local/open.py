@@ -36,7 +36,7 @@ def open_cluster(
     chosen_kind = kind or recorded_kind(data, fresh)
     match chosen_kind.lower():
         case ClusterKind.MEMORY:
-            config = allowing(config or IN_PROCESS, lease_reads)
+            config = _with_lease_reads(config or IN_PROCESS, lease_reads)
             return MemoryCluster(
                 nodes,
                 data=data,
@@ -52,7 +52,7 @@ def open_cluster(
             from tfraft.clusters.local.processes import GrpcCluster, TcpCluster
 
             make = TcpCluster if name == ClusterKind.TCP else GrpcCluster
-            config = allowing(config or RaftConfig(), lease_reads)
+            config = _with_lease_reads(config or RaftConfig(), lease_reads)
             return make(
                 nodes, data=data, state=state, fresh=fresh, config=config, redis_port=redis_port, objects=objects
             )
@@ -60,13 +60,13 @@ def open_cluster(
             raise SettingError(f'"{kind}" is not a network. Choose memory, tcp or rpc')
 
 
-def allowing(config: RaftConfig, lease_reads: bool) -> RaftConfig:
+def _with_lease_reads(config: RaftConfig, lease_reads: bool) -> RaftConfig:
     """`config`, with reads by lease enabled if either argument allows them."""
     return replace(config, lease_reads=True) if lease_reads else config
 
 
 def recorded_kind(data: str | Path | None, fresh: bool) -> str:
-    """The kind of the cluster in `data`, unless that is empty or will be removed; else the default kind."""
+    """The kind of the cluster in `data`. Returns the default kind if there is no cluster, or `fresh` will remove it."""
     if data is None or fresh:
         return ClusterKind.MEMORY
     file = Path(data) / CLUSTER_FILE

@@ -1,4 +1,4 @@
-"""Reserves ports for Redis clients of local nodes: predictable ones, for as long as the cluster runs."""
+"""Reserves consecutive ports at which Redis clients reach the local nodes, for as long as the cluster runs."""
 
 from collections.abc import Iterable
 from typing import Final

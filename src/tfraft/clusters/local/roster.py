@@ -19,10 +19,10 @@ logger = logging.getLogger(__name__)
 
 
 class Roster:
-    """The nodes by id. `leads` is set once there has been a leader.
+    """The nodes by id. The event `leads` is set once the first leader has been elected.
 
-    `on_leader` is called with each new leader, `on_stopped` with each node that stops running. A new id is `prefix`
-    and a number."""
+    `on_leader` is called with each new leader, and `on_stopped` with each node that stops running. The id of a new node
+    is `prefix` followed by a number."""
 
     def __init__(self, on_leader: Callable[[ServerId], None], on_stopped: Callable[[ServerId], None]) -> None:
         self.leads = asyncio.Event()
@@ -76,7 +76,7 @@ class Roster:
         return member
 
     def next_name(self, removed: Iterable[ServerId] = ()) -> ServerId:
-        """An id that no node of this cluster has had; `removed` are those of earlier runs."""
+        """An id that no node of this cluster has had. `removed` are the ids of nodes removed in earlier runs."""
         numbers = [self._highest_number] + [self._number_in(server_id) for server_id in removed]
         return f"{self.prefix}{max(numbers) + 1}"
 
@@ -88,8 +88,8 @@ class Roster:
     def describe_missing(self, *, is_partitioned: bool = False) -> str:
         """Which nodes are not running, and whether the rest is a quorum; empty if all are running.
 
-        Counts all nodes as voters, since only the leader knows who votes. In a partition, a majority that runs may
-        still be no quorum."""
+        All nodes count as voters here, since the roster does not know the configuration. If the network
+        `is_partitioned`, a running majority may still not be a quorum, so the text does not claim one."""
         absent = [member.server_id for member in self.members if member.state is not NodeState.RUNNING]
         if not absent:
             return ""
@@ -130,7 +130,7 @@ class Roster:
         self._observers.append(on_event)
 
     def on_event(self, event: Event) -> None:
-        """Process an event of a node. STOPPED is ignored: we create it ourselves, since the node's own may get lost."""
+        """Process an event of a node. Its STOPPED event may get lost, so we ignore it, and `set_state` creates one."""
         if event.kind is EventKind.STOPPED or event.server_id not in self._members:
             return
         self._publish(event)

@@ -1,6 +1,7 @@
 """Slow motion: lets time run slower for the nodes of this process, or pauses a node.
 
-All activity of a node is started by a timer or a callback of its event loop. So it is enough to give it another loop.
+All activity of a node is started by a timer or a callback of its event loop. So it is enough to give each node a
+`ScaledLoop`, which wraps the real loop. All these loops share one `ScaledClock`.
 """
 
 import asyncio
@@ -14,6 +15,7 @@ from tfraft.errors import SettingError, TfRaftError
 from tfraft.ports import OnSaved, StateManager
 
 SLOWEST: Final = 0.001
+"""The lowest speed of the clock. Real time is 1."""
 TRAVEL_S: Final = 0.005
 """The travel time of a message in slow motion, by the slow clock: long enough to see, too short to cause elections."""
 LATE_S: Final = 0.01
@@ -24,30 +26,30 @@ ROUNDING_S: Final = 1e-6
 class ScaledClock:
     """The clock of all nodes. It starts with the time of the event loop and runs `rate` times as fast.
 
-    It stops while timers are late. All nodes in a process are delayed together, for example when a browser starts on a
-    small machine. That is not the fault of the leader, so no follower should start an election."""
+    The clock stops while a timer is overdue. All nodes in a process are delayed together, for example when a browser
+    starts on a small machine. The leader has not failed in that case, so no follower should start an election."""
 
     def __init__(self) -> None:
         self.rate = 1.0
         self._real_s = 0.0
-        self._shown_s = 0.0
+        self._scaled_s = 0.0
         """The time of the event loop and the time of this clock, when the rate was last set."""
         self._timers: set[ScaledTimer | AwaitedDisk] = set()
-        self._latest_s = inf
+        self._stop_at_s = inf
         """The clock stops at this time, shortly after the earliest timer is due."""
 
     def time(self) -> float:
-        """The current time of the nodes."""
-        shown_s = self._shown_s + (asyncio.get_running_loop().time() - self._real_s) * self.rate
-        late_s = max(shown_s - self._latest_s, 0.0)
-        self._shown_s -= late_s
-        return shown_s - late_s
+        """The current time of the nodes. Any time that has passed while a timer was overdue is discarded."""
+        scaled_s = self._scaled_s + (asyncio.get_running_loop().time() - self._real_s) * self.rate
+        late_s = max(scaled_s - self._stop_at_s, 0.0)
+        self._scaled_s -= late_s
+        return scaled_s - late_s
 
     def set_rate(self, rate: float) -> None:
         """Set the speed of the clock. Raises SettingError if it is out of range."""
         if not SLOWEST <= rate <= 1:
             raise SettingError(f"the rate of time must be from {SLOWEST:g} to 1, not {rate:g}")
-        self._shown_s = self.time()
+        self._scaled_s = self.time()
         self._real_s = asyncio.get_running_loop().time()
         self.rate = rate
         for timer in tuple(self._timers):
@@ -62,13 +64,13 @@ class ScaledClock:
     def begin(self, timer: "ScaledTimer | AwaitedDisk") -> None:
         """Keep the clock from running past this timer until it has fired or been cancelled."""
         self._timers.add(timer)
-        self._latest_s = min(self._latest_s, timer.due + LATE_S * self.rate)
+        self._stop_at_s = min(self._stop_at_s, timer.due + LATE_S * self.rate)
 
     def end(self, timer: "ScaledTimer | AwaitedDisk") -> None:
         """Do not wait for this timer any more."""
         self._timers.discard(timer)
         next_due = min((other.due for other in self._timers), default=inf)
-        self._latest_s = next_due + LATE_S * self.rate
+        self._stop_at_s = next_due + LATE_S * self.rate
 
 
 class ScaledLoop:
@@ -146,7 +148,7 @@ class ScaledTimer:
 
 
 class AwaitedDisk(StateManagerWrapper):
-    """Stops the clock while a save takes longer than `usual_s`, as if it were a late timer.
+    """Stops the clock while a save takes longer than `usual_s`. To the clock, such a save is like an overdue timer.
 
     Each save rewrites the whole JSON file. With some megabytes in it, saving a vote would take longer than the election
     timeout, and no leader would ever be elected again."""
@@ -160,7 +162,7 @@ class AwaitedDisk(StateManagerWrapper):
 
     def save(self, save: Save, on_saved: OnSaved) -> None:
         def on_done(error: TfRaftError | None) -> None:
-            self._clock.time()  # Drops the time that has passed since it was due.
+            self._clock.time()  # Discards the time by which the save is overdue.
             self._clock.end(self)
             on_saved(error)
 

@@ -100,7 +100,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
 
     @property
     def survey(self) -> Survey:
-        """What was found at the addresses."""
+        """The object that queries the servers, with its latest findings (see `server/health/survey.py`)."""
         return self._survey
 
     def watch(self, on_step: OnStep) -> Callable[[], None]:
@@ -223,7 +223,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
             self._client = ClusterClient(connect, {}, self._reachability)
 
     def _learn_leader(self) -> None:
-        """Update the leader from the status, in case no server remembers the event of its election."""
+        """Update the leader from the latest statuses. The servers may no longer have the event of its election."""
         now_s = time.time()
         known_leader = self._leadership.leader
         leader = self._status.leader
@@ -237,9 +237,10 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
             self._connected_client.believe(leader.server_id)
 
     async def _publish_presence(self) -> None:
-        """Publish which members have stopped or started to answer, and restart the tracing of the latter.
+        """Publish an event for each member that has stopped answering, or answers again.
 
-        Their steps in between may be lost, and later steps contain only changes."""
+        A member that answers again is traced from the start. We may have missed some of its steps, and later steps
+        contain only changes."""
         for event in self._presence.changes(self._status, time.time()):
             self._publish(event)
             if event.kind is EventKind.RETURNED and event.server_id in self._step_listeners:
@@ -323,7 +324,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
         return await self.ask(RemoveServer(server_id), timeout_s)
 
     def _advertised(self, server_id: ServerId) -> str:
-        """The address at which the other servers reach a member; it can differ from ours."""
+        """The address at which the other servers reach a member. We may reach that member at a different address."""
         if (latest := self._status.latest) is None:
             raise Unavailable(f"no server answers: {self._reachability()}")
         return members_of(latest)[server_id]

@@ -1,12 +1,16 @@
 """ClusterConnection: what `connect` uses to reach a cluster. It has one TCP connection to each server.
 
-Each server announces new leaders and members over its connection (`tcp/announcements.py`). When there is a new leader,
-all requests at other servers are sent again, so a frozen leader delays them no longer than the election does. A leader
-that is only busy keeps its requests. Requests at any other server are sent elsewhere when that server stops answering
-(`followed_server.py`).
+The addresses that the user has given are the *seeds*. Each server describes itself in an *identification*, which has
+its id, its cluster, its leader and the members. It sends a new identification when these change (see
+`adapters/network/tcp/announcements.py`).
 
-Each connection names the cluster that it is meant for, and servers of other clusters refuse it. When the client follows
-a restored or recovered cluster (`succession.py`), all connections are replaced, so no request gets there by accident.
+When there is a new leader, all requests at other servers are sent again, so a frozen leader delays them no longer than
+the election does. A leader that is only busy keeps its requests. Requests at any other server are sent elsewhere when
+that server stops answering (see `followed_server.py`).
+
+Each connection names the cluster that it is meant for, and servers of other clusters refuse it. A *related* cluster is
+one that was restored or recovered from ours. When the client moves to such a cluster (see `succession.py`), all
+connections are replaced, so that no request reaches the new cluster by accident.
 """
 
 import asyncio
@@ -24,9 +28,9 @@ from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.remote.followed_server import FollowedServer
 from tfraft.clusters.remote.succession import (
-    PATIENCE_S,
     PROBE_INTERVAL_S,
     PROBE_TIMEOUT_S,
+    REQUIRED_SILENCE_S,
     Succession,
     identify_member,
     probe,
@@ -39,24 +43,26 @@ logger = logging.getLogger(__name__)
 
 ANSWER_TIMEOUT_S: Final = 1.0
 OTHERS_TIMEOUT_S: Final = 0.2
-"""How long `open` waits for further addresses when one has answered."""
+"""Once one address has answered, we wait this long for the others."""
 FIRST_PAUSE_S: Final = 0.1
 LONGEST_PAUSE_S: Final = 10.0
-"""Pauses before an idle client connects again. A slow request ends them."""
+"""The range of the pauses before an idle client connects again. A slow request ends a pause early."""
 POLL_INTERVAL_S: Final = 1.0
-"""How often to poll older servers, which announce nothing, and a cluster that runs beside its copy."""
-HELD_S: Final = 600.0
+"""How often to poll older servers, which announce nothing. Also how often to probe while both our cluster and a
+related cluster answer."""
+LONG_POLL_S: Final = 600.0
 """A request for announcements is repeated after this time, so that routers do not drop the connection as idle."""
 
 
 class NeedsGrpc(Unavailable):
-    """The servers report their members only over gRPC: they accept nothing else, or have a version up to 0.1."""
+    """The servers report their members only over gRPC. They accept only gRPC, or run tf-raft 0.1 or older."""
 
 
 class ClusterConnection:
     """The cluster at `seeds`, a list of addresses; one that answers is enough. `client` is usable after `open`.
 
-    In a forked process, it is the cluster of the `parent`, whatever else answers at the seeds."""
+    In a forked process, `parent` is the client of the parent process. We then use only the cluster of that client,
+    even if another cluster answers at the seeds."""
 
     def __init__(self, seeds: Sequence[str], credentials: Credentials, parent: ClusterClient | None = None) -> None:
         self.client = ClusterClient(lambda _, address: self._server_at(address), {}, self._reachability)
@@ -69,32 +75,35 @@ class ClusterConnection:
         self._follow_tasks: dict[str, asyncio.Task[None]] = {}
         """The task that receives the announcements from each address."""
         self._members: dict[ServerId, str] = {}
-        self._at_seed: dict[str, ServerId] = {}
+        self._server_id_by_seed: dict[str, ServerId] = {}
         """The server that has answered at each seed."""
         self._advertised: list[str] = []
+        """The addresses at which the members reach each other."""
         self._leader: ServerId = ""
-        self._is_needed = asyncio.Event()
-        self._deciding: asyncio.Task[None] | None = None
+        self._wake = asyncio.Event()
+        """Set by a slow request, to end the pauses of the tasks that receive announcements."""
+        self._successor_task: asyncio.Task[None] | None = None
         self._succession: Succession | None = None
         self._is_closed = False
 
     async def open(self, timeout_s: float) -> None:
         """Wait until a server reports the members. Raises `NeedsGrpc`, `NotLetIn`, or `Unavailable` at the timeout."""
         deadline = Deadline(timeout_s)
-        patience = Deadline(min(PATIENCE_S, timeout_s / 2))
+        election_deadline = Deadline(min(REQUIRED_SILENCE_S, timeout_s / 2))
         while True:
             seeds = [self._server_at(address) for address in self._seeds]
             answer_timeout_s = min(ANSWER_TIMEOUT_S, max(deadline.left_s, FIRST_PAUSE_S))
             answered = await _identify_all(seeds, answer_timeout_s)
             members = [found for found in answered.values() if found and found.members]
             if members and not self.client.cluster_id:
-                if successor_among(members) and patience.left_s > 0:  # The first cluster may be electing a leader.
+                # The first cluster may only be electing a leader, so wait before choosing its successor.
+                if successor_among(members) and election_deadline.left_s > 0:
                     await asyncio.sleep(FIRST_PAUSE_S)
                     continue
                 self._choose_cluster(members)
             # Servers that name themselves as the leader come last, so that their information prevails.
-            for server, identification in sorted(answered.items(), key=lambda pair: _leads(pair[1])):
-                self._learn(server, identification)
+            for server, identification in sorted(answered.items(), key=lambda pair: _claims_to_lead(pair[1])):
+                self._record_identification(server, identification)
             if self._members:
                 return
             if None in answered.values():
@@ -122,9 +131,9 @@ class ClusterConnection:
         """Close the client and all connections."""
         self._is_closed = True
         tasks = self._stop_following()
-        if self._deciding is not None:
-            self._deciding.cancel()
-            tasks.append(self._deciding)
+        if self._successor_task is not None:
+            self._successor_task.cancel()
+            tasks.append(self._successor_task)
         await self.client.close()
         for server in list(self._servers.values()):
             await server.close()
@@ -146,7 +155,7 @@ class ClusterConnection:
         return self._servers[address]
 
     def _claim(self) -> Claim | None:
-        """The cluster that a connection is meant for. A restored cluster at the same address then refuses it."""
+        """What we send when we connect: the id of our cluster. A restored cluster at the same address refuses it."""
         return Claim(self.client.cluster_id, "", "") if self.client.cluster_id else None
 
     # --- Following the leader and the members ---
@@ -156,33 +165,35 @@ class ClusterConnection:
         backoff = Backoff(FIRST_PAUSE_S, LONGEST_PAUSE_S)
         while server.address in self._seeds or server.address in self._members.values():
             known = server.identification
-            held = Deadline(HELD_S)
+            poll_deadline = Deadline(LONG_POLL_S)
             try:
-                identification = await server.identify(HELD_S, known)
+                identification = await server.identify(LONG_POLL_S, known)
             except Unavailable:
                 server.identification = None
-                if held.left_s < HELD_S - LONGEST_PAUSE_S:  # The connection had lasted longer than any pause.
+                # Start with short pauses again if the connection had lasted longer than the longest pause.
+                if poll_deadline.left_s < LONG_POLL_S - LONGEST_PAUSE_S:
                     backoff.reset()
                 await self._pause(backoff.next_s())
                 continue
             if identification == known:
                 await self._pause(POLL_INTERVAL_S)
             else:
-                self._learn(server, identification)
+                self._record_identification(server, identification)
         del self._follow_tasks[server.address]
 
     async def _pause(self, seconds: float) -> None:
-        self._is_needed.clear()
+        self._wake.clear()
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
-                await self._is_needed.wait()
+                await self._wake.wait()
 
     def _on_slow(self, server: FollowedServer) -> bool:
         """Wake the tasks that poll for announcements. Returns whether requests may be moved away from `server`."""
-        self._is_needed.set()
+        self._wake.set()
         return server.address != self._members.get(self._leader)
 
-    def _learn(self, server: FollowedServer, identification: Identification | None) -> None:
+    def _record_identification(self, server: FollowedServer, identification: Identification | None) -> None:
+        """Record the identification of a server, and take the members and the leader from it."""
         server.identification = identification
         server.is_silent = False
         if identification is None or not identification.members:
@@ -191,28 +202,32 @@ class ClusterConnection:
             server.disconnect()
             return
         if server.address in self._seeds:
-            self._at_seed[server.address] = identification.server_id
+            self._server_id_by_seed[server.address] = identification.server_id
         leader = identification.leader_hint or self._leader
         # The leader's own list of the members is the most recent one.
-        from_leader = (found for found in self._ours() if found.server_id == leader and _leads(found))
+        from_leader = (
+            found for found in self._our_identifications() if found.server_id == leader and _claims_to_lead(found)
+        )
         self._set_members(next(from_leader, identification))
         if leader != self._leader and leader in self._members:
             self._leader = leader
             self.client.believe(leader)
 
-    def _ours(self) -> list[Identification]:
+    def _our_identifications(self) -> list[Identification]:
         """The latest identifications of the servers of the client's cluster."""
         identifications = (server.identification for server in self._servers.values())
         return [found for found in identifications if found is not None and found.cluster_id == self.client.cluster_id]
 
     def _set_members(self, identification: Identification) -> None:
-        """Use the members that a server reports. One reached at a seed keeps that address, which may be a proxy."""
-        seed_of = {server_id: address for address, server_id in self._at_seed.items()}
-        before = self._members
+        """Use the members that a server reports. A member that answered at a seed keeps that address.
+
+        The seed may be a proxy, and we may not be able to reach the member in any other way."""
+        seed_of = {server_id: address for address, server_id in self._server_id_by_seed.items()}
+        old_members = self._members
         self._members = {name: seed_of.get(name, address) for name, address in identification.members}
         self._advertised = [address for _, address in identification.members]
         self.client.set_members(self._members)
-        for address in set(before.values()).difference(self._members.values()):
+        for address in set(old_members.values()).difference(self._members.values()):
             self._server_at(address).leave()
         for address in {*self._seeds, *self._members.values()} - self._follow_tasks.keys():
             following = self._follow(self._server_at(address))
@@ -221,11 +236,13 @@ class ClusterConnection:
     # --- Following a restored or recovered cluster ---
 
     def _on_relative(self) -> None:
-        if not self._is_closed and (self._deciding is None or self._deciding.done()):
-            self._deciding = asyncio.create_task(self._decide(), name="search for the successor of a cluster")
+        if not self._is_closed and (self._successor_task is None or self._successor_task.done()):
+            self._successor_task = asyncio.create_task(
+                self._find_successor(), name="search for the successor of a cluster"
+            )
 
-    async def _decide(self) -> None:
-        """Probe for as long as a related cluster answers, or until the client follows it."""
+    async def _find_successor(self) -> None:
+        """Probe all addresses until no related cluster answers any more, or until the client has moved to one."""
         cluster_id = self.client.cluster_id
         loop = asyncio.get_running_loop()
         if self._succession is None:
@@ -258,11 +275,11 @@ class ClusterConnection:
         return dict(zip(addresses, found, strict=True))
 
     async def _replace_cluster(self, address: str, identification: Identification) -> None:
-        """Follow the cluster of the server at `address`, once no request can use the old connections any more."""
+        """Close all old connections, and then move the client to the cluster of the server at `address`."""
         if tasks := self._stop_following():
             await asyncio.wait(tasks)
         self._members = {}
-        self._at_seed = {}
+        self._server_id_by_seed = {}
         self._leader = ""
         self.client.set_members({})
         while self._servers:
@@ -276,7 +293,7 @@ class ClusterConnection:
         )
         self._succession = None
         self.client.follow(identification.cluster_id)
-        self._learn(self._server_at(address), identification)
+        self._record_identification(self._server_at(address), identification)
 
     # --- Errors ---
 
@@ -321,7 +338,7 @@ class ClusterConnection:
         return Unavailable(f"no server answers at {', '.join(self._seeds)}{self._about_relatives()}")
 
 
-def _leads(identification: Identification | None) -> bool:
+def _claims_to_lead(identification: Identification | None) -> bool:
     return identification is not None and identification.leader_hint == identification.server_id
 
 

@@ -11,8 +11,8 @@ from tfraft.client.retry import NO_ANSWER, may_retry
 from tfraft.core.requests import Answer, NodeRequest
 from tfraft.errors import Unavailable
 
-PATIENCE_S: Final = 0.2
-"""A request that takes longer is a reason to check the server."""
+SLOW_REQUEST_S: Final = 0.2
+"""If a request takes longer than this, we check whether the server still works."""
 PING_TIMEOUT_S: Final = 0.5
 PING_INTERVAL_S: Final = 1.0
 """Interval of the checks while the same requests are waiting."""
@@ -21,10 +21,12 @@ PING_INTERVAL_S: Final = 1.0
 class FollowedServer(TcpRequester):
     """The server at `address`.
 
-    While requests take long, the server is checked at intervals, and `on_slow` is called. If that returns true, and
-    the server does not answer or has no leader, the requests end with a timeout, so that they are sent elsewhere.
+    While a request is slow, the server is checked at intervals, and `on_slow` is called. `on_slow` returns whether
+    requests may be moved to another server. If they may, and this server does not answer or has no leader, its requests
+    end with a timeout, so that the client sends them elsewhere.
 
-    `on_relative` is called when a server of a related cluster has refused the client (see `succession.py`)."""
+    `on_relative` is called when a server of a related cluster has refused the client. A related cluster is one that was
+    restored or recovered from the client's cluster (see `succession.py`)."""
 
     def __init__(
         self,
@@ -36,7 +38,7 @@ class FollowedServer(TcpRequester):
     ) -> None:
         super().__init__("", address, claim, credentials)
         self.identification: Identification | None = None
-        """Its latest identification; None while it is unreachable, or if its version has none."""
+        """The server's latest description of itself. None while it is unreachable, or if it is too old to send one."""
         self.is_silent = False
         """Whether the latest check got no answer."""
         self._on_slow = on_slow
@@ -90,38 +92,42 @@ class FollowedServer(TcpRequester):
     def _undelivered(self) -> Answer:
         """The answer to a request that could not be sent.
 
-        The refusal of a related cluster is not passed on, so that the request waits for the decision whether to follow
-        that cluster. Nor is a refusal that a later failure has made outdated."""
+        A refusal is hidden in two cases, so that the request is retried. If a related cluster has refused us, the
+        client may yet move to that cluster. If the connection has failed since, the refusal is outdated."""
         if self.relative or self.failure is not None:
             return NO_ANSWER
         return super()._undelivered()
 
     def _on_writable(self) -> None:
-        """If a request has opened a new link, ask who answers: behind a load balancer, it may be another server."""
+        """Called when a link is ready for sending. If a request has opened the link, have the server identified again.
+
+        Behind a load balancer, the new link may lead to another server."""
         if self.identification is None and any(request is not None for _, _, _, request in self._open.values()):
             self._on_slow(self)
 
     async def _watch(self) -> None:
-        checked_at = self._loop.time() - PATIENCE_S
+        """Check the server while requests are slow, and move them if it has failed. Ends when no request is open."""
+        checked_at = self._loop.time() - SLOW_REQUEST_S
         while True:
-            await asyncio.sleep(PATIENCE_S)
+            await asyncio.sleep(SLOW_REQUEST_S)
             now = self._loop.time()
             sent_times = [sent_at for _, sent_at, _, request in self._open.values() if request is not None]
             if not sent_times:
                 break
-            slow_times = [sent_at for sent_at in sent_times if sent_at <= now - PATIENCE_S]
+            slow_times = [sent_at for sent_at in sent_times if sent_at <= now - SLOW_REQUEST_S]
             if not slow_times:
                 continue
             has_new_slow_request = slow_times[-1] > checked_at
             if has_new_slow_request or now - checked_at >= PING_INTERVAL_S:
                 checked_at = now
                 may_leave = self._on_slow(self)
-                works = await self._works()
+                works = await self._ping()
                 if may_leave and not works:
                     self.leave()
         self._watchdog = None
 
-    async def _works(self) -> bool:
+    async def _ping(self) -> bool:
+        """Ping the server, and update `is_silent`. Returns False if it does not answer, or reports no leader."""
         try:
             identification = await self.identify(PING_TIMEOUT_S)
         except Unavailable:

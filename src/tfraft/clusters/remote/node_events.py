@@ -19,7 +19,7 @@ LONGEST_PAUSE_S: Final = 1.0
 
 
 class EventSubscription:
-    """Calls `listen` repeatedly; it raises `Unavailable` when the connection is lost."""
+    """A task that calls `listen` again and again. `listen` raises `Unavailable` when its connection is lost."""
 
     def __init__(self, listen: Callable[[], Awaitable[None]], name: str) -> None:
         self._listen = listen
@@ -47,8 +47,9 @@ class EventSubscription:
 
 
 class EventListener(EventSubscription):
-    """Passes each event of the node to `on_event`, exactly once, including recent events from before the connection and
-    from interruptions."""
+    """Passes each event of the node to `on_event` exactly once.
+
+    On each connection, the node first repeats its recent events. So the events during an interruption are not lost."""
 
     def __init__(self, admin: AdminClient, on_event: Callable[[Event], None], name: str) -> None:
         self._admin = admin

@@ -1,12 +1,12 @@
 """Decides when a client follows a cluster that `restore` or `recover` has made from the client's current cluster.
 
-Such a cluster has a related id (`wire/identity.py`), which its servers name when they refuse the client. It may be the
-successor of the client's cluster, or only a copy beside it. So the client probes all addresses that it knows, and
-follows only when no server of its own cluster has shown a sign of life for some time.
+Such a cluster has a related id (see `adapters/network/wire/identity.py`). Its servers name that id when they refuse the
+client. The related cluster may be the *successor* of the client's cluster, or only a *copy* that runs beside it. So the
+client probes all addresses that it knows. It moves only when its own cluster has been silent for some time.
 
-A server that accepts a connection and then hangs counts as alive: it may be frozen or busy. A machine that cannot be
-reached may be destroyed or only cut off. It counts as dead, unless the other cluster was seen running beside the
-current one, and so is probably a copy.
+A server that accepts a connection and then hangs counts as alive, since it may be frozen or busy. A machine that cannot
+be reached may be destroyed, or only cut off. Such a machine counts as dead, unless the related cluster was seen running
+beside the current one, and so is probably a copy.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -20,19 +20,20 @@ from tfraft.errors import Unavailable
 
 PROBE_TIMEOUT_S: Final = 1.5
 PROBE_INTERVAL_S: Final = 0.5
-PATIENCE_S: Final = 3.0
-"""How long the current cluster must have been silent."""
-PATIENCE_WITH_COPY_S: Final = 30.0
-"""Replaces `PATIENCE_S` if the other cluster may be a copy, and the current one may only be restarting. That is the
-case if both were seen running at once, or if the other has not taken over the address of any current server."""
+REQUIRED_SILENCE_S: Final = 3.0
+"""How long the current cluster must have been silent before the client moves to its successor."""
+REQUIRED_SILENCE_WITH_COPY_S: Final = 30.0
+"""The longer wait if the related cluster may be a copy, and the current cluster may only be restarting. It applies if
+the two were seen running at once, or if the related cluster has not taken over the address of any current server."""
 UNREACHABLE: Final = "?"
 """The result of a probe that has not reached the machine."""
 
 
 class Succession:
-    """Whether to leave the cluster `cluster_id`, for a client that has already left those with `former_ids`.
+    """Decides whether a client leaves the cluster `cluster_id`.
 
-    `copies` are the clusters that it has seen running beside its own."""
+    `former_ids` are the clusters that the client has already left. `copies` are the related clusters that it has seen
+    running beside its own."""
 
     def __init__(self, cluster_id: str, former_ids: Collection[str], copies: Collection[str] = ()) -> None:
         self._cluster_id = cluster_id
@@ -49,27 +50,27 @@ class Succession:
         if self._cluster_id in found.values():
             self._copies |= related
             related = set()
-        patience_s = {other: self._patience_s(other, found, members) for other in related}
-        candidates = [other for other in related if patience_s[other] < inf]
+        silence_s = {other: self._required_silence_s(other, found, members) for other in related}
+        candidates = [other for other in related if silence_s[other] < inf]
         candidate = candidates[0] if len(candidates) == 1 else ""  # With two, clients could choose differently.
         if candidate != self._candidate:
             self._candidate = candidate
             self._candidate_since = now
-        if candidate and now - self._candidate_since >= patience_s[candidate]:
+        if candidate and now - self._candidate_since >= silence_s[candidate]:
             return candidate
         return None
 
-    def _patience_s(self, other: str, found: Mapping[str, str], members: Collection[str]) -> float:
+    def _required_silence_s(self, other: str, found: Mapping[str, str], members: Collection[str]) -> float:
         """How long to wait before following the cluster `other`; infinite if it must not be followed."""
-        at_members = [found.get(address) for address in members]
-        if all(cluster_id == other for cluster_id in at_members):
-            return PATIENCE_S
-        if other in self._former_ids:  # Servers that were given up for lost have come back.
+        ids_at_members = [found.get(address) for address in members]
+        if all(cluster_id == other for cluster_id in ids_at_members):
+            return REQUIRED_SILENCE_S
+        if other in self._former_ids:  # Servers of a cluster that we have left have come back.
             return inf
         if other not in self._copies:
-            return PATIENCE_S if other in at_members else PATIENCE_WITH_COPY_S
-        may_have_quorum = at_members.count(UNREACHABLE) > len(members) // 2
-        return inf if may_have_quorum else PATIENCE_WITH_COPY_S
+            return REQUIRED_SILENCE_S if other in ids_at_members else REQUIRED_SILENCE_WITH_COPY_S
+        may_have_quorum = ids_at_members.count(UNREACHABLE) > len(members) // 2
+        return inf if may_have_quorum else REQUIRED_SILENCE_WITH_COPY_S
 
 
 def successor_among(servers: Sequence[Identification]) -> str:
@@ -90,9 +91,10 @@ def successor_among(servers: Sequence[Identification]) -> str:
 
 
 async def probe(address: str, cluster_id: str, credentials: Credentials) -> str:
-    """The id of the cluster whose server is at `address`: `cluster_id` in case of doubt, and empty if there is none.
+    """The id of the cluster whose server is at `address`.
 
-    Returns `UNREACHABLE` unless the machine accepts or refuses the connection."""
+    Returns `cluster_id` if a server is there, but its cluster is unknown. Returns an empty string if no server of
+    tf-raft is there, and `UNREACHABLE` if the machine neither accepts nor refuses the connection."""
     server = TcpRequester("", address, lambda: Claim(cluster_id, "", ""), credentials)
     try:
         identification = await server.identify(PROBE_TIMEOUT_S)

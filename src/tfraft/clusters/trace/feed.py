@@ -1,4 +1,8 @@
-"""Feed: merges the steps of a cluster's nodes into one trace, which any number of files and browsers can follow."""
+"""Feed: merges the steps of a cluster's nodes into one trace, which any number of files and browsers can follow.
+
+A *step* is one action of a node, and one line of the trace (see `trace/step.py`). A *follower* of the feed is a reader
+of the trace, and has nothing to do with the role in Raft.
+"""
 
 import asyncio
 import time
@@ -23,7 +27,9 @@ SORT_DELAY_S: Final = 0.1
 
 @record
 class TraceBatch:
-    """Consecutive lines of the trace up to `last_number`. A `header` means: start over with this batch."""
+    """Consecutive lines of the trace, up to the line `last_number`.
+
+    If the batch has a `header`, it starts the trace again, and the reader must discard all earlier lines."""
 
     last_number: int
     lines: Sequence[bytes]
@@ -45,8 +51,9 @@ class Watchable(Protocol):
 
 
 class Feed:
-    """Follows a cluster; create it before the cluster is entered. Nodes are traced only while there are followers.
-    Without any, only events are recorded."""
+    """The trace of a cluster. Create the feed before the cluster is entered.
+
+    Nodes are traced only while the feed has followers. At other times, only the events of the nodes are recorded."""
 
     def __init__(self, cluster: Watchable, title: str = "") -> None:
         self._cluster = cluster
@@ -76,8 +83,10 @@ class Feed:
         return b"".join(line + b"\n" for line in lines)
 
     async def follow(self, after: int | None = None) -> AsyncGenerator[TraceBatch, None]:
-        """First the recorded trace, then new lines as they are produced; with `after`, only the lines after this number
-        if they are still available. Followers that are too slow start over. Ends after `close`."""
+        """Yield the recorded trace, and then new lines as they are produced. Ends after `close`.
+
+        With `after`, start after the line with this number, if the later lines are still available. A follower that is
+        too slow gets the whole trace again."""
         self._count_followers(+1)
         try:
             number = after if after is not None and self._history.has(after) else None
@@ -95,7 +104,7 @@ class Feed:
             self._count_followers(-1)
 
     def _after(self, number: int | None) -> TraceBatch | None:
-        """The lines after this number, or the whole trace if some are no longer available. None if there are none."""
+        """The lines after this number, or the whole trace if some of them are gone. None if there are no new lines."""
         last = self._history.last_number
         if last == (number or 0):
             return None
@@ -130,7 +139,7 @@ class Feed:
         self._add_pending(step)
 
     def _now(self) -> float:
-        """The wall clock, but never set back: otherwise the trace would stand still until it catches up."""
+        """The wall-clock time, corrected if the clock was set back. Otherwise the trace would stand still."""
         return max(time.time(), self.started_at + time.monotonic() - self._started)
 
     def _add_pending(self, step: Step) -> None:
@@ -150,7 +159,7 @@ class Feed:
         ready = sorted((step for step in self._pending if step.t <= until_s), key=attrgetter("t"))
         self._pending = [step for step in self._pending if step.t > until_s]
         for step in ready:
-            # Steps that arrive even later get the time of the last published one.
+            # A step that arrives too late to be sorted gets the time of the last published step.
             self._last_t = max(round(step.t - self.started_at, 6), self._last_t)
             state = step.state
             if timeout_at := state.get("timeout_at"):

@@ -1,11 +1,11 @@
 """Keeps the latest steps of a cluster, and the state of each node before them, so that a reader can join at any time.
 
-Most steps are repetitive: heartbeats, retries to a node that is down, PreVotes of an isolated node, entries of a busy
-client. Elections and faults must be kept longer than these, so space is freed in stages, starting with the oldest
-steps:
+A step is one action of a node (see `trace/step.py`). Most steps are *routine*: heartbeats, retries to a node that is
+down, PreVotes of an isolated node, entries of a busy client. Elections and faults must be kept longer than these, so
+space is freed in stages, starting with the oldest steps:
 
 1. Heartbeats are dropped once they are not among the recent steps.
-2. Routine steps are merged: of each node, one step remains per twentieth of its age, so older steps are coarser.
+2. Routine steps are merged. A merged step covers at most a twentieth of its age, so older steps are coarser.
 3. If that is not enough, the messages of elections are merged as well, which leaves only the events themselves.
 4. Finally, the oldest steps are dropped, and only their effect on the state of the nodes is kept.
 """
@@ -28,16 +28,17 @@ MERGE_FRACTION: Final = 1 / 20
 """Routine steps of a node are merged within this fraction of their age: a day takes about 200 steps per node."""
 
 _ROUTINE: Final = frozenset({"AdvanceCommitIndex", "ClientRequest", "Look", "Sampled", "Save"})
+"""The routine actions that have no message. A "Look" step only shows the state of a node."""
 _OF_ELECTIONS: Final = frozenset({"PreVote", "PreVoteReply", "RequestVote", "RequestVoteReply", "TimeoutNow"})
 
 
 @record
 class StoredStep:
-    """A step and its line in the trace. `is_loss`: the step replaced entries of a log."""
+    """A step and its line in the trace. `replaces_entries`: the step replaced entries of a log."""
 
     step: Step
     line: bytes
-    is_loss: bool = False
+    replaces_entries: bool = False
 
 
 class StepHistory:
@@ -46,17 +47,18 @@ class StepHistory:
     def __init__(self, limit: int = MAX_STEPS, recent: int = MAX_RECENT) -> None:
         self.last_number = 0
         self._max_older = limit
-        self._most_recent = recent
+        self._max_recent = recent
         self._recent: deque[StoredStep] = deque()
         self._older: deque[StoredStep] = deque()
         self._initial_states: dict[ServerId, Step] = {}
+        """For each node, the combined effect of its steps that were dropped."""
         self._last_index: dict[ServerId, int] = {}
 
     def add(self, step: Step) -> None:
         """Add the next step, which must not change afterwards."""
         self.last_number += 1
-        self._recent.append(StoredStep(step, line_of(step), self._loses_entries(step)))
-        while len(self._recent) > self._most_recent:
+        self._recent.append(StoredStep(step, line_of(step), self._track_log_end(step)))
+        while len(self._recent) > self._max_recent:
             oldest_recent = self._recent.popleft()
             if not is_heartbeat(oldest_recent.step):
                 self._older.append(oldest_recent)
@@ -79,7 +81,8 @@ class StepHistory:
         for row in chain(self._older, self._recent):
             yield row.line
 
-    def _loses_entries(self, step: Step) -> bool:
+    def _track_log_end(self, step: Step) -> bool:
+        """Record where the node's log ends after this step. Returns whether the step has replaced entries."""
         if step.log is None or step.node is None:
             return False
         last = self._last_index.get(step.node, 0)
@@ -114,7 +117,7 @@ class RoutineFilter:
     def __call__(self, row: StoredStep) -> bool:
         step = row.step
         message = step.message
-        if row.is_loss:
+        if row.replaces_entries:
             return False
         if message is None:
             return step.action in _ROUTINE
@@ -130,10 +133,10 @@ class RoutineFilter:
 def merge_routine_steps(
     rows: Iterable[StoredStep], is_routine: Callable[[StoredStep], bool], now: float, known: Iterable[ServerId]
 ) -> list[StoredStep]:
-    """The steps without routine ones, whose changes are added to the node's next step.
+    """Remove the routine steps, and add their changes to the next remaining step of the same node.
 
-    If a node has no other step for a while, it gets one that only shows its state. The first step of a node that is not
-    yet `known` is kept: without it the node would seem to be missing at first."""
+    If a node has only routine steps for a while, they become one step that only shows its state. The first step of a
+    node that is not yet `known` is always kept. Otherwise the node would seem to be missing at first."""
     kept: list[StoredStep] = []
     nodes = set(known)
     waiting: dict[ServerId, list[Step]] = {}
@@ -153,7 +156,7 @@ def merge_routine_steps(
             if node is not None and node in waiting:
                 combined = combine_steps([*waiting.pop(node), step])
                 step = replace(step, state=combined.state, log=combined.log)
-                row = StoredStep(step, line_of(step), row.is_loss)
+                row = StoredStep(step, line_of(step), row.replaces_entries)
             kept.append(row)
         elif node is not None and (step.state or step.log):
             steps = waiting.setdefault(node, [])

@@ -1,4 +1,8 @@
-"""The action `check` of `learn`, and its options."""
+"""The action `check` of `learn`, and its options.
+
+A *step* is a lesson of the course. It is checked with *scenes*, which are scripted situations, and with random
+clusters. `what` is the action on the command line, such as "check" or "debug".
+"""
 
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -149,7 +153,7 @@ def _guidance(step: AnyStep, code: StudentCode, report: Report) -> Guidance | No
 
 
 def show_task(step: AnyStep, code: StudentCode, report: Report, guidance: Guidance, options: CheckOptions) -> None:
-    """Say what to write, in place of the failures of code that does not exist yet."""
+    """Tell the student what to write next. This replaces the list of failures while that code does not exist yet."""
     again = code.line_for("check", step) + (" --snapshots" if options.snapshots else "")
     lines = [*guidance.lines, "", f"Then check again: {again}"]
     if step.hints:

@@ -44,29 +44,31 @@ def package(folder: Path, *, as_json: bool) -> int:
 def grade(
     folder: Path, settings: GradingSettings, secret: str, output: str, solution: Path | None = None, *, as_json: bool
 ) -> int:
-    """Grade a folder or an archive, and write `output` with the endings .csv, .html and -feedback.zip."""
+    """Grade a folder or a zip archive. Writes OUTPUT.csv, OUTPUT.html and OUTPUT-feedback.zip."""
     stem = output.removesuffix(".csv").removesuffix(".html")
     table = Path(f"{stem}.csv")
     page = Path(f"{stem}.html")
     feedback = Path(f"{stem}-feedback.zip")
     written = (table, page, feedback)
-    own = [path.name for path in written if path.parent.resolve() == folder.resolve()]
-    entries, others = _entries_in(folder, settings, own)
+    output_names = [path.name for path in written if path.parent.resolve() == folder.resolve()]
+    entries, others = _entries_in(folder, settings, output_names)
     for path in written:
         _require_writable(path)  # Better to fail now than after minutes.
     known_good = None if solution is None else solution_at(solution, settings.step)
     languages = _languages_of([*entries, known_good] if known_good else entries, settings)
-    how = best_confinement(_tools_for(languages, settings))
-    notes = [_warn_without_sandbox(how) if how.lack else "Each submission has run in a sandbox (bubblewrap)."]
+    confinement = best_confinement(_tools_for(languages, settings))
+    notes = [
+        _warn_without_sandbox(confinement) if confinement.lack else "Each submission has run in a sandbox (bubblewrap)."
+    ]
     if others:
         notes.append(f"Not graded, because they are no submissions for this step: {', '.join(others)}")
     with TemporaryDirectory(prefix="tf-raft-grade-", ignore_cleanup_errors=True) as private:
         cache = Path(private, "go-cache")
         cache.mkdir()
-        cache.chmod(0o777)  # The sandbox of root runs as another user.
-        self_test = SelfTest(settings, how.with_go_cache(cache, is_writable=True))
+        cache.chmod(0o777)  # If we are root, the sandbox runs as another user.
+        self_test = SelfTest(settings, confinement.with_go_cache(cache, is_writable=True))
         are_commands_tried = _run_self_test(self_test, settings, languages, known_good)
-        grades = _grade_with_progress(entries, settings, how.with_go_cache(cache, is_writable=False))
+        grades = _grade_with_progress(entries, settings, confinement.with_go_cache(cache, is_writable=False))
     doubt = doubt_about(grades, are_commands_tried=are_commands_tried)
     warnings = [text for text in (doubt, note_on_slow(grades, settings.cpu_s)) if text]
     notes += warnings
@@ -78,7 +80,7 @@ def grade(
     value = {
         "step": settings.step,
         "grades": [row_of(graded) for graded in grades],
-        "sandbox": not how.lack,
+        "sandbox": not confinement.lack,
         "secret": secret,
         "csv": str(table),
         "html": str(page),
@@ -89,9 +91,11 @@ def grade(
     return ExitCode.COMMAND_FAILED if doubt else ExitCode.OK
 
 
-def _entries_in(folder: Path, settings: GradingSettings, own: Sequence[str]) -> tuple[list[StudentUpload], list[str]]:
+def _entries_in(
+    folder: Path, settings: GradingSettings, output_names: Sequence[str]
+) -> tuple[list[StudentUpload], list[str]]:
     try:
-        entries, others = entries_of(folder, settings.step, own, in_any_language=bool(settings.command))
+        entries, others = entries_of(folder, settings.step, output_names, in_any_language=bool(settings.command))
     except OSError as error:
         raise SettingError(f"{folder} is not a folder that can be read: {error.strerror or error}") from None
     except (BadZipFile, ValueError, NotImplementedError):
@@ -114,7 +118,9 @@ def _expected_submissions(settings: GradingSettings) -> str:
 
 
 def _languages_of(entries: Sequence[StudentUpload], settings: GradingSettings) -> list[Language | None]:
-    """The languages whose commands the grader chooses, with None for Python. Raises SettingError without tools."""
+    """The languages of the submissions, with None for Python. Empty if the teacher has given a command.
+
+    Raises SettingError if the tools for a language are missing."""
     if settings.command:
         return []
     languages = []
@@ -135,20 +141,24 @@ def _tools_for(languages: Sequence[Language | None], settings: GradingSettings) 
         programs = [program for language in languages if language for program in language.programs]
         return [toolchain_of(require_program([program])) for program in programs] or None
     # A program with a path, such as ./node, is a file of each submission.
-    named = [require_program(words) for words in (settings.build, settings.command) if words and not _is_own(words[0])]
+    named = [
+        require_program(words)
+        for words in (settings.build, settings.command)
+        if words and not _is_in_submission(words[0])
+    ]
     usual = [path for path in map(shutil.which, USUAL_TOOLS) if path]
     return [toolchain_of(path) for path in dict.fromkeys((*named, *usual))]
 
 
-def _is_own(program: str) -> bool:
+def _is_in_submission(program: str) -> bool:
     return "/" in program and not os.path.isabs(program)
 
 
-def _warn_without_sandbox(how: Confinement) -> str:
-    """Returns the warning. A teacher at a terminal gets the time to act on it."""
-    warning = f"NO SANDBOX: {how.lack}. Submissions can read and change your files, and use the network."
+def _warn_without_sandbox(confinement: Confinement) -> str:
+    """Print a warning that there is no sandbox, and return it. At a terminal, ask whether to continue."""
+    warning = f"NO SANDBOX: {confinement.lack}. Submissions can read and change your files, and use the network."
     print_to_stderr(safe(warning))
-    print_to_stderr(how.remedy)
+    print_to_stderr(confinement.remedy)
     if os.isatty(0) and os.isatty(2):
         print_to_stderr("Grade without a sandbox? [y/N]")
         if sys.stdin.readline().strip().lower() not in ("y", "yes"):
@@ -159,7 +169,7 @@ def _warn_without_sandbox(how: Confinement) -> str:
 def _run_self_test(
     self_test: SelfTest, settings: GradingSettings, languages: Sequence[Language | None], solution: StudentUpload | None
 ) -> bool:
-    """Returns whether known good code has run with the commands of the class."""
+    """Run known good code, to test the tools. Returns False if the teacher's own commands could not be tested."""
     print_to_stderr("Trying the tools with known good code …")
     self_test.try_languages(languages)
     are_commands_tried = not settings.command or self_test.try_commands(has_solution=solution is not None)
@@ -171,14 +181,16 @@ def _run_self_test(
     return are_commands_tried
 
 
-def _grade_with_progress(entries: Sequence[StudentUpload], settings: GradingSettings, how: Confinement) -> list[Graded]:
+def _grade_with_progress(
+    entries: Sequence[StudentUpload], settings: GradingSettings, confinement: Confinement
+) -> list[Graded]:
     done = count(1)
 
     def show_progress(graded: Graded) -> None:
         print_to_stderr(f"{next(done):4}/{len(entries)}  {graded.grade:3}  {graded.result:11}{safe(graded.name)}")
 
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else (os.cpu_count() or 1)
-    return grade_all(entries, settings, how, cores, show_progress)
+    return grade_all(entries, settings, confinement, cores, show_progress)
 
 
 def _require_writable(path: Path) -> None:

@@ -1,4 +1,7 @@
-"""The actions of `learn` that look into one run of a whole node: `debug`, and `check` with `--scene` or `--verbose`."""
+"""The actions of `learn` that examine one run of a student's node: `debug`, and `check` with `--scene` or `--verbose`.
+
+A *scene* is a scripted situation. *Moves* are the actions that a student has taken in the debugger, saved to a file.
+"""
 
 import asyncio
 import sys
@@ -24,6 +27,7 @@ from tfraft.system import loops
 from tfraft.system.shell import command_line, quoted, with_input_from
 
 _INPUT_BEGINS = (b'{"type":"start"', b'"""Repeats a run')
+"""How the files of `--save-input` begin. Other files are never overwritten."""
 
 
 def list_scenes(step: AnyStep, seeds: int, *, as_json: bool) -> int:
@@ -55,7 +59,7 @@ def check_scene(target: DebugTarget, request: CheckScene, input_file: str | None
 
 def _write_input(path: Path, text: str) -> None:
     try:
-        # `--save-input node.go` must not cost a student their work.
+        # A mistyped `--save-input node.go` must not overwrite the student's code.
         if path.is_file() and path.stat().st_size and not path.read_bytes().startswith(_INPUT_BEGINS):
             raise SettingError(f"{path} exists, and is not an earlier input   (--save-input input.jsonl)")
         path.write_bytes(text.encode())
@@ -78,7 +82,7 @@ def next_commands(code: StudentCode, failure: FailedRun, options: Sequence[str])
 def with_moves(
     what: str, code: StudentCode, find_target: Callable[[], DebugTarget], file: str, *, verbose: bool, as_json: bool
 ) -> int:
-    """Make the moves of a file again, and show the result in the terminal or in the debugger."""
+    """Repeat the moves that are saved in `file`, and show the result in the terminal or in the debugger."""
     saved = read_moves(Path(file))
     request = CheckScene(saved.scene, verbose, run=saved.run, moves=saved.moves)
 

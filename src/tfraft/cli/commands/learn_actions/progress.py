@@ -1,4 +1,4 @@
-"""The progress of a student in the course, in a file that may be lost."""
+"""Stores the progress of a student in the course. The course still works if the file is lost."""
 
 import json
 import os
@@ -17,7 +17,7 @@ def _file() -> Path:
 
 
 def progress() -> dict[str, dict[str, Any]]:
-    """What is known of each step."""
+    """The values that `remember` has stored, by step and by name. Empty if the file is missing or damaged."""
     try:
         steps = json.loads(_file().read_text(encoding="utf-8"))
         return {name: known for name, known in steps.items() if isinstance(known, dict)}
@@ -26,7 +26,7 @@ def progress() -> dict[str, dict[str, Any]]:
 
 
 def own_files(folder: Path) -> dict[str, Path]:
-    """The student's file for each step in a folder: the one with the step's name, or else the last that has passed."""
+    """The student's file for each step in a folder. That is STEP.py, or else the file that last passed the check."""
     files = {}
     for name in SYLLABUS:
         passed = Path(str(progress().get(name, {}).get("file", "")))
@@ -41,7 +41,7 @@ def own_files(folder: Path) -> dict[str, Path]:
 
 
 def remember(step: AnyStep, name: str, value: Any) -> None:
-    """Keep a value for a step."""
+    """Store a value for a step, such as whether it is finished."""
     known = progress()
     known.setdefault(step.name, {})[name] = value
     try:

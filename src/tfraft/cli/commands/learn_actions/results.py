@@ -11,7 +11,7 @@ _MAX_PRINTED_LINES = 20
 
 
 def scene_lines(step: AnyStep, report: Report, *, is_whole: bool = True) -> list[str]:
-    """The results of all scenes or of a single one, and what a write costs."""
+    """The results of all scenes, or of a single scene unless `is_whole`. A last line has the cost of a write."""
     if report.failure is not None and report.failure.mistake.is_fatal:
         return ["STOPPED  The check could not go on, so the scenes have no result."]
     lines = _all_results(step, report) if is_whole else _results([*report.passed, *report.failed], report)
@@ -21,7 +21,9 @@ def scene_lines(step: AnyStep, report: Report, *, is_whole: bool = True) -> list
 
 
 def _all_results(step: AnyStep, report: Report) -> list[str]:
-    """A line for each scene and for the random clusters. Milestones after the first failed one have only their sum."""
+    """A line for each milestone and for the random clusters. Only the first failed milestone lists its scenes.
+
+    A step without milestones lists all its scenes."""
     lines = [] if milestones_of(step) else _results([scene.title for scene in step.scenes], report)
     has_failed = False
     for number, (name, titles) in enumerate(milestones_of(step).items(), 1):
@@ -44,7 +46,7 @@ def _results(titles: Sequence[str], report: Report) -> list[str]:
 
 
 def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
-    """The explanation, what the student's code has printed, and a violation of safety that it does not mention."""
+    """The explanation of a failure, the output of the student's code, and any further violation of safety."""
     lines = explanation(failure, path)
     if printed := failure.printed.expandtabs(4).splitlines():
         lines += ["", "Your code printed:"]

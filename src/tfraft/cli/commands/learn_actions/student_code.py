@@ -26,7 +26,9 @@ _RUNS_CODE = ("check", "debug", "run")
 
 @record
 class StudentCode:
-    """A student's file, or the `command` that starts their whole node after `build`. `arguments` have chosen it."""
+    """A student's file, or the `command` that starts their node. `build` is a command that runs once before.
+
+    `arguments` are the arguments of `tf-raft learn` that select this code. We repeat them in suggested commands."""
 
     path: Path
     command: tuple[str, ...] = ()
@@ -35,7 +37,7 @@ class StudentCode:
 
     @property
     def starter(self) -> str | None:
-        """The text of a new file, unless that is in Python."""
+        """The initial text of a new file in the language of `path`. None for Python."""
         language = language_of_file(self.path.name)
         return None if language is None else language.starter_for(self.path)
 
@@ -48,17 +50,17 @@ class StudentCode:
             return ""
 
     def earlier_files(self) -> dict[str, Path]:
-        """The student's file for each step, beside this one or else in the current folder."""
+        """The student's file for each step. A file beside `path` is preferred to one in the current folder."""
         return own_files(Path()) | own_files(self.path.parent)
 
     def start_of(self, step: AnyStep) -> str:
         """The text of a new file, with the student's code of the steps that it continues. Raises OSError."""
-        own = self.earlier_files()
-        codes = {name: source_of(own[name]) for name in continued_by(step.name) if name in own}
+        student_files = self.earlier_files()
+        codes = {name: source_of(student_files[name]) for name in continued_by(step.name) if name in student_files}
         return self.starter or step.start_with(codes)
 
     def line_for(self, what: str, step: AnyStep) -> str:
-        """The command line that does something with this code."""
+        """The command line for the action `what`, such as "check", on this code."""
         return command_line(("tf-raft", "learn", what, step.name, *self.arguments))
 
     def require(self, step: AnyStep) -> None:
@@ -72,7 +74,7 @@ class StudentCode:
 
 
 def code_of(what: str, step: AnyStep, file: str | None, command: str | None, build: str | None) -> StudentCode:
-    """The code that the arguments name. Without any, node.js, node.go or Node.java stands in for a missing node.py."""
+    """The code that the arguments name. The default for the step node is node.py, node.js, node.go or Node.java."""
     path = Path(file or f"{step.name}.py")
     if command is not None:
         replaces_file = what in ("check", "debug", "run") and file is None
@@ -125,7 +127,9 @@ def _may_be_python(path: Path) -> bool:
 
 
 def _compiled(language: Language, path: Path) -> StudentCode:
-    """The commands have absolute paths, and stay usable after the check."""
+    """The code in a Go or Java file, with the commands that build and run it.
+
+    The commands have absolute paths, and stay usable after the check."""
     is_ignored = language is GO and (path.name.startswith(("_", ".")) or path.name.endswith("_test.go"))
     if is_ignored or path.suffix not in language.suffixes:
         raise SettingError(
@@ -145,8 +149,9 @@ def _compiled(language: Language, path: Path) -> StudentCode:
         is_plain = _go_module_of(folder) == _go_module_of(Path.cwd())
     else:
         is_plain = all(in_utf8(data) == data for name, data in sources.items() if folder / name in found.sources)
-    before = () if is_plain else (sys.executable, "-P", "-m", "tfraft.course.final.run_compiler", str(folder))
-    return StudentCode(path, found.command, (*before, *found.build), (str(path),))
+    # Go modules in another folder, and Java files that are not plain UTF-8, need `course/final/run_compiler.py`.
+    wrapper = () if is_plain else (sys.executable, "-P", "-m", "tfraft.course.final.run_compiler", str(folder))
+    return StudentCode(path, found.command, (*wrapper, *found.build), (str(path),))
 
 
 def _go_module_of(folder: Path) -> Path | None:

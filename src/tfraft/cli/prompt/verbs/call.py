@@ -62,7 +62,7 @@ def _usage(method: MethodSignature) -> str:
 
 
 def _arguments(method: MethodSignature, words: list[str]) -> bytes:
-    """The arguments by name, as JSON. A word is passed by name if it starts with that of a parameter and `=`."""
+    """The arguments by name, as JSON. A word of the form NAME=VALUE is a keyword argument if NAME is a parameter."""
     parameters = method.signature.parameters.values()
     takes_any_name = any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters)
     by_position: list[str] = []
@@ -87,7 +87,7 @@ def _arguments(method: MethodSignature, words: list[str]) -> bytes:
 
 
 def _encoded(codec: ValueCodec, typed: object) -> msgspec.Raw:
-    """What was typed, read as JSON if that has the type of the parameter, and else as bytes or text."""
+    """Encode a typed argument for its parameter. Tries it as JSON, as bytes and as text, until the type fits."""
     as_json = _with_each_word(_as_json, typed)
     as_bytes = _with_each_word(_as_bytes, typed)
     if as_json != typed:
@@ -99,7 +99,7 @@ def _encoded(codec: ValueCodec, typed: object) -> msgspec.Raw:
             return msgspec.Raw(encoded)
     with suppress(TypeMismatch):
         return _checked(codec, typed)
-    return _checked(codec, as_json)  # Its error names the wrong part.
+    return _checked(codec, as_json)  # Nothing fits. This error says which part of the value is wrong.
 
 
 def _checked(codec: ValueCodec, value: object) -> msgspec.Raw:

@@ -16,7 +16,7 @@ _MAX_BYTES: Final = 200
 
 
 async def changes(context: Context, args: list[str]) -> None:
-    """Show the last changes that the leader has in its history, and follow the keys; without a prefix, stop that."""
+    """Show the recent changes of the keys with a prefix, and keep showing new ones. Without a prefix, stop that."""
     cluster = context.cluster
     if not isinstance(cluster, StoreCommands):
         raise CommandError("this cluster has no change feed")

@@ -30,7 +30,7 @@ def event_lines(event: Event, since_s: float) -> list[str]:
     if not lines:
         lines = [start]
     if event.section:
-        # A leader has two sections for its no-op: the first one is enough here, WHY explains both.
+        # The event of a leader's no-op cites two sections. The first is enough here, and WHY explains both.
         reference = f"why: {event.section.split(' / ')[0]}"
         if len(lines[-1]) + 2 + len(reference) > WIDTH:
             lines.append("")

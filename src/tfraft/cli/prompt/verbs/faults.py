@@ -51,7 +51,7 @@ async def heal(context: Context, args: list[str]) -> None:
 
 
 async def _inject(forms: Sequence[LastingFault], context: Context, args: list[str]) -> None:
-    """Inject the fault that takes this number of arguments, and report its beginning, or its end if the amount is 0."""
+    """Inject a fault and report it. `forms` are the faults that share a verb; the number of arguments selects one."""
     fault = next(form for form in forms if _argument_count(form) == len(args))
     nodes = [node_named(context, name).server_id for name in args[: fault.node_count]]
     amount = _amount(args[-1], fault.unit, forms[0]) if fault.unit else 1.0
@@ -104,7 +104,7 @@ def _cut(context: Context, groups: Sequence[Sequence[ServerId]]) -> str:
 
 
 _OWN_HANDLERS: Final = {"START": start, "RESTART": restart, "PARTITION": partition, "HEAL": heal}
-"""Verbs that parse their own arguments, or wait for more than the end of a node."""
+"""These verbs need their own handlers: they parse special arguments or wait until the cluster has recovered."""
 
 
 def _verb(fault: Fault) -> Verb:

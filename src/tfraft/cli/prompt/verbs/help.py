@@ -38,7 +38,7 @@ _FIRST_SCREEN: Final = {
     "WHY": "Explain the latest election, or a term: WHY quorum",
     "EXIT": "Leave.",
 }
-"""With the lines below it and two prompts, this fills a terminal of 24 lines."""
+"""What HELP shows without an argument. With the closing lines and two prompts, it fills a terminal of 24 lines."""
 
 _GROUPS: Final = {
     "strings": "string",
@@ -52,7 +52,7 @@ _GROUPS: Final = {
     "scripts": "script",
     "generic": "key",
 }
-"""The topics for the groups of the store's commands."""
+"""Maps a topic of HELP to the group of the store's commands that it lists."""
 TOPICS: Final = ("cluster", "faults", *_GROUPS, "all")
 
 

@@ -65,7 +65,7 @@ def _row(entry: LogEntry, status: NodeStatus) -> TableRow:
 
 
 def _holders(index: int, status: NodeStatus) -> list[ServerId]:
-    """The nodes that are known to have the entry; only a leader knows this about others."""
+    """The nodes that are known to have the entry. Empty unless `status` is a leader's, which tracks its followers."""
     if status.role != "leader":
         return []
     return sorted([status.server_id, *(peer.server_id for peer in status.peers if peer.match_index >= index)])

@@ -21,42 +21,42 @@ _CHANGES_WITHIN_S = 600.0
 
 async def status(context: Context, args: list[str]) -> None:
     """Query all nodes and show their status."""
-    now, goal_index = await _after_entries_in_flight(context.cluster)
-    table = _table(now, goal_index)
+    cluster_health, goal_index = await _after_entries_in_flight(context.cluster)
+    table = _table(cluster_health, goal_index)
     context.output.table(table if context.cluster.info.shows_logs else _without_logs(table))
-    quorum = health.quorum_in(now)
-    text = health.describe_health(now, quorum)
+    quorum = health.quorum_in(cluster_health)
+    text = health.describe_health(cluster_health, quorum)
     if quorum.holds:
         changes = context.watcher.leader_changes(time.time() - _CHANGES_WITHIN_S)
         if changes is not None:
             counted = "1 leader change" if changes == 1 else f"{changes} leader changes"
             text += f" · {counted} in the last 10 min"
-    answers = [status for status in now.statuses.values() if status is not None]
+    answers = [status for status in cluster_health.statuses.values() if status is not None]
     version = cluster_version_of(answers)
     if version and any(status.version for status in answers):
         text += f" · cluster version {version}"
     context.output.say(text)
-    for problem in now.object_problems:
+    for problem in cluster_health.object_problems:
         if problem.status.reason:
             context.output.say(f"{' '.join(problem.servers)}: {problem.status.reason}")
-    for setup_problem, servers in servers_by_problem(now.setup_problems).items():
+    for setup_problem, servers in servers_by_problem(cluster_health.setup_problems).items():
         context.output.say(f"{' '.join(servers)}: {setup_problem.why}")
 
 
 async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int]:
-    """The health of the cluster, and the last index of the leader at the beginning.
+    """The health of the cluster, and the *goal index*: the leader's last index when this function was called.
 
     While clients write, every follower lacks the newest entries most of the time. So a follower counts as behind only
-    if it has not reached that index an election timeout later."""
+    if it has not reached the goal index an election timeout later."""
     first = await health.request_health(cluster)
     if first.leader is None:
         return first, 0
     goal_index = first.leader.last_index
 
-    def is_any_behind(now: ClusterHealth) -> bool:
-        peers = now.leader.peers if now.leader else ()
+    def is_any_behind(cluster_health: ClusterHealth) -> bool:
+        peers = cluster_health.leader.peers if cluster_health.leader else ()
         for peer in peers:
-            status = now.statuses.get(peer.server_id)
+            status = cluster_health.statuses.get(peer.server_id)
             is_in_contact = (peer.heard_s or 0) <= SILENT_S
             if status and is_in_contact and _reached_index(status, peer) < goal_index:
                 return True
@@ -67,20 +67,20 @@ async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int
 
 
 def _reached_index(status: NodeStatus, peer: PeerStatus) -> int:
-    """The last entry that a follower has stored. If it reports that it lags, it must also have applied the entry."""
+    """The index up to which a follower has stored the log. If it reports that it lags, only applied entries count."""
     return min(peer.match_index, status.last_applied) if status.is_behind or status.catching_up else peer.match_index
 
 
-def _table(now: ClusterHealth, goal_index: int) -> Table:
+def _table(cluster_health: ClusterHealth, goal_index: int) -> Table:
     """A row for each node. There are columns for Redis addresses and for versions only if a node has one."""
-    answers = {server: status for server, status in now.statuses.items() if status is not None}
+    answers = {server: status for server, status in cluster_health.statuses.items() if status is not None}
     versions = {server: describe_version(status, answers.values()) for server, status in answers.items()}
-    redis_cells = [_shortest(member.redis) for member in now.members]
-    version_cells = [versions.get(member.server_id) or None for member in now.members]
+    redis_cells = [_shortest(member.redis) for member in cluster_health.members]
+    version_cells = [versions.get(member.server_id) or None for member in cluster_health.members]
     optional = {"redis": redis_cells, "version": version_cells}
     shown = {name: cells for name, cells in optional.items() if any(cells)}
     rows = []
-    for position, row in enumerate(_rows(now, goal_index)):
+    for position, row in enumerate(_rows(cluster_health, goal_index)):
         *first_cells, health_cell = row.cells
         optional_cells = [cells[position] for cells in shown.values()]
         rows.append(replace(row, cells=(*first_cells, *optional_cells, health_cell)))
@@ -101,12 +101,12 @@ def _shortest(address: str) -> str | None:
     return str(port_of(address)) if is_loopback(host_of(address)) else address
 
 
-def _rows(now: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
-    leader = now.leader
+def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
+    leader = cluster_health.leader
     peers = {peer.server_id: peer for peer in leader.peers} if leader else {}
-    for member in now.members:
+    for member in cluster_health.members:
         server_id = member.server_id
-        status = now.statuses[server_id]
+        status = cluster_health.statuses[server_id]
         if status is None:
             yield TableRow((server_id, None, None, None, None, None, None, _absence(member)), "faint")
             continue
@@ -119,18 +119,22 @@ def _rows(now: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
             match_index = None
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match_index)
         health = _health(status, leader, peers.get(server_id), goal_index)
-        health = _with_problems(health, status, now)
-        if server_id not in now.voters:
+        health = _with_problems(health, status, cluster_health)
+        if server_id not in cluster_health.voters:
             is_learner = leader is not None and server_id in leader.learners
             health = f"{'learner' if is_learner else 'no vote'}, {health}"
         yield TableRow((server_id, status.role, *numbers, health), "leader" if is_leader else "")
 
 
-def _with_problems(health: str, status: NodeStatus, now: ClusterHealth) -> str:
-    """The `health` of a node, followed by the problems of its setup and its objects that are not ready."""
-    summaries = [found.problem.summary for found in now.setup_problems if found.server_id == status.server_id]
+def _with_problems(health: str, status: NodeStatus, cluster_health: ClusterHealth) -> str:
+    """The text `health`, followed by the node's setup problems, and by its replicated objects that are not ready.
+
+    An "ok" is left out if there is a problem."""
+    summaries = [
+        found.problem.summary for found in cluster_health.setup_problems if found.server_id == status.server_id
+    ]
     parts = list(dict.fromkeys(summaries))
-    has_problem = bool(parts) or any(status.server_id in problem.servers for problem in now.object_problems)
+    has_problem = bool(parts) or any(status.server_id in problem.servers for problem in cluster_health.object_problems)
     parts += filter(None, map(describe_object, status.objects))
     if not (has_problem and health.startswith("ok")):
         parts.insert(0, health)
