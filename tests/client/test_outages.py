@@ -84,7 +84,7 @@ def test_pop_whose_thread_is_interrupted_before_it_takes_the_reply_loses_no_job(
 
     with blocking_client(leader, CallSettings(DEADLINE_S)) as client, monkeypatch.context() as patch:
         client.rpush("jobs", "first", "second")
-        client._awaiting.cluster.has_waiters = True
+        client._async_client.cluster.has_waiters = True
         client.blpop("jobs")
         patch.setattr(background._Handover, "result", interrupted)
         with pytest.raises(InterruptedError):

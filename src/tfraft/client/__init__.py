@@ -2,7 +2,7 @@
 
 * `typed/` has a typed method for each command.
 * `locking/` has locks, leases and elections.
-* `sending/` takes requests to the leader, and has each write executed once.
+* `sending/` sends requests to the leader, and ensures that each write is executed only once.
 
 Earlier releases had all modules in this folder. Programs and pickles can still import them from here.
 """

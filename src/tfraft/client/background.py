@@ -22,7 +22,9 @@ _CLOSE_TIMEOUT_S: Final = 1.0
 
 
 class _Handover(Generic[T]):
-    """Work that a thread submits to the loop. Takes a third of the time of `asyncio.run_coroutine_threadsafe`."""
+    """Work that a thread submits to the event loop, and its result.
+
+    This takes a third of the time of `asyncio.run_coroutine_threadsafe`."""
 
     __slots__ = ("_done", "_error", "_loop", "_result", "_work", "task")
 
@@ -34,6 +36,7 @@ class _Handover(Generic[T]):
         self.task: asyncio.Task[None] | None = None
         """The task that runs the work, until it is done."""
         self._done = threading.Lock()
+        """Used as a one-time event: it is locked until the work has ended."""
         self._done.acquire()
         tasks.loop.call_soon_threadsafe(tasks.start, self)
 
@@ -120,6 +123,7 @@ class BackgroundLoop:
         self._thread.start()
         self._started.wait()
         self._resume: threading.Event | None = None
+        """Exists only after `_pause`. Setting the event lets the paused loop continue."""
         atexit.register(self._pause)
 
     def run(self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
@@ -202,10 +206,12 @@ class BackgroundLoop:
 def _loop_for_green_threads() -> asyncio.AbstractEventLoop:
     """An event loop that is invisible to other green threads. Otherwise Django would refuse database calls in them.
 
-    Python records one running loop per real thread. So that record is cleared during every call that can switch to
-    another green thread."""
+    Python records one running loop per real thread. We therefore clear the recorded loop during every call that can
+    switch to another green thread."""
 
     def hidden(wait: Callable[..., T]) -> Callable[..., T]:
+        """Wrap `wait`, so that no loop is recorded as running while it blocks."""
+
         def call(*args: Any) -> T:
             running = asyncio._get_running_loop()
             asyncio._set_running_loop(None)

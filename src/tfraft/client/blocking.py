@@ -38,15 +38,15 @@ class Client(BlockingScans):
         self._connection = connection
         self._is_borrowed = is_borrowed
         self.settings = settings
-        self._awaiting: AsyncClient | None = None
+        self._async_client: AsyncClient | None = None
 
     def send(self, request: Request[T]) -> T:
         cluster, background = self._connection.current()
-        if self._awaiting is None or self._awaiting.cluster is not cluster:  # It changes with a fork.
-            self._awaiting = AsyncClient(cluster, self.settings)
+        if self._async_client is None or self._async_client.cluster is not cluster:  # A fork replaces `cluster`.
+            self._async_client = AsyncClient(cluster, self.settings)
         try:
             request.is_received = None
-            result = run_blocking(background, partial(self._awaiting.send, request))
+            result = run_blocking(background, partial(self._async_client.send, request))
             request.is_received = True
         except BaseException as error:
             # A UnicodeDecodeError contains the popped bytes, so they count as received. If they were put back, each

@@ -1,4 +1,4 @@
-"""What `watch` yields."""
+"""The changes of keys that `client.watch` yields."""
 
 from dataclasses import field
 from enum import StrEnum

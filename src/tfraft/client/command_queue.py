@@ -42,7 +42,7 @@ class CommandQueue(Commands, Queueing):
         self._call = settings
         self._queued = QueuedCommands()
         self._finished = QueuedCommands()
-        """What was sent at the end of the last block."""
+        """The commands and results of the last block that has ended."""
 
     def send(self, request: Request[T]) -> QueuedResult[T]:
         if request.once is not None:
@@ -90,6 +90,7 @@ class CommandQueue(Commands, Queueing):
         return await self._send(self._take(), raise_on_error=raise_on_error)
 
     def _take(self) -> QueuedCommands:
+        """Return the queued commands, and empty the queue."""
         queued = self._queued
         self._queued = QueuedCommands()
         return queued
@@ -99,7 +100,7 @@ class CommandQueue(Commands, Queueing):
         self._finished = self._take()
 
     def _adapt_retry(self, error: TfRaftError) -> None:
-        """Hook for an error among the results. A blocking queue makes its `retry` blocking, too."""
+        """Called for an error among the results. `BlockingQueue` overrides it to make `error.retry` a blocking call."""
 
 
 class AsyncQueue(CommandQueue):

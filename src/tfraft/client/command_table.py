@@ -1,7 +1,7 @@
-"""What the client needs to know about common commands, so that it need not import the store, which takes 150 ms.
+"""A table of common commands, with which the client validates them without importing the store (which takes 150 ms).
 
-For any other command, and to explain an invalid one, it asks the store's declarations. So a new command needs no entry
-here. A test compares the entries with the declarations.
+For any other command, and to explain an invalid one, the client uses the store's declarations. So a new command needs
+no entry here. A test compares the entries with the declarations.
 """
 
 from typing import Final
@@ -26,6 +26,7 @@ _READS: Final = {
     range(3, _ANY): "ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGEBYSCORE ZRANGEBYLEX ZREVRANGEBYLEX XRANGE XREVRANGE XREAD",
     range(4, _ANY): "HTTL HPTTL HEXPIRETIME HPEXPIRETIME",
 }
+"""The names of read commands, grouped by their valid numbers of arguments. The name is not counted as an argument."""
 _WRITES: Final = {
     range(_ANY): "FLUSHDB FLUSHALL",
     range(1, 2): "GETDEL INCR DECR PERSIST",
@@ -46,6 +47,7 @@ _WRITES: Final = {
     range(5, _ANY): "HEXPIRE HPEXPIRE HEXPIREAT HPEXPIREAT HSETEX XCLAIM XAUTOCLAIM",
     range(6, _ANY): "XREADGROUP",
 }
+"""Like `_READS`, for write commands."""
 
 COMMON_COMMANDS: Final = {
     name.encode(): (counts, table is _WRITES)
@@ -60,9 +62,10 @@ WITH_SHORT_REPLIES: Final = frozenset(
     b"EXPIREAT PEXPIREAT PERSIST HSET HMSET HSETNX HDEL HINCRBY HINCRBYFLOAT SSET SDEL SADD SREM LPUSH RPUSH LPUSHX "
     b"RPUSHX LSET LTRIM LREM ZADD ZINCRBY ZREM PFADD XADD XACK XDEL EVALMETHOD".split()
 )
-"""The writes that may be combined, unless they have the option GET. The replies to one log entry have a size limit,
-and a longer reply, such as the items that LPOP has removed, would be lost. EVALMETHOD is safe, because a method whose
-reply does not fit changes nothing."""
+"""The writes that may be combined into a batch (see `sending/combining.py`), unless they have the option GET.
+
+The replies to one log entry have a size limit, so a long reply, such as the items that LPOP has removed, could be lost.
+EVALMETHOD is safe, because a method whose reply does not fit changes nothing."""
 
 WITH_LARGE_VALUES: Final = frozenset(b"SET SETEX PSETEX SETNX GETSET APPEND HSET LPUSH RPUSH XADD".split())
 """Commands whose values are often longer than a key may be. Only their first argument is a key."""

@@ -1,6 +1,6 @@
 """How `transact` backs off after a watched key has changed.
 
-Of the callers that try at the same time, only one succeeds, so each success could cost an attempt of every caller.
+If several callers run a transaction on the same keys at the same time, only one succeeds, and all others must retry.
 After a conflict, the callers of one client that watch the same keys therefore take turns, using a shared lock. The
 holder of that lock still competes with other clients, so it backs off for a random time. The range of this pause is at
 least twice the duration of an attempt, and doubles with each conflict.
@@ -17,60 +17,63 @@ from typing import Any, Final, Self
 from tfraft.client.conversion import Text, each_of, words_of
 from tfraft.client.sending.routing import ClusterClient
 
-MAX_SHARE: Final = 0.2
+MAX_PAUSE_FRACTION: Final = 0.2
 MAX_PAUSE_S: Final = 2.0
-"""A pause takes at most `MAX_SHARE` of the timeout, and at most `MAX_PAUSE_S`."""
-_is_inside: Final = ContextVar("is inside transact", default=False)
+"""A pause takes at most `MAX_PAUSE_FRACTION` of the timeout, and at most `MAX_PAUSE_S`."""
+_is_inside_transact: Final = ContextVar("is inside transact", default=False)
 
 
 class _Conflicts:
-    """The attempts of one call, which begins now and may take `timeout_s`. Its turn ends with the `with` block."""
+    """The back-off state of one `transact` call, which begins now and may take `timeout_s`.
+
+    It is the call's *turn* while it holds the shared lock. The lock is released at the end of the `with` block."""
 
     def __init__(self, cluster: ClusterClient, watch: Sequence[Text], timeout_s: float, lock: Any) -> None:
         self._clock = cluster.clock
         self._random = cluster.random
-        self._turns = cluster.conflict_turns
-        self._turn = lock
-        self._keys = (type(lock), *words_of(each_of(watch)))
+        self._shared_locks = cluster.conflict_turns
+        self._lock = lock
+        self._queue_key = (type(lock), *words_of(each_of(watch)))
         """Identifies the queue. Tasks and threads have separate queues, since their locks differ."""
         self._has_turn = False
         self._has_tried = False
         self._attempted_at = self._clock()
         self._ends_at = self._attempted_at + timeout_s
-        self._longest_s = min(MAX_SHARE * timeout_s, MAX_PAUSE_S)
-        self._range_s = 0.0
+        self._max_pause_s = min(MAX_PAUSE_FRACTION * timeout_s, MAX_PAUSE_S)
+        self._pause_range_s = 0.0
 
     @property
     def left_s(self) -> float:
         """The time until the timeout; 0 after it."""
         return max(0.0, self._ends_at - self._clock())
 
-    def _joins_queue(self) -> bool:
-        """Whether this call must wait for its turn. If so, `_turn` becomes the shared lock of the queue.
+    def _join_queue_if_needed(self) -> bool:
+        """Join the queue of callers that watch the same keys, if necessary. Returns whether to wait for `_lock`.
 
-        A queue is created by a conflict, and exists as long as it has callers."""
+        The queue is a shared lock. A conflict creates it, and it exists as long as it has callers."""
         if self._has_turn or self._is_nested:  # A nested call would wait for the call around it.
             return False
-        if not self._has_tried and self._keys not in self._turns:
+        if not self._has_tried and self._queue_key not in self._shared_locks:
             return False
-        self._turn = self._turns.setdefault(self._keys, self._turn)
+        self._lock = self._shared_locks.setdefault(self._queue_key, self._lock)
         return True
 
-    def _pause_s(self) -> float:
+    def _next_pause_s(self) -> float:
         attempt_s = self._clock() - self._attempted_at
-        self._range_s = min(2 * max(self._range_s, attempt_s), self._longest_s)
-        return min(self._random.random() * self._range_s, self.left_s)
+        self._pause_range_s = min(2 * max(self._pause_range_s, attempt_s), self._max_pause_s)
+        return min(self._random.random() * self._pause_range_s, self.left_s)
 
     def __enter__(self) -> Self:
-        self._is_nested = _is_inside.get()
-        _is_inside.set(True)
+        self._is_nested = _is_inside_transact.get()
+        _is_inside_transact.set(True)
         return self
 
     def __exit__(self, *error: object) -> None:
         if self._has_turn:
-            self._turn.release()
-        del self._turn
-        _is_inside.set(self._is_nested)
+            self._lock.release()
+        # `_shared_locks` holds weak references, so the queue disappears with its last caller.
+        del self._lock
+        _is_inside_transact.set(self._is_nested)
 
 
 class AsyncConflicts(_Conflicts):
@@ -81,12 +84,12 @@ class AsyncConflicts(_Conflicts):
 
     async def wait(self) -> None:
         """Call this before each attempt."""
-        if self._joins_queue():
+        if self._join_queue_if_needed():
             with suppress(TimeoutError):
                 async with asyncio.timeout(self.left_s):
-                    self._has_turn = await self._turn.acquire()
+                    self._has_turn = await self._lock.acquire()
         elif self._has_tried:
-            await asyncio.sleep(self._pause_s())
+            await asyncio.sleep(self._next_pause_s())
         self._has_tried = True
         self._attempted_at = self._clock()
 
@@ -99,9 +102,9 @@ class BlockingConflicts(_Conflicts):
 
     def wait(self) -> None:
         """Call this before each attempt."""
-        if self._joins_queue():
-            self._has_turn = self._turn.acquire(timeout=min(self.left_s, threading.TIMEOUT_MAX))
+        if self._join_queue_if_needed():
+            self._has_turn = self._lock.acquire(timeout=min(self.left_s, threading.TIMEOUT_MAX))
         elif self._has_tried:
-            time.sleep(self._pause_s())
+            time.sleep(self._next_pause_s())
         self._has_tried = True
         self._attempted_at = self._clock()

@@ -1,4 +1,4 @@
-"""Converts Python values to words of a command, and answers to Python values."""
+"""Converts Python values to the words of a command (its name and arguments, as bytes), and RESP3 replies to values."""
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, TypeAlias
@@ -13,10 +13,11 @@ Word: TypeAlias = str | bytes | int | float | memoryview
 Several: TypeAlias = Text | Iterable[Word]
 """One word, or several as a list: redis-py accepts f("a", "b") as well as f(["a", "b"])."""
 Pairs: TypeAlias = Mapping[Any, Word]
-"""Names, each a `Text`, and values. `Any`, because type checkers reject a dict with mixed types for a precise type."""
+"""A mapping from names to values. The names are `Text`, but type checkers would then reject a dict that mixes types."""
 
-_KINDS: Final = "str, bytes, int or float"
+_ALLOWED_TYPES: Final = "str, bytes, int or float"
 _FORMAT_BYTES: Final = len(b"txt:")
+"""The length of the format prefix of a RESP3 verbatim string."""
 
 
 class LostReply(ResultUnknown, CommandError):
@@ -64,7 +65,7 @@ def _bytes_of(word: Word) -> bytes:
             return word
         case bool():
             raise CommandError(
-                f"an argument of a command must be {_KINDS}, not {word}: use 1 and 0, or your own strings"
+                f"an argument of a command must be {_ALLOWED_TYPES}, not {word}: use 1 and 0, or your own strings"
             )
         case int():
             return b"%d" % word
@@ -73,7 +74,7 @@ def _bytes_of(word: Word) -> bytes:
         case memoryview():
             return word.tobytes()
         case _:
-            raise CommandError(f"an argument of a command must be {_KINDS}, not {type(word).__name__}")
+            raise CommandError(f"an argument of a command must be {_ALLOWED_TYPES}, not {type(word).__name__}")
 
 
 def value_of(reply: bytes) -> Any:
@@ -81,7 +82,7 @@ def value_of(reply: bytes) -> Any:
 
     A set with members that are not bytes becomes a list."""
     kind = reply[:1]
-    if kind == b"$":  # The most frequent replies take less time than creating a reader.
+    if kind == b"$":  # Fast path: parsing the most frequent replies here is cheaper than creating a reader.
         return reply[reply.index(b"\n") + 1 : -2]
     if kind == b"+":
         return reply[1:-2]
@@ -130,13 +131,13 @@ def _value_at(reply: bytes, start: int) -> tuple[Any, int]:
     line = reply[start + 1 : line_end]
     end = line_end + 2
     match chr(reply[start]):
-        case "$" | "=" as kind:
+        case "$" | "=" as kind:  # Bulk string or verbatim string.
             begin = end + (_FORMAT_BYTES if kind == "=" else 0)
             end += int(line)
             return reply[begin:end], end + 2
-        case "*" | "~" | ">":
+        case "*" | "~" | ">":  # Array, set or push.
             return _values_at(reply, end, int(line))
-        case "%":
+        case "%":  # Map.
             values, end = _values_at(reply, end, 2 * int(line))
             return dict(zip(values[::2], values[1::2], strict=True)), end
         case ":":
@@ -149,7 +150,7 @@ def _value_at(reply: bytes, start: int) -> tuple[Any, int]:
             return None, end
         case "-":
             return CommandError(line.decode(errors="replace")), end
-        case _:
+        case _:  # Simple string or big number.
             return line, end
 
 
@@ -162,7 +163,7 @@ def _values_at(reply: bytes, start: int, count: int) -> tuple[list[Any], int]:
 
 
 def _fastest_reader() -> Callable[[bytes], Any]:
-    """hiredis, or Python code if it is not available, as in web browsers: hiredis is a compiled package."""
+    """A function that parses a reply with hiredis, or in Python if hiredis is not available, as in web browsers."""
     try:
         import hiredis
     except ModuleNotFoundError:

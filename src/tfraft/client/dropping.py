@@ -22,7 +22,8 @@ _closing: Final[set[asyncio.Task[None]]] = set()
 class Usage:
     """A marker that lives as long as any object can still use a connection.
 
-    When it is garbage-collected, it calls `close_soon`, unless `is_closed()` is true. This can happen in any thread."""
+    When the marker is garbage-collected, `close_soon` is called, unless `is_closed()` is true. This can happen in any
+    thread."""
 
     def __init__(self, is_closed: Callable[[], bool], close_soon: Callable[[], None]) -> None:
         finalizer = weakref.finalize(self, _on_dropped, is_closed, close_soon)

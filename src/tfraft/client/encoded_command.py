@@ -33,11 +33,12 @@ class EncodedCommand:
     encoded: bytes
     writes: bool
     scripts: tuple[bytes, ...] = ()
-    """Set only for script calls, which may turn out to be reads: the SHA-1 or the function name of each call, or
-    empty bytes for an EVAL."""
+    """Set only for script calls, which may turn out to be reads: one item per call. The item is the script's SHA-1, the
+    function's name, or empty bytes for an EVAL."""
     can_combine: bool = False
     """Whether it may share a request with concurrent writes (see `combining.py`)."""
     is_method: bool = False
+    """Whether it is EVALMETHOD, the call of a method of a replicated object."""
 
 
 def prepare(args: Sequence[bytes]) -> EncodedCommand:
@@ -65,7 +66,7 @@ def _has_short_reply(name: bytes, words: list[bytes]) -> bool:
 
 
 def _is_within_limits(words: list[bytes]) -> bool:
-    """Whether the command certainly is not too long."""
+    """A quick check of the size limits. False means that the store must check the command."""
     size_bytes = sum(map(len, words))
     if size_bytes <= MAX_KEY_BYTES:
         return True
@@ -74,11 +75,12 @@ def _is_within_limits(words: list[bytes]) -> bool:
 
 
 def _check_with_store(words: list[bytes]) -> bool:
-    """Whether the command writes. Raises CommandError if it is invalid."""
+    """Validate the command with the store's declarations, or raise CommandError. Returns whether it writes."""
     from tfraft.store import registry, replies  # See `command_table.py`.
 
     registry.check_limits(words)
     command = registry.resolve(words)
+    # For an invalid command, `resolve` returns an error reply.
     if isinstance(command, bytes):
         raise value_of(command)
     if command.internal:
@@ -99,9 +101,10 @@ def _script_in(words: list[bytes]) -> tuple[bytes, ...]:
 def transaction(
     watched: Iterable[tuple[bytes, int]], commands: list[bytes], fence: Sequence[bytes] = ()
 ) -> list[bytes]:
-    """The words of a transaction (see `store/transactions.py`) of encoded commands, with the versions of its keys.
+    """The words of a TF.EXEC, which executes the encoded `commands` atomically (see `store/transactions.py`).
 
-    `fence` is the result of `Contender.fence`."""
+    `watched` has the watched keys with their versions. `fence`, the result of `Contender.fence`, names a lock that must
+    still be held."""
     pairs = list(fence)
     for key, version in watched:
         pairs += [key, b"%d" % version]

@@ -1,9 +1,9 @@
 """Gives a blocking client a separate connection in each forked process.
 
-A forked child (gunicorn --preload, Celery, multiprocessing) has a copy of the client, but not its background thread. It
-shares the sockets and the epoll instance with its parent, so even closing them would disturb the parent. The child
-therefore leaves them alone, and connects again at its first call. It detects the fork by its process id, since uWSGI
-does not run the hooks of `os.register_at_fork`.
+A forked child (gunicorn --preload, Celery, multiprocessing) has a copy of the client, but not its background thread.
+The child shares the sockets and the epoll instance with its parent, so even closing them would disturb the parent. The
+child therefore does not touch them, and connects again at its first call. It detects the fork by its process id, since
+uWSGI does not run the hooks of `os.register_at_fork`.
 """
 
 import os
@@ -31,32 +31,35 @@ class ForkSafeConnection:
         self._parent: ClusterClient | None = None
         self._process_id = os.getpid()
         self._locks: dict[int, threading.Lock] = {}
-        """By process id, because another thread may hold one during a fork."""
+        """A lock for each process id. A single lock would stay locked in the child if another thread held it during the
+        fork."""
         self._is_closed = False
         self._current: tuple[ClusterClient, BackgroundLoop] | None = None
-        self._end: Callable[[], Coroutine[Any, Any, None]]
+        self._close_client: Callable[[], Coroutine[Any, Any, None]]
         self.current()
         _CONNECTIONS.add(self)
 
     def current(self) -> tuple[ClusterClient, BackgroundLoop]:
-        """Client and loop of this process. Raises `Unavailable` after `close`, or if a new process cannot connect."""
+        """The client and the event loop of this process; connects first if the process is new.
+
+        Raises `Unavailable` after `close`, or if a new process cannot connect."""
         if self._process_id == os.getpid() and self._current is not None:
             return self._current
-        with self._locked_here():
+        with self._lock_and_detect_fork():
             if self._is_closed:
                 raise Unavailable("the client is closed")
             if self._current is None:
-                self._current = self._connect_here()
+                self._current = self._connect_in_this_process()
             return self._current
 
     def close(self) -> None:
         """Close the connection of this process. Can be called twice."""
-        with self._locked_here():
+        with self._lock_and_detect_fork():
             self._is_closed = True
             current = self._current
         if current is not None:
             _, background = current
-            background.close(self._end)
+            background.close(self._close_client)
 
     def is_closed_here(self) -> bool:
         """Whether this process has no open connection."""
@@ -67,19 +70,19 @@ class ForkSafeConnection:
         self._is_closed = True
         if self._current is not None:
             _, background = self._current
-            background.close_soon(self._end)
+            background.close_soon(self._close_client)
 
-    def _connect_here(self) -> tuple[ClusterClient, BackgroundLoop]:
+    def _connect_in_this_process(self) -> tuple[ClusterClient, BackgroundLoop]:
         background = BackgroundLoop()
         try:
-            client, self._end = background.run(lambda: self._connect(self._parent))
+            client, self._close_client = background.run(lambda: self._connect(self._parent))
             return client, background
         except BaseException:
             background.close()
             raise
 
     @contextmanager
-    def _locked_here(self) -> Iterator[None]:
+    def _lock_and_detect_fork(self) -> Iterator[None]:
         with self._locks.setdefault(os.getpid(), threading.Lock()):
             if self._process_id != os.getpid():
                 self.after_fork()
@@ -88,7 +91,7 @@ class ForkSafeConnection:
     def after_fork(self) -> None:
         """In a forked child: stop using the parent's connection, without closing it."""
         if self._current is not None:
-            _CONNECTIONS_OF_PARENTS.append((self._current, self._end))
+            _CONNECTIONS_OF_PARENTS.append((self._current, self._close_client))
             self._parent, _ = self._current
             self._current = None
         self._process_id = os.getpid()

@@ -3,13 +3,15 @@
 The key is stored in the replicated store, with commands that every version supports. The write becomes a transaction
 that also stores a *marker*, the string `tf-raft:once:KEY`, and that is executed only if there is no marker yet. The
 marker contains the write's session and sequence number, so a later call can get the response from the session table
-(§6.3), as if it repeated the write. When the response has arrived, a second write stores it in the marker, which
-outlives the session. That write has no effect if another call has replaced the marker meanwhile.
+(§6.3), as if that call repeated the write. When the response has arrived, a second write stores the response in the
+marker, which outlives the session. That write has no effect if another call has replaced the marker meanwhile.
 
 The marker has one of two forms, before and after that second write:
 
-    digest of the commands (16 bytes) · "?" · client id · " " · sequence number
-    digest of the commands (16 bytes) · "=" · response
+    DIGEST?CLIENT_ID SEQUENCE_NUMBER
+    DIGEST=RESPONSE
+
+DIGEST is a 16-byte hash of the commands. It shows whether a later call with the same key has other commands.
 """
 
 import hashlib
@@ -45,18 +47,20 @@ MAX_KEPT_BYTES: Final = 1024 * 1024
 """Maximum size of a response in a marker; larger ones are available only while the session exists."""
 
 _DIGEST_BYTES: Final = 16
-_OPEN = b"?"
-_DONE = b"="
+_HAS_REQUEST_ID = b"?"
+_HAS_RESPONSE = b"="
 
 
-class _Replaced(Unavailable):
+class _ClusterReplaced(Unavailable):
     """The marker was read from a cluster that has been replaced since."""
 
 
 class Once:
-    """Executes the encoded `commands` atomically, if `key` is new, no watched key has changed, and `fence` holds.
+    """Executes the encoded `commands` atomically, if `key` is new, no watched key has changed, and the lock in `fence`
+    is still held.
 
-    The key is remembered for `ttl_s`. `guard` is called before the commands are sent."""
+    The key is remembered for `ttl_s`. `guard` is called before the commands are sent, and can raise an error to prevent
+    that."""
 
     def __init__(
         self,
@@ -69,10 +73,10 @@ class Once:
         guard: Guard = lambda: None,
     ) -> None:
         self._guard = guard
-        self._read_from = ""
+        self._marker_cluster_id = ""
         """The id of the cluster from which the marker was read."""
         self._cluster = cluster
-        self._marker = PREFIX + words_of([key])[0]
+        self._marker_key = PREFIX + words_of([key])[0]
         self._commands = list(commands)
         self._watched = list(watched)
         self._fence = fence
@@ -80,7 +84,7 @@ class Once:
         self._digest = hashlib.blake2b(encode(self._commands), digest_size=_DIGEST_BYTES).digest()
         self._write: Write | None = None
         """The write that a retry continues."""
-        self._own_marker = b""
+        self._own_marker_value = b""
         self._is_in_doubt = False
         """Whether the commands may have been executed, and only reading the marker can show that."""
 
@@ -96,7 +100,7 @@ class Once:
         resume = partial(self._execute, retries)
         try:
             while True:
-                with suppress(_Replaced):
+                with suppress(_ClusterReplaced):
                     values = await self._attempt(deadline)
                     if values is not None:
                         return values
@@ -118,10 +122,10 @@ class Once:
             raise unknown from None
 
     async def _attempt(self, deadline: Deadline) -> list[Any] | None:
-        """The results; None if the marker or a watched key has changed since it was read."""
+        """Try once, and return the results. None means: try again, since the marker or a watched key has changed."""
         is_retry = self._write is not None
         if self._write is None:
-            self._read_from = self._cluster.cluster_id
+            self._marker_cluster_id = self._cluster.cluster_id
             versions, marker = await self._read_marker(deadline)
             if marker is not None:
                 return await self._earlier_result(marker, deadline)
@@ -131,14 +135,14 @@ class Once:
             if key_versions != [version for _, version in self._watched]:
                 self._is_in_doubt = False  # No earlier attempt was executed, and now none can be.
                 raise WatchedKeyChanged("nothing was executed: a watched key has changed")
-            watched = [(self._marker, marker_version), *self._watched]
+            watched = [(self._marker_key, marker_version), *self._watched]
             self._write = Write(b"".join(self._commands), make=partial(self._transaction, watched))
         write = self._write
         await self._cluster.send_writes([write], deadline, is_retry=is_retry)
         if is_retry and write.is_settled and type(write.result) is OutcomeUnknown:  # Its session has ended.
             self._is_in_doubt = True
-        elif not isinstance(write.result, _Replaced):
-            keep = partial(self._keep, self._own_marker, deadline)
+        elif not isinstance(write.result, _ClusterReplaced):
+            keep = partial(self._store_response, self._own_marker_value, deadline)
             values = values_in(await write.hand_over(keep))
             if values is not None:
                 return _without_marker(values)
@@ -146,13 +150,13 @@ class Once:
         return None
 
     def _check_cluster(self) -> None:
-        if self._read_from != self._cluster.cluster_id:
-            raise _Replaced
+        if self._marker_cluster_id != self._cluster.cluster_id:
+            raise _ClusterReplaced
 
     async def _read_marker(self, deadline: Deadline) -> tuple[list[int], bytes | None]:
         """The versions of the marker and the watched keys, and the marker, read atomically."""
-        keys = [self._marker] + [key for key, _ in self._watched]
-        reads = [encode([b"TF.VERSIONS", *keys]), encode([b"GET", self._marker])]
+        keys = [self._marker_key] + [key for key, _ in self._watched]
+        reads = [encode([b"TF.VERSIONS", *keys]), encode([b"GET", self._marker_key])]
         reply = await self._cluster.query(encode(transaction([], reads)), _left_s(deadline))
         versions, marker = result_in(reply)
         self._check_cluster()
@@ -164,12 +168,12 @@ class Once:
         """The transaction, for this session and sequence number."""
         self._check_cluster()
         self._guard()
-        self._own_marker = self._digest + _OPEN + b"%d %d" % (client_id, number)
-        set_marker = encode([b"SET", self._marker, self._own_marker, b"PX", b"%d" % self._ttl_ms])
+        self._own_marker_value = self._digest + _HAS_REQUEST_ID + b"%d %d" % (client_id, number)
+        set_marker = encode([b"SET", self._marker_key, self._own_marker_value, b"PX", b"%d" % self._ttl_ms])
         words = transaction(watched, [*self._commands, set_marker], self._fence)
         return prepare_transaction(words, writes=True).encoded
 
-    async def _keep(self, marker: bytes, deadline: Deadline, reply: bytes) -> None:
+    async def _store_response(self, marker: bytes, deadline: Deadline, reply: bytes) -> None:
         """Store the response in the marker, if its value is still `marker`.
 
         If the commands have changed nothing, the marker is deleted instead, so that the key can be used again."""
@@ -178,16 +182,16 @@ class Once:
             return
         results = zip(self._commands, _without_marker(values), strict=False)
         if all(has_changed_nothing(command, value) for command, value in results):
-            command = [b"DEL", self._marker]
+            command = [b"DEL", self._marker_key]
         else:
-            command = [b"SET", self._marker, self._digest + _DONE + reply, b"XX", b"KEEPTTL"]
-        # The version of the marker also changes with other keys, so this may take several attempts. SET with IFEQ
+            command = [b"SET", self._marker_key, self._digest + _HAS_RESPONSE + reply, b"XX", b"KEEPTTL"]
+        # Changes of other keys can also change the marker's version, so this may take several attempts. SET with IFEQ
         # would avoid that, but needs cluster version 2.
         while True:
             versions, found = await self._read_marker(deadline)
             if found != marker:
                 return
-            change = encode(transaction([(self._marker, versions[0])], [encode(command)]))
+            change = encode(transaction([(self._marker_key, versions[0])], [encode(command)]))
             change_reply = await self._cluster.apply(change, _left_s(deadline), self._check_cluster)
             if values_in(change_reply) is not None:
                 return
@@ -197,16 +201,17 @@ class Once:
         digest = marker[:_DIGEST_BYTES]
         state = marker[_DIGEST_BYTES : _DIGEST_BYTES + 1]
         rest = marker[_DIGEST_BYTES + 1 :]
-        if digest != self._digest and self._watched:  # The first execution has changed what its commands depend on.
+        if digest != self._digest and self._watched:
+            # The first execution may have changed the watched keys, and so the caller has built other commands.
             raise LostReply(f"{self._name} was executed before, with other commands: do not repeat it with a new key")
         if digest != self._digest:
             raise CommandError(f"nothing was executed: {self._name} was already used for another write")
-        if state == _DONE:
+        if state == _HAS_RESPONSE:
             return _without_marker(result_in(rest))
         client_id, number = map(int, rest.split())
-        # The write was executed, so the store has the response. If it did not, it would execute this read, which does
-        # no harm.
-        harmless = encode([b"GET", self._marker])
+        # Get the response by repeating the request id. The write was executed, so the session has its response.
+        # Otherwise the store would execute the command that we send, so we send a harmless read.
+        harmless = encode([b"GET", self._marker_key])
         reply = await self._cluster.response_to(client_id, number, harmless, deadline)
         self._check_cluster()
         if reply is None:
@@ -216,12 +221,12 @@ class Once:
             raise ResultUnknown(f"{self._name} was executed, but its result is no longer stored")
         values = result_in(reply)
         with suppress(TfRaftError):  # If this fails, a later call can still get the response in the same way.
-            await self._keep(marker, deadline, reply)
+            await self._store_response(marker, deadline, reply)
         return _without_marker(values)
 
     @property
     def _name(self) -> str:
-        return f"once={self._marker.removeprefix(PREFIX).decode(errors='backslashreplace')!r}"
+        return f"once={self._marker_key.removeprefix(PREFIX).decode(errors='backslashreplace')!r}"
 
 
 def _left_s(deadline: Deadline) -> float:
@@ -229,4 +234,5 @@ def _left_s(deadline: Deadline) -> float:
 
 
 def _without_marker(values: list[Any]) -> list[Any]:
+    """The results of the caller's commands. The last value is the reply to the SET of the marker."""
     return of_transaction(values[:-1])

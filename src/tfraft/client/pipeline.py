@@ -5,10 +5,12 @@
         a = pipeline.get("a")
     print(a.result)
 
-They are executed in order, but commands of other clients may come between them. Use a `Transaction` for atomicity.
+The commands are executed in order, but commands of other clients may come between them. Use a `Transaction` for
+atomicity.
 
 A long pipeline takes several requests, one after another, and stops at the first that gets no answer. A retry first
-settles the writes of that request, and then sends all commands after the last one that has a reply.
+repeats the writes of that request until they are *settled* (they have a final result, see `sending/write.py`), and then
+sends all commands after the last one that has a reply.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -34,7 +36,7 @@ MAX_REQUEST_COMMANDS: Final = 250
 MAX_REQUEST_BYTES: Final = 4 * 1024 * 1024
 """Maximum size of a request with more than one command."""
 MAX_LOGGED_READS: Final = 16
-"""Up to this many reads between two writes are sent through the log, in the same request as those writes."""
+"""If at most this many reads lie between two writes, the reads go through the log, in one request with the writes."""
 
 _NOT_SENT: Final = Unavailable("it was not sent: an earlier command of the pipeline has no answer")
 _NO_ANSWER: Final = (Unavailable, OutcomeUnknown)
@@ -79,10 +81,10 @@ class _PipelineRun:
         self._values: list[Any] = [_NOT_SENT] * len(self._commands)
         self._consistency = call.consistency
         self._retries = cluster.new_retries(call.timeout_s)
-        self._next = 0
+        self._retry_position = 0
         """The position from which a retry continues."""
         self._unsettled: list[Write] = []
-        """The writes from `_next` on, up to the last one that is not settled."""
+        """The writes from `_retry_position` on, up to the last one that is not settled."""
 
     async def start(self) -> None:
         """Send the commands, and set their results."""
@@ -94,14 +96,14 @@ class _PipelineRun:
     # --- Sending ---
 
     async def _send_until(self, end: int, deadline: Deadline, *, is_retry: bool) -> None:
-        position = self._next + len(self._unsettled)
+        position = self._retry_position + len(self._unsettled)
         if self._unsettled:
-            is_answered = await self._write(self._next, self._unsettled, deadline, is_retry=is_retry)
+            is_answered = await self._write(self._retry_position, self._unsettled, deadline, is_retry=is_retry)
             if not is_answered:
                 return
         for commands in split_requests(self._commands[position:end]):
             read_results = await self._read(commands, deadline)
-            is_answered = self._take(position, read_results, are_reads=True)
+            is_answered = self._record_results(position, read_results, are_reads=True)
             if not is_answered:
                 return
             writes = [Write(command.encoded) for command in commands[len(read_results) :]]
@@ -112,10 +114,14 @@ class _PipelineRun:
             position += len(commands)
 
     async def _read(self, commands: list[EncodedCommand], deadline: Deadline) -> list[Result]:
-        """The results of reads, or of the scripts at the start of `commands` that turn out to be reads."""
+        """Send what can be sent as queries, and return the results.
+
+        These are all `commands` if they are reads. Of writes, they are the leading script calls that turn out to only
+        read."""
         if not commands[0].writes:
             encoded = [command.encoded for command in commands]
             return await self._cluster.send_reads(encoded, deadline, self._consistency, self._call.max_staleness_s)
+        # Later reads must see these writes.
         if self._consistency is Consistency.STALE:
             self._consistency = Consistency.LINEARIZABLE
         return await self._cluster.reading_scripts.try_as_queries(commands, deadline)
@@ -124,27 +130,29 @@ class _PipelineRun:
         """Send the writes that start at `position`. Returns whether all of them were answered."""
         try:
             await self._cluster.send_writes(writes, deadline, is_retry=is_retry)
-        finally:  # A retry that is cancelled can be repeated.
-            is_answered = self._take(position, [write.result for write in writes], are_reads=False)
+        finally:  # Also record the state after a cancellation, so that the retry can be repeated.
+            is_answered = self._record_results(position, [write.result for write in writes], are_reads=False)
             self._unsettled = writes.copy()
             while self._unsettled and self._unsettled[-1].is_settled:
                 self._unsettled.pop()
             if self._unsettled:
-                count = max(len(self._unsettled), self._next - position)
+                count = max(len(self._unsettled), self._retry_position - position)
                 self._unsettled = writes[:count]
-                self._next = position
+                self._retry_position = position
             elif not is_answered and any(isinstance(write.result, OutcomeUnknown) for write in writes):
-                self._next = len(self._commands)  # The outcome stays unknown, so no later command may be sent.
+                self._retry_position = len(
+                    self._commands
+                )  # The outcome stays unknown, so no later command may be sent.
         return is_answered
 
-    def _take(self, start: int, results: Sequence[Result], *, are_reads: bool) -> bool:
-        """Note the results of the commands from `start` on. Returns whether all of them were answered."""
+    def _record_results(self, start: int, results: Sequence[Result], *, are_reads: bool) -> bool:
+        """Record the results of the commands from `start` on. Returns whether all of them were answered."""
         is_answered = True
         for position, result in enumerate(results, start):
             if isinstance(result, bytes):
                 self._values[position] = value_of(result)
                 if is_answered or not are_reads:
-                    self._next = position + 1
+                    self._retry_position = position + 1
             else:
                 self._values[position] = result
                 if isinstance(result, _NO_ANSWER):
@@ -162,13 +170,14 @@ class _PipelineRun:
             self._queued.results[position].take(value)
 
     def _error_at(self, position: int) -> TfRaftError:
+        """A copy of the error at `position`. It offers `retry` if a retry would send that command."""
         error: TfRaftError = copy(self._values[position])
-        if position < self._next:
+        if position < self._retry_position:
             return error
         return self._retries.offer(error, partial(self._retry_one, position))
 
     async def _continue_until(self, end: int, timeout_s: float) -> None:
-        positions = range(self._next, max(end, self._next + len(self._unsettled)))
+        positions = range(self._retry_position, max(end, self._retry_position + len(self._unsettled)))
         try:
             await self._send_until(end, SlidingDeadline(timeout_s), is_retry=True)
         finally:
@@ -191,10 +200,10 @@ class _PipelineRun:
         errors = [value for value in self._values if isinstance(value, TfRaftError)]
         failures = [error for error in errors if isinstance(error, _FAILURES)]
         if failures:
-            error = self._error_of_the_whole(failures)
+            error = self._pipeline_error(failures)
             lacks_answer = any(isinstance(failure, _NO_ANSWER) for failure in failures)
             is_interrupted = isinstance(error, OutcomeUnknown) and lacks_answer
-            if self._next < len(self._commands):
+            if self._retry_position < len(self._commands):
                 self._retries.offer(error, partial(self._retry_all, raise_on_error))
             if raise_on_error or is_interrupted:
                 raise error
@@ -202,17 +211,17 @@ class _PipelineRun:
             raise errors[0]
         return self._queued.outcomes
 
-    def _error_of_the_whole(self, failures: Sequence[TfRaftError]) -> TfRaftError:
-        """The error for the whole pipeline.
+    def _pipeline_error(self, failures: Sequence[TfRaftError]) -> TfRaftError:
+        """The error for the whole pipeline; usually a new `OutcomeUnknown`.
 
-        A refusal means that nothing was executed, so the first failure is used only if that is true of all writes, or
-        if it is the only one and already an `OutcomeUnknown`."""
+        A refusal tells the caller that nothing was executed. So the first failure is used only in two cases: no write
+        has changed anything, or that failure is the only one and already an `OutcomeUnknown`."""
         first = failures[0]
         pairs = zip(self._queued.commands, self._values, strict=True)
         is_harmless = all(not command.writes or has_changed_nothing(command.encoded, value) for command, value in pairs)
         if is_harmless or (len(failures) == 1 and isinstance(first, OutcomeUnknown)):
             return copy(first)
-        limit = "" if self._next < len(self._commands) else ", and no retry can finish it"
+        limit = "" if self._retry_position < len(self._commands) else ", and no retry can finish it"
         return OutcomeUnknown(
             f"the pipeline may be executed in part{limit}; see the result of each command: {len(failures)} of "
             f"{len(self._values)} have failed, the first with {type(first).__name__}: {first}"

@@ -4,9 +4,9 @@
     def get(self, key: Text) -> Request[bytes | None]:
         return Request(["GET", key], as_value)
 
-The definition has the words of the command and the conversion of the answer. The base class of the client determines
-how it is called: `await client.get(key)` for `Awaiting`, `client.get(key)` for `Blocking`. For `Queueing` it returns a
-`QueuedResult`, which gets its result when the queued commands are sent.
+The function returns the words of the command (its name and arguments), and a function that converts the reply. The base
+class of the client determines how the method is called: `await client.get(key)` for `Awaiting`, `client.get(key)` for
+`Blocking`. For `Queueing` it returns a `QueuedResult`, which gets its result when the queued commands are sent.
 """
 
 from abc import ABC, abstractmethod
@@ -33,9 +33,11 @@ _ALIASES: Final = {
 
 
 def normalize_names(parameters: Sequence[str], given: int, named: Mapping[str, Any]) -> dict[str, Any]:
-    """Rename the keyword arguments `named` to match `parameters`, of which the first `given` are positional."""
+    """Translate redis-py's names among the keyword arguments `named` to the names in `parameters`.
+
+    `given` is the number of positional arguments in the call."""
     taken = set(parameters[:given])
-    if "name" in named:  # It stands for our `key`, so a `key` beside it is the field of a hash.
+    if "name" in named:  # redis-py's `name` is our `key`, so its `key` must be the field of a hash.
         taken.add("key")
     return {_normalize(name, parameters, taken): value for name, value in named.items()}
 
@@ -60,7 +62,7 @@ _NOT_SENT: Final = (
 class Request(Generic[T]):
     """The words of a command, and a function that converts its answer.
 
-    With `once`, a key chosen by the caller, it is executed only if no earlier write had this key (see `once.py`)."""
+    `once` is an idempotency key: the command is executed only if no earlier write had the same one (see `once.py`)."""
 
     __slots__ = ("is_received", "once", "read", "words")
 
@@ -69,7 +71,9 @@ class Request(Generic[T]):
         self.read = read
         self.once = once
         self.is_received: bool | None = True
-        """Whether the caller has received the result. None while a signal may still interrupt the calling thread."""
+        """Whether the caller has received the result. `waiting.py` gives a popped item back if not.
+
+        None means undecided: a signal may still interrupt the calling thread."""
 
 
 class QueuedResult(Generic[T]):
@@ -123,7 +127,7 @@ class QueuedResult(Generic[T]):
 
 
 class Awaiting(ABC):
-    """Sends immediately; the result must be awaited."""
+    """The base of clients that send each command immediately, and whose results must be awaited."""
 
     @abstractmethod
     async def send(self, request: Request[T]) -> T:
@@ -131,7 +135,7 @@ class Awaiting(ABC):
 
 
 class Blocking(ABC):
-    """Sends immediately, and waits for the result."""
+    """The base of clients that send each command immediately, and wait for its result."""
 
     @abstractmethod
     def send(self, request: Request[T]) -> T:
@@ -139,7 +143,7 @@ class Blocking(ABC):
 
 
 class Queueing(ABC):
-    """Queues commands, to send them together."""
+    """The base of pipelines and transactions, which queue commands to send them together."""
 
     @abstractmethod
     def send(self, request: Request[T]) -> QueuedResult[T]:

@@ -1,14 +1,16 @@
-"""Was a write executed, and may it be sent again? `verdict_of` alone decides the first question (§6.3).
+"""Decides whether a write was executed (`verdict_of`), and whether a request may be sent again (`may_retry`); §6.3.
 
 The rules are the same for the Python client and for a node that forwards the requests of its Redis clients:
 
 * NOT_LEADER: the request was not executed and never will be. Any request may be sent again.
 * TIMEOUT: the request may have been executed, or may still be. Only what `may_retry` allows is sent again: reads,
   registrations, and writes with a sequence number in a session, which the state machine executes once.
-* FAILED: the state machine raised in the middle of the request. It is not sent again: that could repeat a part of it.
+* FAILED: the state machine raised in the middle of the request. The request is not sent again, because a part of it
+  could then be executed twice.
 * A refusal applies only to the last attempt. If an earlier one ended with TIMEOUT, the outcome is unknown.
 * SESSION_EXPIRED: a write is sent again in a new session, if no earlier attempt may have been executed.
-* A session is full after 1 MiB of responses that are not acknowledged. The write is sent again later.
+* A session is full after 1 MiB of responses that are not acknowledged. A write that is refused for this reason is sent
+  again later.
 * OK: the response may still be an error reply. A script may have written before most kinds of error.
 """
 
@@ -47,15 +49,18 @@ from tfraft.record import record
 
 REFUSALS: Final = (AnswerStatus.REFUSED, AnswerStatus.SESSION_EXPIRED, AnswerStatus.OVERLOADED)
 DEFINITE: Final = (AnswerStatus.OK, AnswerStatus.FAILED, *REFUSALS)
+"""The statuses that end the search for a server: the request was executed or refused."""
 NO_ANSWER: Final = Answer(AnswerStatus.NOT_LEADER)
-_ANYWHERE: Final = (Consistency.FOLLOWER, Consistency.STALE)
+"""The placeholder for a request that has not reached a server. NOT_LEADER means "not executed, try again"."""
+_ANY_SERVER_CONSISTENCIES: Final = (Consistency.FOLLOWER, Consistency.STALE)
 
 Result = bytes | TfRaftError
 """The response of the state machine, or the error."""
 REPLACED: Final = Answer(AnswerStatus.SESSION_EXPIRED, reason="the cluster was replaced by a restored or recovered one")
+"""The answer to a request that must not be sent to a new cluster (see `ClusterClient.follow`)."""
 LOST_REPLIES: Final = (b"-ERR reply exceeds maximum allowed size", b"-BUSY too much is read at a time")
-"""The starts of the errors that replace the reply to an executed command."""
-_RUN_LUA: Final = (b"EVAL", b"EVALSHA", b"FCALL")
+"""Error replies with these prefixes mean that the command was executed, but its real reply is lost."""
+_LUA_COMMANDS: Final = (b"EVAL", b"EVALSHA", b"FCALL")
 
 
 class WriteOutcome(Enum):
@@ -64,7 +69,7 @@ class WriteOutcome(Enum):
     EXECUTED = auto()
     """At least in part."""
     NOT_EXECUTED = auto()
-    """It has changed nothing, and no attempt so far ever will."""
+    """The write has changed nothing, and none of the attempts so far can still be executed."""
     UNKNOWN = auto()
 
 
@@ -73,8 +78,8 @@ def verdict_of(
 ) -> WriteOutcome:
     """Whether any attempt of a write was executed, given the last answer.
 
-    `maybe_executed`: an earlier attempt had no answer. `in_order`: all attempts were sent with this flag. `is_atomic`:
-    the command changes nothing when it fails, like all commands of the store except Lua scripts."""
+    `maybe_executed`: an earlier attempt had no answer. `in_order`: all attempts had the flag `ClientRequest.in_order`.
+    `is_atomic`: the command changes nothing when it fails, like all commands of the store except Lua scripts."""
     match answer.status:
         case AnswerStatus.OK:
             reply = answer.response
@@ -99,11 +104,11 @@ def verdict_of_error(error: CommandError, *, is_atomic: bool) -> WriteOutcome:
 
 
 def has_changed_nothing(command: bytes, value: object) -> bool:
-    """Whether `value`, the result or the error of an encoded write, shows that it was not executed."""
+    """Whether `value`, the result or the error of an encoded write, shows that the write was not executed."""
     if type(value) is not CommandError:
         return isinstance(value, Refused | Unavailable)
     name = msgspec.msgpack.decode(command)[0]
-    is_atomic = name.upper() not in _RUN_LUA
+    is_atomic = name.upper() not in _LUA_COMMANDS
     return verdict_of_error(value, is_atomic=is_atomic) is WriteOutcome.NOT_EXECUTED
 
 
@@ -125,7 +130,9 @@ class RequestOutcome:
 
 
 def own_answers(request: NodeRequest, answer: Answer) -> Sequence[Answer]:
-    """The answers to the individual requests in `request`. If one is missing, its outcome is unknown."""
+    """One answer for each request in the batch `request`, or `[answer]` if it is not a batch.
+
+    A missing answer becomes a TIMEOUT, because the outcome of that request is unknown."""
     if not isinstance(request, ClientBatch):
         return [answer]
     count = len(request.requests)
@@ -136,7 +143,10 @@ def own_answers(request: NodeRequest, answer: Answer) -> Sequence[Answer]:
 
 
 def combined_answer(request: NodeRequest, answer: Answer) -> Answer:
-    """The answer that decides whether to retry. For a batch without definite answers, that of one of its requests."""
+    """The answer that decides whether to retry; usually `answer` itself.
+
+    If no request of a batch has a definite answer, this is the first TIMEOUT among its answers, or else the first
+    one."""
     answers = own_answers(request, answer)
     if answer.status is not AnswerStatus.OK or not answers:
         return answer
@@ -183,22 +193,23 @@ def is_late(answer: Answer) -> bool:
 
 
 def needs_new_number(answer: Answer) -> bool:
-    """Whether a write was refused only because of its session or its number."""
+    """Whether a write was refused only because of its session or its sequence number, and may succeed with a new
+    one."""
     return answer.status is AnswerStatus.SESSION_EXPIRED or is_session_full(answer) or is_overtaken(answer)
 
 
 def is_read(request: NodeRequest) -> bool:
-    """Whether it changes nothing, so that an unknown outcome does no harm."""
+    """Whether `request` changes nothing, so that an unknown outcome does no harm."""
     if isinstance(request, ClientBatch):
         return all(map(is_read, request.requests))
     return isinstance(request, ClientQuery)
 
 
 def answered_anywhere(request: NodeRequest) -> bool:
-    """Whether any server can answer this, not only the leader."""
+    """Whether any server can answer `request`, not only the leader."""
     if isinstance(request, ClientBatch):
         return all(map(answered_anywhere, request.requests))
-    return isinstance(request, ClientQuery) and request.consistency in _ANYWHERE
+    return isinstance(request, ClientQuery) and request.consistency in _ANY_SERVER_CONSISTENCIES
 
 
 def result_or_raise(result: Result) -> bytes:

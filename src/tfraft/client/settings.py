@@ -13,6 +13,7 @@ from tfraft.errors import SettingError
 from tfraft.record import record
 
 MAX_ONCE_TTL_S: Final = 10**10
+"""About 300 years."""
 
 
 @record

@@ -31,7 +31,7 @@ from tfraft.record import record
 
 @record
 class _Watched:
-    """Keys with their versions, and the id of the cluster from which these were read."""
+    """Keys with their versions, and the id of the cluster from which the versions were read."""
 
     versions: Sequence[tuple[bytes, int]]
     cluster_id: str
@@ -55,7 +55,7 @@ class Transaction(CommandQueue):
         self._lease = lease
         self._watch = words_of(each_of(watch))
         self._watched = _Watched((), "")
-        self._is_new = True
+        self._is_first_send = True
 
     async def begin(self) -> None:
         """Read the versions of the watched keys."""
@@ -65,6 +65,7 @@ class Transaction(CommandQueue):
             reply = await self._cluster.query(command.encoded, self._call.left_s)
             versions = list(zip(self._watch, result_in(reply), strict=True))
             self._watched = _Watched(versions, cluster_id)
+            # A stale read could return a value that is older than these versions, and the conflict would be missed.
             if self._call.consistency is Consistency.STALE:
                 until = asyncio.get_running_loop().time() + self._call.max_staleness_s
                 self._cluster.fresh_until = max(self._cluster.fresh_until, until)
@@ -87,7 +88,7 @@ class Transaction(CommandQueue):
         return results
 
     async def _watch_again(self) -> None:
-        """Read the versions again. If that fails, the old ones stay, and at worst cause a needless conflict."""
+        """Read the versions again. If that fails, the old versions stay, and at worst cause a needless conflict."""
         if self._watched.versions:
             with suppress(TfRaftError):
                 await self.begin()
@@ -98,16 +99,16 @@ class Transaction(CommandQueue):
         A command that fails does not prevent the others from being executed. All results are then available, and the
         first error is raised."""
         # With `once`, an earlier execution may be the reason why nothing is queued, or why the lease has ended.
-        is_first_with_watch = self._is_new and bool(self._watched.versions)
+        is_first_with_watch = self._is_first_send and bool(self._watched.versions)
         checks_once_key = self._once is not None and (bool(queued.commands) or is_first_with_watch)
-        self._is_new = False
+        self._is_first_send = False
         fence: Sequence[bytes] = ()
         if self._lease is not None:
             try:
                 fence = self._lease.contender.fence()
             except LeaseLost:
-                is_left_to_guard = checks_once_key and bool(queued.commands)  # See `_guard`.
-                if not is_left_to_guard:
+                is_checked_by_guard = checks_once_key and bool(queued.commands)  # See `_guard`.
+                if not is_checked_by_guard:
                     raise
         if not queued.commands and not checks_once_key:
             return []
@@ -165,11 +166,12 @@ class Transaction(CommandQueue):
     def _guard(self, watched: _Watched) -> None:
         """Raise an error if the lease or the watched versions are no longer valid.
 
-        The store cannot check this after a restore: it may still have the lock, and may reuse versions."""
+        After a restore, the store cannot check this: the restored cluster may still have the lock, and may reuse
+        versions."""
         if self._lease is not None and self._lease.contender.cluster_id in self._cluster.former_ids:
             raise LeaseLost("nothing was executed: the lease has ended with its cluster")
         if self._lease is not None and self._once is not None:
-            self._lease.contender.fence()
+            self._lease.contender.fence()  # Only called to raise `LeaseLost`.
         if watched.versions and watched.cluster_id != self._cluster.cluster_id:
             raise WatchedKeyChanged("nothing was executed: the cluster of the watched keys was replaced")
 

@@ -1,11 +1,13 @@
-"""Commands that wait for members of a key, such as BLPOP.
+"""Blocking commands, such as BLPOP, which wait until a key has an item.
 
-The command joins the waiters of the store, in the same queues as those of Redis clients (`store/commands/serving.py`).
-The client learns from a query that it has been served (`node/service/waits.py`), and then *claims* the reply by sending
-the command again. Until then, the store puts the item back if the client fails. If the call ends in any other way than
-by returning the reply, the client gives the item back itself, however long it takes to reach the cluster.
+The store adds the call to its *waiters* for the key, in the same queue as the calls of Redis clients
+(`store/commands/serving.py`). A random *ticket* identifies the call. With a query, the client waits until the store has
+assigned an item to the call (`node/service/waits.py`), and then *claims* the reply by sending the command again. Until
+the reply is claimed, the store puts the item back if the client fails. If the call ends in any other way than by
+returning the reply, the client gives the item back itself, however long it takes to reach the cluster.
 
-Before cluster version 4, and for users who may only read, the command is repeated at intervals instead.
+Before cluster version 4, and for users who may only read, the command is repeated at intervals instead. (The cluster
+version is the newest set of features that all servers support.)
 """
 
 import asyncio
@@ -27,17 +29,18 @@ from tfraft.client.settings import CallSettings
 from tfraft.errors import OutcomeUnknown, Refused, Unavailable
 
 HELD_S: Final = 10.0
-"""A server is asked to hold a query for at most this time."""
+"""The longest time for which a server is asked to delay its answer to a query (to *hold* the query)."""
 POLL_INTERVAL_S: Final = 0.1
 
-_LATE_S: Final = 0.5
+_ANSWER_GRACE_S: Final = 0.5
 """How long after the end of its wait the answer to a held query may arrive."""
 _AFTER_DEADLINE_S: Final = 1.0
-_RECEIPT_S: Final = 0.002
+"""How long after the deadline of a call the answer to its last request may arrive."""
+_RECEIPT_POLL_INTERVAL_S: Final = 0.002
 _NIL: Final = b"_\r\n"
 _REWRITTEN: Final = b">"
 """The first byte of a reply that contains a rewritten command, to be sent from now on."""
-_TIMEOUT_AT: Final = {
+_TIMEOUT_INDEX: Final = {
     b"BLPOP": -1,
     b"BRPOP": -1,
     b"BLMOVE": -1,
@@ -48,9 +51,9 @@ _TIMEOUT_AT: Final = {
     b"BZMPOP": 1,
 }
 """The index of the timeout among the words of a command."""
-_FIRST_OPTION_AT: Final = {b"XREAD": 1, b"XREADGROUP": 4}
+_FIRST_OPTION_INDEX: Final = {b"XREAD": 1, b"XREADGROUP": 4}
 """For commands whose timeout is the option BLOCK: the index at which their options begin."""
-MAY_WAIT: Final = frozenset({*_TIMEOUT_AT, *_FIRST_OPTION_AT})
+MAY_WAIT: Final = frozenset({*_TIMEOUT_INDEX, *_FIRST_OPTION_INDEX})
 
 
 def timeout_of(words: list[bytes]) -> float | None:
@@ -59,10 +62,10 @@ def timeout_of(words: list[bytes]) -> float | None:
     if name not in MAY_WAIT:
         return None
     try:
-        if name in _TIMEOUT_AT:
-            timeout_s = float(words[_TIMEOUT_AT[name]])
+        if name in _TIMEOUT_INDEX:
+            timeout_s = float(words[_TIMEOUT_INDEX[name]])
         else:
-            options = [word.upper() for word in words[_FIRST_OPTION_AT[name] :]]
+            options = [word.upper() for word in words[_FIRST_OPTION_INDEX[name] :]]
             block_at = options.index(b"BLOCK", 0, options.index(b"STREAMS"))
             timeout_s = int(options[block_at + 1]) / 1000
     except (ValueError, OverflowError, IndexError):
@@ -71,15 +74,15 @@ def timeout_of(words: list[bytes]) -> float | None:
 
 
 async def held_query(cluster: ClusterClient, call: CallSettings, words: list[bytes], wait_s: float) -> bytes:
-    """The reply to a query that a server holds for up to `wait_s`, which is appended to it in milliseconds.
+    """Send a query that the server may hold for up to `wait_s`, and return the reply.
 
-    The timeout of the call begins after that time."""
+    The wait is appended to `words` in milliseconds. The timeout of the call begins after the wait."""
     wait_s = max(0.0, min(wait_s, HELD_S))
     wait_ms = ceil(1000 * wait_s)
     # This timeout ends the query before the router tries another server, which would hold it for the whole time again.
     with suppress(TimeoutError):
-        async with asyncio.timeout(wait_s + _LATE_S):
-            return await cluster.query(encode([*words, b"%d" % wait_ms]), 4 * (wait_s + _LATE_S))
+        async with asyncio.timeout(wait_s + _ANSWER_GRACE_S):
+            return await cluster.query(encode([*words, b"%d" % wait_ms]), 4 * (wait_s + _ANSWER_GRACE_S))
     return await cluster.query(encode([*words, b"0"]), _answer_timeout_s(call))
 
 
@@ -93,7 +96,7 @@ async def _receipt(ticket: bytes, is_received: Callable[[], bool | None]) -> byt
 
     This polls: if the calling thread had to wake the event loop, a signal would often interrupt it at that moment."""
     while is_received() is None:  # noqa: ASYNC110
-        await asyncio.sleep(_RECEIPT_S)
+        await asyncio.sleep(_RECEIPT_POLL_INTERVAL_S)
     return encode([b"TF.DELIVERED" if is_received() else b"TF.RETURN", ticket])
 
 
@@ -115,7 +118,7 @@ class WaitingCall:
 
     async def reply(self, is_received: Callable[[], bool | None] = lambda: True) -> bytes:
         """The reply of the command; nil after the timeout. See `Request.is_received`."""
-        if await self._has_waiters():
+        if await self._detect_waiter_support():
             try:
                 return await self._wait_among_waiters(is_received)
             except Refused:
@@ -123,7 +126,8 @@ class WaitingCall:
                     raise
         return await self._poll()
 
-    async def _has_waiters(self) -> bool:
+    async def _detect_waiter_support(self) -> bool:
+        """Whether the cluster supports waiters. Asks the cluster, unless that is already known."""
         if not self._cluster.has_waiters:
             with suppress(Refused):
                 query = encode([b"TF.AWAIT", self._ticket, b"0"])
@@ -134,7 +138,7 @@ class WaitingCall:
     async def _wait_among_waiters(self, is_received: Callable[[], bool | None]) -> bytes:
         self._cluster.on_close.add(self._give_back)
         try:
-            reply = await self._take_turn()
+            reply = await self._block_until_served()
             self._check_not_closed()
         except BaseException as error:
             if isinstance(error, OutcomeUnknown):
@@ -147,26 +151,28 @@ class WaitingCall:
             self._cluster.clean_up(partial(_receipt, self._ticket, is_received))
         return reply
 
-    async def _take_turn(self) -> bytes:
+    async def _block_until_served(self) -> bytes:
         timeout_s = self._call.left_s
         while True:
+            # "1" is the number of the attempt, and "<=1" asks for at-most-once delivery.
             reply = await self._apply([b"TF.BLOCK", *self._words, self._ticket, b"1", b"<=1"], timeout_s)
             if reply.startswith(_REWRITTEN):  # The command refers to the current moment, as XREAD does with `$`.
                 self._words = msgpack.decode(reply.removeprefix(_REWRITTEN))
             elif reply != _NIL:
                 return reply
-            while await self._is_still_waiting():
+            while await self._wait_and_check_if_queued():
                 if self._left_s <= 0:
                     return await self._apply([b"TF.UNBLOCK", self._ticket], _answer_timeout_s(self._call))
             timeout_s = _answer_timeout_s(self._call)
 
-    async def _is_still_waiting(self) -> bool:
+    async def _wait_and_check_if_queued(self) -> bool:
         """Wait for a while to be served. Returns whether this call is still among the waiters."""
         reply = await held_query(self._cluster, self._call, [b"TF.AWAIT", self._ticket], self._left_s)
         return bool(result_in(reply))
 
     async def _apply(self, words: list[bytes], timeout_s: float) -> bytes:
-        """The reply to a write. Its error has no `retry`, which could return an item that has been given back."""
+        """Send a write, and return its reply. Errors offer no `retry`, because a retry could return an item that has
+        been given back."""
         # Giving back ends the wait, too. The guard keeps the command from joining the waiters again.
         write = Write(encode(words), guard=self._check_not_closed)
         earlier = self._last_write
@@ -181,6 +187,7 @@ class WaitingCall:
             raise Unavailable("the client is closed")
 
     def _give_back(self) -> None:
+        """Leave the waiters, and let the store put back any item that it has assigned to this call."""
         if not self._is_given_back and self._last_write is not None:
             self._cluster.clean_up(encode([b"TF.RETURN", self._ticket]), after=self._last_write)
         self._is_given_back = True

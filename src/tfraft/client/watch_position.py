@@ -1,4 +1,8 @@
-"""The protocol of a watch, without I/O: the next poll, and what its reply means (see `node/service/watches.py`)."""
+"""The protocol of a watch, without I/O: builds each poll, and parses its reply (see `node/service/watches.py`).
+
+A *revision* numbers the changes of a cluster. A *cursor* is "cluster id:revision". If the server no longer has the
+changes after the client's revision, a *reset* follows: the client reads all matching keys again, page by page.
+"""
 
 import re
 from typing import Any, Final
@@ -11,9 +15,11 @@ from tfraft.errors import CommandError, Refused, SettingError
 
 _NOW: Final = -1
 _OLDEST: Final = -2
+"""Special revisions in a poll: start from now, or from the oldest change that the server has."""
 _NO_PAGE: Final = -1
+"""The page number while no reset is in progress."""
 _CURSOR: Final = re.compile(r"(?:(\w*):)?([0-9]{1,18})", re.ASCII)
-_SPECIAL: Final = re.compile(rb"[*?[\\]")
+_GLOB_CHARACTERS: Final = re.compile(rb"[*?[\\]")
 _TOO_OLD: Final = "watch needs a newer version on all servers (cluster version 4): upgrade them"
 
 
@@ -24,7 +30,7 @@ def pattern_for(pattern: Text | None, key: Text | None, prefix: Text | None) -> 
         raise SettingError("watch takes exactly one of a pattern, key= and prefix=")
     if pattern is not None:
         return given[0]
-    escaped = _SPECIAL.sub(rb"\\\g<0>", given[0])
+    escaped = _GLOB_CHARACTERS.sub(rb"\\\g<0>", given[0])
     return escaped if prefix is None else escaped + b"*"
 
 
@@ -48,7 +54,7 @@ class WatchPosition:
 
     @property
     def has_begun(self) -> bool:
-        """Whether it is certain from which revision on changes are reported."""
+        """Whether the revision from which changes are reported has been fixed."""
         return self._revision != _NOW
 
     @property
@@ -72,7 +78,9 @@ class WatchPosition:
         return msgspec.msgpack.encode(words_of(words))
 
     def read(self, reply: bytes) -> list[KeyChange]:
-        """The changes in the reply to the last poll. Raises `Refused` or `CommandError` if it is an error."""
+        """Advance the position by the reply to the last poll, and return its changes.
+
+        Raises `Refused` or `CommandError` if the reply is an error."""
         value = value_of(reply)
         if isinstance(value, CommandError):
             if str(value).startswith("ERR unknown command"):
@@ -94,6 +102,7 @@ class WatchPosition:
         return changes
 
     def _continue_reset(self, changes: list[KeyChange]) -> list[KeyChange]:
+        """Add a page to the contents of the reset. Returns the RESET change after the last page, and nothing before."""
         for change in changes:
             change.apply_to(self._contents)
         if self.cursor is None:

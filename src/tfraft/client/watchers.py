@@ -82,7 +82,7 @@ class AsyncWatcher:
         return change
 
     async def _poll_once(self) -> TfRaftError | None:
-        # One attempt gets half of the timeout.
+        # The router waits at one server for half of the timeout, and that half must exceed `POLL_WAIT_S`.
         error = await self._ask(2 * POLL_WAIT_S + self._settings.timeout_s)
         if isinstance(error, Unavailable | Overloaded) and self._cluster.is_of_this_process:
             await asyncio.sleep(0 if self._cluster.is_closed else _PAUSE_S)
@@ -90,6 +90,7 @@ class AsyncWatcher:
         return error
 
     async def _ask(self, timeout_s: float) -> TfRaftError | None:
+        """Send one poll, and queue its changes. Returns the error, if the poll has failed."""
         consistency = self._settings.consistency
         if consistency is Consistency.STALE:  # A server that is behind the cursor would cause a reset.
             consistency = Consistency.FOLLOWER

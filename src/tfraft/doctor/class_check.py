@@ -26,7 +26,7 @@ from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.fields.stored_shapes import PREFIX, shapes_in, stored_schema, stored_shapes
-from tfraft.objects.in_memory import BUSY_SHARE
+from tfraft.objects.in_memory import MIGRATION_TIME_FRACTION
 from tfraft.objects.runner import effects_of
 from tfraft.objects.user_code import UserCode
 from tfraft.objects.values.losses import differences
@@ -153,7 +153,7 @@ def _run_migration(migration: Migration, limit_s: float) -> float:
 def _notes(declared: ObjectType, check: ClassCheck, copy: ObjectCopy, limits: MigrationLimits) -> Iterator[str]:
     if check.stored_schema == declared.schema > 1 and _has_migrate(declared):
         yield "migrate() will not run, as the data have this schema already. If it has a new step, raise the schema."
-    if check.migration is not None and check.migration.took_s > BUSY_SHARE * limits.time_s:
+    if check.migration is not None and check.migration.took_s > MIGRATION_TIME_FRACTION * limits.time_s:
         yield "The migration needs more than half of its time limit. A server also has other work, and may stop it."
     if check.stored_schema < declared.schema and not copy.is_ordered:
         yield f"A field has more than {MAX_ORDERED_ENTRIES:,} entries, so the migration got them in another order."

@@ -1,4 +1,4 @@
-"""The ways in which the calls of a replicated object reach a store. Each is a `CommandChannel`."""
+"""The channels through which the calls of a replicated object reach a store. Each is a `CommandChannel`."""
 
 import asyncio
 import os
@@ -24,7 +24,7 @@ _CLOSED = "the client is closed: calls are possible only inside the `with` block
 
 
 class _LoopClient(NamedTuple):
-    """The client of one event loop, once it has `opened`, and the `task` that keeps it open."""
+    """The client of one event loop. `opened` gets the client when it has connected, and `task` keeps it open."""
 
     opened: asyncio.Future[AsyncClient]
     task: asyncio.Task[None]
@@ -44,7 +44,8 @@ class LazyClients:
         self.timeout_s = settings.timeout_s
         self.once_ttl_s = settings.once_ttl_s
         self._blocking: list[Client] = []
-        """Only the first is used. Threads that connect at the same time append theirs, and close them again."""
+        """Only the first client is used. If several threads connect at once, each appends a client, and all but the
+        first close theirs again."""
         self._by_loop: dict[tuple[int, asyncio.AbstractEventLoop], _LoopClient] = {}
         """The key includes the process id: after a fork, the loops of the parent must be left alone."""
         self.is_closed = False
@@ -67,7 +68,7 @@ class LazyClients:
         key = os.getpid(), asyncio.get_running_loop()
         if key not in self._by_loop:
             opened: asyncio.Future[AsyncClient] = asyncio.Future()
-            task = asyncio.create_task(self._hold(opened), name="tf-raft client")
+            task = asyncio.create_task(self._keep_open(opened), name="tf-raft client")
             task.add_done_callback(partial(self._forget, key))
             self._by_loop[key] = _LoopClient(opened, task)
         opened = self._by_loop[key].opened
@@ -80,7 +81,7 @@ class LazyClients:
         return await _send(await self.async_client(), words, lease)
 
     def close(self) -> None:
-        """Close all clients. That of an event loop closes when the loop runs next."""
+        """Close all clients. The client of an event loop is closed when that loop runs next."""
         self.is_closed = True
         if self._blocking:
             self._blocking[0].close()
@@ -96,11 +97,11 @@ class LazyClients:
         if held is not None:
             await asyncio.wait([held.task])
 
-    async def _hold(self, opened: asyncio.Future[AsyncClient]) -> None:
+    async def _keep_open(self, opened: asyncio.Future[AsyncClient]) -> None:
         """Keep a client open until this task is cancelled, as it is at the end of `asyncio.run`."""
         async with await aconnect(self._addresses, **self._options) as client:
             opened.set_result(client)
-            await asyncio.Future()
+            await asyncio.Future()  # Waits until the task is cancelled.
 
     def _forget(self, key: tuple[int, asyncio.AbstractEventLoop], task: asyncio.Task[None]) -> None:
         opened = self._by_loop.pop(key).opened
@@ -130,7 +131,7 @@ class GivenClient:
 
 
 class FencedClient:
-    """Sends each command through `channel` in a transaction that is fenced by `lease`."""
+    """Sends each command through `channel`, in a transaction that is executed only while `lease` holds its lock."""
 
     def __init__(self, channel: CommandChannel, lease: BaseLease) -> None:
         self._channel = channel
@@ -141,7 +142,7 @@ class FencedClient:
     def execute(self, words: list[bytes]) -> Any:
         if isinstance(self._channel, LazyClients | GivenClient):
             return self._channel.execute(words, self._lease)
-        self._lease.contender.fence()  # An object in memory does not have the lock.
+        self._lease.contender.fence()  # An in-memory store does not have the lock, so check the lease here.
         return self._channel.execute(words)
 
     async def start(self, words: list[bytes]) -> Any:

@@ -1,8 +1,8 @@
-"""Runs a server in a thread of an application, with its own event loop, so that the application may block its own.
+"""Runs a server in a thread of an application. The thread has its own event loop, which the application cannot block.
 
-It is the server of `tf-raft serve`, except for what concerns the process: signals, logging, the garbage collector and
-systemd belong to the application. Of all processes with the same data directory, the one that has its lock runs the
-node. The others keep trying, and so take over when it ends.
+The server is the same as that of `tf-raft serve`, but leaves signals, logging, the garbage collector and systemd to the
+application. Of all processes with the same data directory, the one that holds the directory's lock runs the node. The
+others keep trying to get the lock, so one of them takes over when that process ends.
 """
 
 import asyncio
@@ -46,9 +46,11 @@ _GREEN_THREADS: Final = (
     ("gevent", "gevent.monkey", "is_module_patched", "threading"),
     ("eventlet", "eventlet.patcher", "is_monkey_patched", "thread"),
 )
-"""Each library, and the module, function and argument that say whether it has replaced threads."""
+"""For each green-thread library: its name, and the module, function and argument of a call that returns whether the
+library has replaced real threads."""
 _FILE_SETTINGS = ("tls_ca", "tls_cert", "tls_key", "users")
 _NOT_EMBEDDED: Final = ("id", "data_dir", "advertise", "bootstrap", "join", "founders", "log_format", "log_level")
+"""The settings of `tf-raft serve` that an embedded node refuses."""
 
 
 def members_in(given: Mapping[str, str] | str) -> Mapping[str, str]:
@@ -89,7 +91,7 @@ def settings_of(
 
 
 def _absolute(path: str | os.PathLike[str]) -> Path:
-    """The application may change its working directory later."""
+    """The absolute path, because the application may change its working directory later."""
     return Path(with_home(os.fspath(path))).absolute()
 
 
@@ -106,8 +108,9 @@ class NodeThread:
         self._request_stop: Callable[[], object] = lambda: None
         self._node: RaftNode | None = None
         self.ready: Future[None] = Future()
-        """Done when the server listens, or waits for its directory; has the error if it cannot start."""
-        self.ready.set_running_or_notify_cancel()
+        """Done when the server listens, or waits for the lock of its directory. Has the error if the server cannot
+        start."""
+        self.ready.set_running_or_notify_cancel()  # From now on, the future cannot be cancelled.
         self.error: BaseException | None = None
 
     @property
@@ -160,7 +163,9 @@ class NodeThread:
             try:
                 with forks.kept_from_children(self._settings):
                     if directory := await lifetime.run_unless_requested(self._open_directory()):
-                        await run_server(self._settings, self._guards, self._classes, directory, lifetime, self._beside)
+                        await run_server(
+                            self._settings, self._guards, self._classes, directory, lifetime, self._while_node_runs
+                        )
                 return
             except (AddressUnavailable, Outvoted, StorageFailed) as error:
                 if not self.ready.done():
@@ -180,7 +185,7 @@ class NodeThread:
             await asyncio.sleep(LOCK_RETRY_S)
 
     @asynccontextmanager
-    async def _beside(self, node: RaftNode, guards: Guards) -> AsyncIterator[None]:
+    async def _while_node_runs(self, node: RaftNode, guards: Guards) -> AsyncIterator[None]:
         async with run_dashboard_and_trace(self._settings, node, guards):
             self._node = node
             self.error = None
@@ -203,7 +208,8 @@ class NodeThread:
 
 
 def _check_real_threads() -> None:
-    """In a green thread, the event loop of the node would block all other threads forever."""
+    """Raise SettingError under gevent or eventlet: the node's event loop would block all other green threads
+    forever."""
     for library, module, function, argument in _GREEN_THREADS:
         if module not in sys.modules:
             continue
@@ -216,8 +222,10 @@ def _check_real_threads() -> None:
 
 
 def _check_uwsgi() -> None:
-    """Without threads, uWSGI never lets the node run. It also skips Python's fork handlers, unless a `py-call-…` option
-    is set: workers would keep the files of the node, and wait forever for its threads when they exit."""
+    """Raise SettingError if uWSGI is configured so that a node cannot work.
+
+    Without threads, uWSGI never lets the node run. uWSGI also skips Python's fork handlers, unless a `py-call-…` option
+    is set. Workers would then keep the node's files open, and wait forever for its threads when they exit."""
     uwsgi: Any = sys.modules.get("uwsgi")
     if not hasattr(uwsgi, "worker_id"):
         return
@@ -228,7 +236,9 @@ def _check_uwsgi() -> None:
 
 
 class _ExecutorUntilExit(ThreadPoolExecutor):
-    """Python refuses work for threads before it calls exit handlers, but a node still has to close its files then."""
+    """An executor that runs work in the calling thread once the interpreter is exiting.
+
+    Python shuts down thread pools before it calls exit handlers, but a node still has to close its files then."""
 
     def submit(self, work: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         with suppress(RuntimeError):
@@ -241,7 +251,7 @@ class _ExecutorUntilExit(ThreadPoolExecutor):
 def _log_exception(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
     """Log errors as usual, except a harmless one of gRPC.
 
-    If a process uses gRPC in several event loops, all are woken for each event, and all but one find nothing."""
+    If a process uses gRPC in several event loops, each event wakes all loops, and all but one get a BlockingIOError."""
     is_blocking = isinstance(context.get("exception"), BlockingIOError)
     is_idle_wakeup = is_blocking and "PollerCompletionQueue" in context["message"]
     if not is_idle_wakeup:

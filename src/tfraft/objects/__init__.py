@@ -1,8 +1,9 @@
 """Replicated objects: Python classes whose fields are in the store, and whose methods run on the leader.
 
-A method is a script in another language. The caller sends `EVALMETHOD object method arguments`, the leader runs the
-method on a draft, and the log gets its writes and its reply (see `store/scripting/effects.py`). So other servers never
-run it, methods need not be deterministic, and a change of their code does not change what the log means.
+The store treats a method like a Lua script. The caller sends `EVALMETHOD object method arguments`, the leader runs the
+method on a *draft* (a temporary view of the database, see `node/service/drafts.py`), and the log gets the method's
+writes and reply (see `store/scripting/effects.py`). So other servers never run the method. Methods need not be
+deterministic, and a change of their code does not change what the log means.
 
 A method does what it would do on a plain object, or it raises and changes nothing.
 
@@ -34,5 +35,5 @@ The modules:
     fields/         the fields during a call, and the hashes in which they are stored
     deploys/        the rule for two versions of a class, the search for a server that has one, and migrations
 
-`tfraft.embedded` adds the ways to reach a cluster, and so makes the public class `Replicated`.
+`tfraft.embedded` defines the public class `Replicated`, which adds the ways to reach a cluster.
 """

@@ -1,4 +1,8 @@
-"""Checks on the leader that no part of the arguments or the result of a call would be lost or misread."""
+"""Checks on the leader that no part of the arguments or the result of a call would be lost or misread.
+
+That can happen if the caller has another version of the class. The two versions of a method are compared by their
+*shapes* (`values/shapes.py`). `__init__.py` lists the words of a call, `args`.
+"""
 
 from typing import Any, Final
 
@@ -38,15 +42,17 @@ def given_in(encoded: bytes) -> _Given:
 def checked_arguments(
     method: MethodSignature, args: list[bytes], needs: Needs, database: DatabaseView
 ) -> tuple[dict[str, Any], Extras]:
-    """The arguments of the call with the words `args`, if this server should run it.
+    """Decode the arguments and the `Extras` of the call with the words `args`.
 
-    Raises CommandFailed or TypeMismatch."""
+    Raises CommandFailed or TypeMismatch if this server should not run the call."""
+    # Fast path for methods that take only text, integers and booleans.
     if method.plain:
         arguments = method.plain.decode(args[3].removesuffix(method.plain_ending))
         if arguments is not None:
             return arguments, _NO_EXTRAS
     given = given_in(args[3])
     extras = extras_in(args[3])
+    # Equal digests mean that the caller has the same version of the method.
     if extras.digest == method.digest:
         return _decoded(method, given, extras), extras
     if extras.digest and extras.shape is None:
@@ -60,12 +66,12 @@ def checked_arguments(
             needed = missing
             raise TypeMismatch(f"{method.title} differs between the caller and the leader: {conflict}")
         arguments = _decoded(method, given, extras)
-        if dropped := _dropped(method, given, arguments, trusts_hooks=extras.shape is None):
+        if dropped := _dropped_attribute(method, given, arguments, trusts_hooks=extras.shape is None):
             needed = needed or {dropped: []}
             raise TypeMismatch(f"{method.title} has no attribute {dropped:.200} on the leader, which would ignore it")
         for name, codec in method.parameters.items():
-            lacks_a_kind = not all(map(can_be_dropped, part_of(needed, [name])))
-            if lacks_a_kind and _is_changed(codec, given[name], arguments[name]):
+            lacks_a_value_kind = not all(map(can_be_dropped, part_of(needed, [name])))
+            if lacks_a_value_kind and _is_changed_by_decoding(codec, given[name], arguments[name]):
                 raise TypeMismatch(f"{method.title} has another type for {name} on the leader, which would change it")
     except TypeMismatch as error:
         if not needed:
@@ -78,9 +84,10 @@ def checked_arguments(
 
 
 def _conflict_with(caller_shape: Shape, method: MethodSignature, given: _Given) -> str:
-    """How one side would misread the arguments or the result; empty if neither would.
+    """Describe how the caller or the leader would misread the arguments or the result; empty if neither would.
 
-    The kinds of values in arguments do not count, except for bytes: `_is_changed` looks at the values themselves."""
+    Differences in the kinds of values (such as int or str) of arguments are ignored, except for bytes. For those
+    differences, `_is_changed_by_decoding` looks at the actual values."""
     passed: Shape = {}
     for path, meanings in part_of(caller_shape, given).items():
         is_kind = ":" in path
@@ -89,13 +96,13 @@ def _conflict_with(caller_shape: Shape, method: MethodSignature, given: _Given) 
     return compare(passed, method.shape).conflict or compare(method.result_shape, caller_shape).conflict
 
 
-def _is_changed(codec: ValueCodec, given: msgspec.Raw, value: Any) -> bool:
+def _is_changed_by_decoding(codec: ValueCodec, given: msgspec.Raw, value: Any) -> bool:
     translated, _ = codec.translated(given, None)
     return not is_within(msgspec.json.decode(translated), msgspec.json.decode(encode_unchecked(value)))
 
 
 def check_result(method: MethodSignature, result: bytes, caller_shape: Shape, *, is_converted: bool) -> None:
-    """Raises ResultUnknown if a caller with that shape of the method has another name for an attribute."""
+    """Raise ResultUnknown if an attribute of the result seems to have another name in `caller_shape`."""
     if b"{" not in result:  # It has no record.
         return
     comparison = compare(method.result_shape, part_of(caller_shape, [RESULT]), is_converted=is_converted)
@@ -112,7 +119,7 @@ def _decoded(method: MethodSignature, given: _Given, extras: Extras) -> dict[str
     return {name: method.parameters[name].decode(data, extras.forms.get(name)) for name, data in given.items()}
 
 
-def _dropped(method: MethodSignature, given: _Given, arguments: dict[str, Any], *, trusts_hooks: bool) -> str:
+def _dropped_attribute(method: MethodSignature, given: _Given, arguments: dict[str, Any], *, trusts_hooks: bool) -> str:
     """The path of an attribute that is in the JSON, but not in the arguments; empty if there is none."""
     if not method.has_records:
         return ""

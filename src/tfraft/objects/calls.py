@@ -1,4 +1,7 @@
-"""The caller's side of a replicated object: it checks the arguments, sends the call, and decodes the reply."""
+"""The caller's side of a replicated object: checks the arguments, sends the call, and decodes the reply.
+
+`__init__.py` lists the words of a call, and defines *form* and *shape*. `runner.py` lists the error replies.
+"""
 
 import asyncio
 import time
@@ -38,10 +41,13 @@ running: Final = ContextVar("running", default="")
 
 @inspected
 class Extras(msgspec.Struct, omit_defaults=True):
-    """What may follow the arguments of a call: their forms by name, how long its idempotency key is kept, and whether
-    a query must be answered even from values that are not stored yet.
+    """Optional metadata that follows the arguments of a call.
 
-    `digest` is that of the caller's version of the method. If the leader has another, it asks for the `shape`."""
+    `forms` has the forms of the arguments, by name. `once_ttl_ms` is how long the idempotency key is kept. With
+    `accepts_unstored`, a query must be answered even from values that are not stored yet.
+
+    `digest` is a hash of the caller's version of the method. If the leader has another version, it asks the caller to
+    send the whole `shape`."""
 
     forms: dict[str, Form] = {}
     once_ttl_ms: Annotated[int, msgspec.Meta(ge=0, le=1 << 50)] = 0
@@ -51,7 +57,7 @@ class Extras(msgspec.Struct, omit_defaults=True):
 
 
 class _TryAgain(Refused):
-    """The call may soon be possible."""
+    """The server cannot run the call yet. The caller sends it again after a pause."""
 
 
 class _Unstored(Refused):
@@ -70,8 +76,9 @@ _REFUSALS: Final = {
     "OOM": Overloaded,
     "BUSY": Overloaded,
 }
-_WITHOUT_EXTRAS: Final = "the arguments: JSON is malformed: trailing characters"
-"""How a leader of release 0.2 refuses `Extras`."""
+"""The exception for the first word of an error reply."""
+_EXTRAS_UNSUPPORTED: Final = "the arguments: JSON is malformed: trailing characters"
+"""The error with which a leader of release 0.2 refuses `Extras`."""
 
 
 class _Attempts:
@@ -85,7 +92,8 @@ class _Attempts:
         self._ends_at = ends_at
 
     def pause_s(self, error: TfRaftError) -> float:
-        """The pause before the next attempt. Raises the error of the call if there is none."""
+        """Adapt `words` to `error`, and return the pause before the next attempt. Raises if the call is not
+        repeated."""
         arguments, _, extras = self.words[3].partition(SEPARATOR)
         is_query_as_command = self.words[0] != self._first_name
         if isinstance(error, _TryAgain):
@@ -98,10 +106,11 @@ class _Attempts:
             self._change_extras(shape=self._method.shape)
         elif isinstance(error, OutcomeUnknown) and is_query_as_command:
             raise Unavailable(str(error)) from None
-        elif _is_from_cluster(error, Refused) and is_query_as_command:  # The user may only read, or there is no room.
+        elif _is_from_cluster(error, Refused) and is_query_as_command:
+            # The user may only read, or the cluster is out of space. So ask for an answer without storing anything.
             self.words = [self._first_name, *self.words[1:]]
             self._change_extras(accepts_unstored=True)
-        elif extras and str(error).startswith(_WITHOUT_EXTRAS):
+        elif extras and str(error).startswith(_EXTRAS_UNSUPPORTED):
             if msgspec.json.decode(extras, type=Extras).once_ttl_ms:
                 raise Refused("once_ttl_s needs a newer version of tf-raft on the leader: upgrade it") from None
             self._replace_arguments(arguments)
@@ -128,7 +137,9 @@ def _not_awaited(method: MethodSignature) -> TypeError:
 
 
 class _Unfinished(Coroutine[Any, Any, Any]):
-    """A coroutine that raises if it is taken for its result, as in `if meter.allow():`. A plain one would be true."""
+    """A coroutine that raises TypeError if it is used as a condition, as in `if meter.allow():` without `await`.
+
+    An ordinary coroutine would silently count as true."""
 
     def __init__(self, method: MethodSignature, coroutine: Coroutine[Any, Any, Any]) -> None:
         self._method = method
@@ -168,17 +179,21 @@ class CommandChannel(Protocol):
 
 @record
 class Caller:
-    """The `Backing` of an instance whose methods run on the leader. Its commands have the `idempotency_key`, and are
-    sent through the channel `fenced` if there is one."""
+    """The `Backing` of an instance whose methods run on the leader.
+
+    Its commands carry `idempotency_key`. They are sent through `fenced`, the channel that checks a lease, if that is
+    set."""
 
     declared: ObjectType
     channel: CommandChannel
     idempotency_key: bytes | None = None
     expects_blocking: bool = False
-    """Whether a coroutine that is created without an event loop is a mistake: it would silently do nothing."""
+    """Whether to raise if a method is called without `.blocking` outside an event loop. The call would silently do
+    nothing."""
     fenced: CommandChannel | None = None
     has_both_styles: bool = False
-    """Whether such a coroutine may be meant for `asyncio.run`. It is then a mistake only to use it as the result."""
+    """Whether a coroutine created outside an event loop may be meant for `asyncio.run`. If so, only its use as a
+    condition raises."""
 
     def read(self, field: DeclaredField) -> NoReturn:
         raise AttributeError(f"{field.title} exists only inside commands and queries: add a @query that returns it")
@@ -219,7 +234,7 @@ class Caller:
                 words = attempts.words
 
     def _pause_s(self, method: MethodSignature, attempts: _Attempts, error: TfRaftError) -> float:
-        """See `_Attempts.pause_s`. `error` is that of the client."""
+        """Convert the client's `error` to the error of the method, and pass it to `_Attempts.pause_s`."""
         try:
             with self._errors_decoded(method):
                 raise error
@@ -250,7 +265,7 @@ class Caller:
 
     @contextmanager
     def _errors_decoded(self, method: MethodSignature) -> Iterator[None]:
-        """Turn the errors of the client within the block into those of the method."""
+        """Turn the errors of the client within the block into the errors of the method."""
         try:
             yield
         except OutcomeUnknown as error:
@@ -281,7 +296,10 @@ class Caller:
 
 
 def _result(method: MethodSignature, reply: Any) -> Any:
-    """`reply` is text with `decode_responses`, and in a list if the call was fenced by a transaction."""
+    """Decode the result in `reply`.
+
+    `reply` is text with `decode_responses`, and is wrapped in a list if the call was sent in a transaction, for a
+    lease."""
     data = reply[0] if isinstance(reply, list) else reply
     try:
         return method.result.unpack(data.encode() if isinstance(data, str) else data)

@@ -1,8 +1,8 @@
 """Keeps methods from using attributes of their class as state, as with `seen = set()` without a type.
 
-Such a set would exist only in the process of the leader. Constants look the same, so it is the change that is refused:
-everything mutable in the class is compared with a copy after each call, and put back if it differs. The same
-goes for the classes of the records in its fields, such as one that numbers its instances.
+Such a set would exist only in the process of the leader. But a constant looks the same, so we refuse only changes:
+after each call, everything mutable in the class is compared with a copy, and restored if it differs. The same applies
+to the classes of the records in the fields, such as a class that counts its instances.
 """
 
 from collections import ChainMap, UserDict, UserList
@@ -22,11 +22,13 @@ from tfraft.objects.values.records import ATOMS, compared_names, declared_names
 
 _WRAPPERS: Final = (SimpleNamespace, UserDict, UserList, ChainMap)
 _LIBRARIES: Final = ("builtins", "abc", "typing", "tfraft", "msgspec", "pydantic")
+"""Base classes from these packages are not watched."""
 
 
 class _Watched(NamedTuple):
-    """A mutable object within the class attribute `title`. If it is the `__dict__` of an object, `owner` is the class
-    of that object."""
+    """A mutable object within the class attribute `title`.
+
+    If `mutable` is the `__dict__` of an object, `owner` is the class of that object."""
 
     title: str
     mutable: Any
@@ -34,8 +36,9 @@ class _Watched(NamedTuple):
 
 
 class ClassState:
-    """The attributes of an object's class `cls`, of the `records` in its `fields`, and of their bases. Raises
-    SettingError if one of them can only be meant as state, but is no field."""
+    """Watches the class attributes of `cls`, of the classes in `records`, and of their base classes.
+
+    Raises SettingError if an attribute is clearly meant as state, such as an iterator, but is not among `fields`."""
 
     def __init__(self, title: str, cls: type, fields: Container[str], records: list[type]) -> None:
         bases = (base for used_class in (cls, *records) for base in used_class.__mro__)
@@ -56,10 +59,12 @@ class ClassState:
         self._live: list[Any] = []
         """The watched objects, followed by the `__dict__` of each class."""
         self._copies: list[Any] = [None]
-        """A copy of each of these. It starts out unequal to `_live`, so that the first `remember` fills both."""
+        """A copy of each item of `_live`. The list starts out unequal to `_live`, so that the first `remember` fills
+        both."""
 
     def remember(self) -> None:
-        """Call this before a method: the application itself may change its classes."""
+        """Copy the current state. Call this before each method, because the application itself may change its
+        classes."""
         if self._live != self._copies:
             self._watched = [
                 _Watched(self._title_of(base, name), mutable, owner)
@@ -71,17 +76,17 @@ class ClassState:
             self._copies = [*map(copy, mutables), *(dict(vars(base)) for base in self._classes)]
 
     def check(self) -> None:
-        """Undo what a method has changed, and raise CommandError if there was anything."""
+        """Undo any changes since `remember`, and raise CommandError if there were some."""
         if self._live == self._copies:
             return
         changed = []
         for (title, live, owner), before in zip(self._watched, self._copies, strict=False):
-            if live != before and not (owner and _has_only_cached(owner, live, before)):
+            if live != before and not (owner and _only_caches_changed(owner, live, before)):
                 changed.append(title)
                 _put_back(live, before)
         class_copies = self._copies[len(self._watched) :]
         for base, before in zip(self._classes, class_copies, strict=True):
-            for name in filter(_is_of_user, {*vars(base), *before}):
+            for name in filter(_is_user_attribute, {*vars(base), *before}):
                 if name not in before:
                     changed.append(self._title_of(base, name))
                     delattr(base, name)
@@ -99,7 +104,10 @@ class ClassState:
 
     def _attributes(self) -> list[tuple[type, str, Any]]:
         return [
-            (base, name, value) for base in self._classes for name, value in vars(base).items() if _is_of_user(name)
+            (base, name, value)
+            for base in self._classes
+            for name, value in vars(base).items()
+            if _is_user_attribute(name)
         ]
 
 
@@ -108,12 +116,14 @@ def _classes_defined_in(outer: type) -> list[type]:
     return [inner for inner in classes if inner.__qualname__ == f"{outer.__qualname__}.{inner.__name__}"]
 
 
-def _is_of_user(name: str) -> bool:
+def _is_user_attribute(name: str) -> bool:
     return not name.endswith("__") and name != "_type"
 
 
 class _Contents:
-    """Stands for a mutable object whose `==` might overlook a change, since it depends on the `__eq__` of a record."""
+    """Wraps a mutable object, and compares its parts by identity.
+
+    This is for objects whose own `==` might overlook a change, because it depends on the `__eq__` of a record."""
 
     __hash__ = None  # type: ignore[assignment]
 
@@ -134,13 +144,13 @@ class _Contents:
         if len(own) != len(others):
             return False
         pairs = zip(own, others, strict=True)
-        return all(part is twin or (type(part) in ATOMS and part == twin) for part, twin in pairs)
+        return all(part is other_part or (type(part) in ATOMS and part == other_part) for part, other_part in pairs)
 
 
 def _mutables_of(value: Any, owner: type) -> Iterator[tuple[Any, type | None]]:
     """The `mutable` and the `owner` of each `_Watched` in an attribute of the class `owner`.
 
-    Objects from other modules, such as loggers, are left alone: they may change when they are only used."""
+    Objects from other modules, such as loggers, are not watched, because merely using them may change them."""
     is_own = isinstance(value, _WRAPPERS) or type(value).__module__ == owner.__module__
     holder = value
     if is_own and not callable(value) and not isinstance(value, MUTABLE):
@@ -171,7 +181,7 @@ def _has_own_equality(cls: type) -> bool:
     return bool(names) and compared_names(cls) != names
 
 
-def _has_only_cached(owner: type, live: Any, before: Any) -> bool:
+def _only_caches_changed(owner: type, live: Any, before: Any) -> bool:
     """Whether all changes to an object are cached values: those of cached properties, or of an enum, as for `~flag`."""
     if isinstance(live, _Contents):
         live = live.mutable

@@ -1,7 +1,8 @@
 """The defaults of fields.
 
 Each server has its own copy of a class, so a default such as `uuid4()` or `settings.LIMIT` may differ between them.
-Such a *computed* default is stored before it is first used. A literal stays in the code, and changes with it.
+Such a *computed* default is stored before it is first used. A literal default is not stored, so it changes when the
+code changes.
 """
 
 import ast
@@ -22,14 +23,14 @@ from tfraft.record import record
 
 NO_DEFAULT: Final = object()
 
-_FIELDS: Final = (dataclasses.Field, type(msgspec.field()))
+_FIELD_CALL_TYPES: Final = (dataclasses.Field, type(msgspec.field()))
 _UNSET: Final = (dataclasses.MISSING, msgspec.NODEFAULT)
-_CONSTANT: Final = (ast.Constant, ast.List, ast.Tuple, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp)
+_CONSTANT_NODES: Final = (ast.Constant, ast.List, ast.Tuple, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp)
 
 
 @record
 class Default:
-    """`make` returns the default of a field."""
+    """The default of a field. `make` returns its value."""
 
     make: Callable[[], Any]
     is_computed: bool = False
@@ -37,7 +38,7 @@ class Default:
 
 def is_field_call(member: object) -> bool:
     """Whether this is the result of `dataclasses.field` or `msgspec.field`."""
-    return isinstance(member, _FIELDS)
+    return isinstance(member, _FIELD_CALL_TYPES)
 
 
 def default_of(cls: type, name: str, declared: Any) -> Default | None:
@@ -57,7 +58,8 @@ def _is_unset(option: object) -> bool:
 
 
 def _is_literal(cls: type, name: str, value: Any) -> bool:
-    """Whether the source code has only constants for it, as in `60 * 60`, `Size.SMALL` and `Decimal("0.19")`."""
+    """Whether the default of the field `name` is written with only constants, as in `60 * 60`, `Size.SMALL` and
+    `Decimal("0.19")`."""
     written = _assigned_expression(cls, name)
     if written is None:  # Without the source, only the usual starting values are taken for literals.
         return not value and declared_names(value.__class__) is None
@@ -86,12 +88,12 @@ def _last_names(expression: ast.expr, count: int) -> str:
 
 
 def _is_constant(expression: ast.expr) -> bool:
-    return all(isinstance(node, _CONSTANT) for node in ast.walk(expression) if isinstance(node, ast.expr))
+    return all(isinstance(node, _CONSTANT_NODES) for node in ast.walk(expression) if isinstance(node, ast.expr))
 
 
 @lru_cache(64)
 def _assignments_in(cls: type) -> dict[str, ast.expr]:
-    """The expressions in the body of a class by their targets; none if its source is not available."""
+    """The expression that the body of a class assigns to each name. Empty if its source is not available."""
     found: dict[str, ast.expr] = {}
     with suppress(OSError, TypeError, SyntaxError):
         definition = ast.parse(textwrap.dedent(inspect.getsource(cls))).body[0]

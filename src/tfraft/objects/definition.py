@@ -1,7 +1,8 @@
 """What the class of a replicated object declares: its fields, commands and queries.
 
-The class has two kinds of instances. The leader runs a method on one that has the fields. Callers have one without
-fields, whose commands and queries are sent to the leader. `Backing` is what makes the difference.
+The class has two kinds of instances. The leader runs methods on an instance that has the fields. A caller has an
+instance without fields, which sends its commands and queries to the leader. The two differ only in their `Backing`.
+`__init__.py` defines *record*, *form* and *shape*.
 """
 
 import contextvars
@@ -48,27 +49,28 @@ from tfraft.objects.values.shapes import Shape, digest_of, is_outer_kind, shape_
 P = ParamSpec("P")
 T = TypeVar("T")
 
-_KINDS: Final[dict[object, type]] = {
+_COLLECTION_KINDS: Final[dict[object, type]] = {
     **dict.fromkeys((MutableMapping, Mapping, dict), MutableMapping),
     MutableSet: MutableSet,
     MutableSequence: MutableSequence,
 }
-"""The types of fields whose entries are stored one by one."""
-_BUILT_IN: Final[dict[type, type]] = {MutableMapping: dict, MutableSet: set, MutableSequence: list}
-_STARTS: Final = (dict, defaultdict, Counter, OrderedDict, set, list, deque)
-"""The types of the defaults that such a field can stand for."""
-_DECLARED_AS: Final[dict[object, str]] = {
+"""The abstract collection class for each type of field that is stored entry by entry."""
+_BUILT_IN_BY_KIND: Final[dict[type, type]] = {MutableMapping: dict, MutableSet: set, MutableSequence: list}
+_ALLOWED_DEFAULT_TYPES: Final = (dict, defaultdict, Counter, OrderedDict, set, list, deque)
+"""The types that the default of such a field may have."""
+_ADVICE_BY_TYPE: Final[dict[object, str]] = {
     **dict.fromkeys((defaultdict, Counter, OrderedDict), "; declare it as a `dict[K, V]`"),
     deque: "; declare it as a `list[T]`",
 }
+"""Text that is appended to the error for a type that cannot be stored."""
 RESULT: Final = "return"
-"""The root of the paths in a result (see `shapes`). No parameter can have this name."""
+"""The root of the paths in a result (see `values/shapes.py`). No parameter can have this name."""
 _INSPECTION: Final = threading.RLock()
-"""See `tfraft.record.inspected`."""
+"""Lets only one thread at a time inspect a class (see `tfraft.record.inspected`)."""
 
 
 class Backing(Protocol):
-    """What an instance uses for its fields and methods."""
+    """Implements the fields and methods of an instance: `ObjectState` on the leader, and `Caller` for a caller."""
 
     def read(self, field: "DeclaredField") -> Any:
         """The value of a field."""
@@ -115,8 +117,8 @@ class ReplicatedBase:
         if "__init__" in vars(cls) or hasattr(cls, "__post_init__"):
             method = "__init__" if "__init__" in vars(cls) else "__post_init__"
             raise SettingError(f"{cls._name}.{method} would never be called: give the fields defaults instead")
-        _check_is_one_step(cls.migrate)
-        decimal.getcontext()  # It is created when it is first used.
+        _check_is_plain_function(cls.migrate)
+        decimal.getcontext()  # Creates the decimal context, if necessary, so that the copy below includes it.
         cls._context = contextvars.copy_context()
         cls._thread_id = threading.get_ident()
 
@@ -132,6 +134,7 @@ class ReplicatedBase:
         return AttributeError(f"{cls._name} has no field {name!r}: declare it in the class, with its type")
 
     def __reduce_ex__(self, protocol: SupportsIndex) -> Any:
+        # Only the leader's backing has `instance`.
         if hasattr(self._backing, "instance"):  # A copy would have the same fields, not copies of them.
             raise TypeError(f"a method cannot copy or pickle its {self._name}: do that with the fields")
         return super().__reduce_ex__(protocol)
@@ -149,7 +152,7 @@ class ReplicatedBase:
             super().__setattr__(name, value)
 
 
-def _check_is_one_step(function: Callable[..., Any]) -> None:
+def _check_is_plain_function(function: Callable[..., Any]) -> None:
     is_async = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
     if is_async or inspect.isgeneratorfunction(function):
         raise SettingError(f"{function.__qualname__} runs in one step, so it cannot be async or a generator")
@@ -174,7 +177,7 @@ class _DeclaredMethod(Generic[P, T]):
     writes: ClassVar[bool]
 
     def __init__(self, function: Callable[Concatenate[Any, P], T]) -> None:
-        _check_is_one_step(function)
+        _check_is_plain_function(function)
         self.function = function
         update_wrapper(cast(Any, self), function)
 
@@ -214,9 +217,10 @@ class MethodSignature:
         for parameter in without_self:
             title = f"the argument {parameter.name} of {self.title}"
             self.parameters[parameter.name] = _argument_codec(title, _type_of_argument(parameter, hints))
-        are_usual = all(parameter.kind is parameter.POSITIONAL_OR_KEYWORD for parameter in without_self)
-        self._positions = list(self.parameters) if are_usual else None
-        self.plain = PlainArguments.of(self.parameters) if are_usual else None
+        are_ordinary = all(parameter.kind is parameter.POSITIONAL_OR_KEYWORD for parameter in without_self)
+        self._positions = list(self.parameters) if are_ordinary else None
+        self.plain = PlainArguments.of(self.parameters) if are_ordinary else None
+        """The fast encoding for arguments that are only text, integers and booleans; None for other parameters."""
         result = hints.get("return", Any)
         if _is_stub(self.function):
             result = result | None
@@ -230,7 +234,7 @@ class MethodSignature:
         self.has_records = len(inner_paths) > len(self.parameters)  # Each parameter has one path for its name.
         """Whether there are records or enums in the parameters or in the result."""
         self.plain_ending = SEPARATOR
-        """What follows `plain` arguments (see `calls.Extras`)."""
+        """The bytes that follow arguments encoded by `plain` (see `Extras` in `calls.py`)."""
         if self.has_records:
             self.plain_ending += b'{"digest":"%b"}' % self.digest.encode()
 
@@ -241,7 +245,7 @@ class MethodSignature:
         return self.signature.bind(*args, **kwargs).arguments
 
     def run(self, instance: ReplicatedBase, arguments: dict[str, Any]) -> Any:
-        """Call the function with `named` arguments."""
+        """Call the function. `arguments` is a result of `named`."""
         if list(arguments) == self._positions:
             return self.function(instance, *arguments.values())
         bound = inspect.BoundArguments(self.signature, arguments)
@@ -249,7 +253,9 @@ class MethodSignature:
 
 
 def _argument_codec(name: str, annotation: Any) -> ValueCodec:
-    """An argument becomes what its parameter declares. Where that is left open, a tuple or a set stays one."""
+    """The codec of a parameter. It converts an argument to the declared type.
+
+    If that type is left open, as with `Any`, a tuple stays a tuple and a set stays a set."""
     codec = ValueCodec(name, annotation, Containers.CONVERTED, is_input=True)
     if any(isinstance(info, msgspec.inspect.AnyType | msgspec.inspect.CustomType) for info in types_in(codec.info)):
         codec.containers = Containers.KEPT_IF_POSSIBLE
@@ -287,10 +293,12 @@ class DeclaredField:
         self.annotation = annotation
         self.stored_name = stored_name(name, markers)
         self.member = self.stored_name.encode()
+        """The name under which a single value is stored in the object's main hash."""
         self.suffix = b":" + self.member
+        """Appended to the key of the object, this gives the key of the hash with the field's entries."""
         self.layout_name = b"$layout:" + self.member
         origin = get_origin(annotation) or annotation
-        self.kind = _KINDS.get(origin)
+        self.kind = _COLLECTION_KINDS.get(origin)
         key_type: Any = int
         value_type = annotation
         if self.kind is not None:
@@ -309,11 +317,12 @@ class DeclaredField:
         self.inner_shape = {
             path: meanings for path, meanings in parts.items() if not is_outer_kind(path) and "!" not in path
         }
-        """What decoding could silently drop or misread. Outside of records, msgspec itself refuses other kinds."""
+        """The part of the shape that decoding could silently drop or misread. Outside of records, msgspec itself
+        refuses values of the wrong kind."""
         self.aliases = old_aliases_in(annotation)
         info = self.values.info
         if isinstance(info, msgspec.inspect.CustomType) and not _can_be_stored(info.cls):
-            instead = _DECLARED_AS.get(get_origin(value_type) or value_type, "")
+            instead = _ADVICE_BY_TYPE.get(get_origin(value_type) or value_type, "")
             raise SettingError(f"{self.title} has a type that cannot be stored: {value_type!r}{instead}")
         if self.kind is None and self.default is None:
             self.default = _empty_default(annotation, self.values)
@@ -333,7 +342,7 @@ class DeclaredField:
 
 
 def _without_markers(annotation: Any) -> tuple[Any, list[Any]]:
-    """The type of a field, and its markers. Unlike other metadata, these do not change how a collection is stored."""
+    """The type of a field, and its markers. Unlike other metadata, markers do not change how a collection is stored."""
     if get_origin(annotation) is not Annotated:
         return annotation, []
     inner, *metadata = get_args(annotation)
@@ -349,7 +358,7 @@ def _empty_default(annotation: Any, codec: ValueCodec) -> Default | None:
     while get_origin(annotation) is Annotated or hasattr(annotation, "__supertype__"):
         annotation = annotation.__origin__ if get_origin(annotation) is Annotated else annotation.__supertype__
     origin = get_origin(annotation) or annotation
-    make = _BUILT_IN[_KINDS[origin]] if origin in _KINDS else origin
+    make = _BUILT_IN_BY_KIND[_COLLECTION_KINDS[origin]] if origin in _COLLECTION_KINDS else origin
     if make in (dict, list, set):
         with suppress(TypeMismatch):
             codec.encode(make())
@@ -361,16 +370,19 @@ def _empty_like(start: Any, kind: type, title: str) -> Any:
     """The empty collection for a field of this `kind` whose default is `start`. Raises SettingError."""
     if start:
         raise SettingError(f"{title} starts empty: add its first entries in a command")
-    if isinstance(start, kind) and (type(start) not in _STARTS or getattr(start, "maxlen", None) is not None):
+    if isinstance(start, kind) and (
+        type(start) not in _ALLOWED_DEFAULT_TYPES or getattr(start, "maxlen", None) is not None
+    ):
         instead = "declare it as a `list[T]`" if isinstance(start, deque) else "put its rules into your methods"
         raise SettingError(
             f"{title} is stored entry by entry, so it would not act like a `{type(start).__name__}`: {instead}"
         )
-    return start if kind is MutableMapping and isinstance(start, dict) else _BUILT_IN[kind]()
+    return start if kind is MutableMapping and isinstance(start, dict) else _BUILT_IN_BY_KIND[kind]()
 
 
 def _can_be_stored(cls: Any) -> bool:
-    """For a class that msgspec's inspection does not know. That includes enums with a metaclass, as in Django."""
+    """Whether we can store a class that is unknown to msgspec's inspection. Such classes include enums with a
+    metaclass, as in Django."""
     return cls is object or kind_in(cls) is not None or isinstance(cls, EnumType)
 
 
@@ -392,7 +404,7 @@ class ObjectType:
             for member, method in self.signatures.items()
             if inspect.getattr_static(cls, method.name) is member
         }
-        """Without those that are overridden, which only `super()` can call."""
+        """The methods by name. Unlike `signatures`, this omits overridden methods, which only `super()` can call."""
         self._check_usable()
         self.fields = {
             name: DeclaredField(self.name, name, annotation, self._default_of(name))
@@ -458,7 +470,8 @@ def _is_declared(member: object) -> bool:
 
 
 def type_of(cls: type[ReplicatedBase]) -> ObjectType:
-    """What a class declares. It is inspected when it is first used, as its annotations may name later classes."""
+    """What a class declares. The class is inspected when it is first used, because its annotations may name later
+    classes."""
     declared: ObjectType | None = cls.__dict__.get("_type")
     if declared is not None:
         return declared

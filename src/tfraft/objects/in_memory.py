@@ -1,6 +1,8 @@
 """Runs the methods of an object on a private store, without a cluster, for the tests of an application.
 
-Nothing is stopped here, so that a debugger may pause a method. What a server would stop gets a warning instead."""
+No limits are enforced here, so that a debugger may pause a method. A method that a server would stop causes a
+warning.
+"""
 
 import threading
 import time
@@ -19,8 +21,8 @@ from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.state.database import Database
 
-BUSY_SHARE: Final = 0.5
-"""The share of the time that a migration can count on. The server also has other work."""
+MIGRATION_TIME_FRACTION: Final = 0.5
+"""The fraction of its time limit that a migration may use without a warning. A real server also has other work."""
 
 
 @record
@@ -34,7 +36,7 @@ class ServerLimits:
 
 @dataclass(slots=True)
 class _Data:
-    """What the versions of a class share. `latest` is the one that was created last."""
+    """The data that all in-memory versions of a class share. `latest` is the `PrivateStore` that was created last."""
 
     database: Database = field(default_factory=Database)
     lock: threading.Lock = field(default_factory=threading.Lock)
@@ -42,7 +44,7 @@ class _Data:
 
 
 class PrivateStore:
-    """A `CommandChannel` to a new, empty store, or to that of an `older` one."""
+    """A `CommandChannel` to a new, empty store, or to the data of `older`."""
 
     timeout_s = 0.0
 
@@ -80,9 +82,11 @@ class PrivateStore:
     def _reply_to(self, words: list[bytes]) -> bytes:
         database = self._database
         migrations = self._runner.migrations
+        # Advance the store's clock to now, which expires keys.
         while database.advance(max(database.time_ms, time.time_ns() // 1_000_000)):
             pass
-        if words[1] in migrations and not migrations[words[1]].has_read(database):  # There is no server to restart.
+        if words[1] in migrations and not migrations[words[1]].has_read(database):
+            # A server would repeat a failed migration only after a restart. Here, changed data are enough.
             del migrations[words[1]]
         schema = stored_schema(database, words[1])
         reply, writes, _ = self._runner.call(database, words, b"", {})
@@ -105,7 +109,7 @@ class PrivateStore:
     def _run_migration(self, migration: Migration) -> None:
         began = time.monotonic()
         migration.run()
-        if (took_s := time.monotonic() - began) > BUSY_SHARE * self._limits.migration_s:
+        if (took_s := time.monotonic() - began) > MIGRATION_TIME_FRACTION * self._limits.migration_s:
             limit = f"{self._limits.migration_s:g} s (migration_time_limit_s)"
             self._warn(
                 migration.title, f"it has taken {took_s:.1f} s even without other work, and the limit is {limit}"

@@ -1,4 +1,4 @@
-"""What an idempotency key remembers of a call, and how a later call with that key is answered.
+"""Stores the outcome of a call that has an idempotency key, and answers later calls with that key from it.
 
 The later call may come from, or reach, another version of the class.
 """
@@ -21,7 +21,8 @@ from tfraft.store import codec
 def remembered(method: MethodSignature, encoded: bytes, result: bytes) -> bytes:
     """The stored outcome of a call: the name of the method, its `encoded` arguments and its result.
 
-    It includes the part of the result's shape that says what the members of enums mean."""
+    The outcome includes the part of the result's shape (see `values/shapes.py`) that gives the meaning of enum
+    values."""
     if method.has_records:
         meaningful = {path: meanings for path, meanings in method.result_shape.items() if meanings}
         extras = msgspec.structs.replace(extras_in(encoded), shape=meaningful or None)
@@ -30,8 +31,10 @@ def remembered(method: MethodSignature, encoded: bytes, result: bytes) -> bytes:
 
 
 def earlier_result(method: MethodSignature, key: bytes, outcome: bytes, encoded: bytes) -> bytes:
-    """The result in a `remembered` outcome, for a call with these `encoded` arguments. Raises CommandError if it is
-    another call, and ResultUnknown if this version of the class would misread the result."""
+    """The result in a `remembered` outcome, for a call with these `encoded` arguments.
+
+    Raises CommandError if the key was used for another call, and ResultUnknown if this version of the class would
+    misread the result."""
     name, earlier, result = codec.decode(outcome)
     if name != method.words[2] or not _are_same_arguments(method, earlier, encoded):
         text = key.decode(errors="backslashreplace")
@@ -48,7 +51,7 @@ def _check_attributes(method: MethodSignature, result: bytes, caller_shape: Shap
     """Raises ResultUnknown if an attribute of a remembered result may have been renamed since.
 
     The types of the attributes are not remembered, so any new attribute may stand for any lost one. The caller's
-    version of the class may be neither that of the result nor that of this server."""
+    version of the class may differ from both the version that made the result and this server's version."""
     unknown_here = [path for path in caller_shape if can_be_dropped(path) and path not in method.result_shape]
     with suppress(TypeMismatch):  # The caller will get that error, unless its own version can read the result.
         value = method.result.unpack(result)
@@ -57,8 +60,8 @@ def _check_attributes(method: MethodSignature, result: bytes, caller_shape: Shap
             lost = [path for path in dropped if path not in caller_shape]
             if not lost:
                 continue
-            place = lost[0].rpartition(".")[0]
-            gained = [path for path in unknown_here if path.rpartition(".")[0] == place and path not in dropped]
+            record_path = lost[0].rpartition(".")[0]
+            gained = [path for path in unknown_here if path.rpartition(".")[0] == record_path and path not in dropped]
             if new_paths := defaulted + gained:
                 raise ResultUnknown(
                     f"the method was executed earlier, but its result has {lost[0]} instead of {new_paths[0]}"
@@ -66,7 +69,8 @@ def _check_attributes(method: MethodSignature, result: bytes, caller_shape: Shap
 
 
 def _are_same_arguments(method: MethodSignature, earlier: bytes, encoded: bytes) -> bool:
-    """An argument that was left out counts as its default, and one whose parameter was removed does not count."""
+    """Whether two calls have the same arguments. An omitted argument counts as its default; removed parameters are
+    ignored."""
     if given_in(earlier) == given_in(encoded) and extras_in(earlier).forms == extras_in(encoded).forms:
         return True  # Decoding them twice could give different values, as with a factory.
     try:
@@ -94,7 +98,7 @@ def _arguments_in(method: MethodSignature, encoded: bytes) -> dict[str, Any]:
 
 
 def _are_same(method: MethodSignature, name: str, before: Any, now: Any) -> bool:
-    """Records need no `__eq__` if their JSON is the same."""
+    """Whether two arguments are equal, or have the same JSON. So records need no `__eq__`."""
     if before == now:
         return True
     with suppress(TypeMismatch):

@@ -1,8 +1,9 @@
 """Carries an exception from a method on the leader to its caller, as JSON.
 
-The caller imports nothing for it. It looks for the class among those that it has loaded, which include all that its
-`except` clauses name, and otherwise takes the nearest base class. Arguments and attributes arrive as plain JSON values,
-so a tuple becomes a list. Only nested exceptions and arguments of type bytes are restored: many classes need them.
+The caller imports no module for this. It looks for the exception's class among the classes that are already loaded,
+which include all that its `except` clauses name. Otherwise it takes the nearest loaded base class. Arguments and
+attributes arrive as plain JSON values, so a tuple becomes a list. Only nested exceptions and arguments of type bytes
+are restored: many classes need them.
 
 pydantic's `ValidationError` has no arguments or attributes. It is rebuilt from its errors (see `values/models.py`).
 """
@@ -27,6 +28,7 @@ MAX_DEPTH: Final = 3
 """How deeply exceptions may contain others."""
 
 _INNER: Final = "$raised"
+"""The JSON key that marks a nested exception."""
 
 
 @inspected
@@ -41,6 +43,7 @@ class Raised(msgspec.Struct):
     binary: list[int] = []
     """The indexes of the arguments that are bytes."""
     invalid: Invalid | None = None
+    """The details, if the exception is pydantic's `ValidationError`."""
 
 
 def encode_error(error: BaseException, home: str) -> bytes:
@@ -50,19 +53,19 @@ def encode_error(error: BaseException, home: str) -> bytes:
         for frame, line in walk_tb(error.__traceback__)
         if not frame.f_globals.get("__name__", "").startswith("tfraft.")
     ]
-    return encode_unchecked(_described(error, home, frames[-MAX_FRAMES:], ()))
+    return encode_unchecked(_describe(error, home, frames[-MAX_FRAMES:], ()))
 
 
-def _described(error: BaseException, home: str, frames: list[str], outer: tuple[BaseException, ...]) -> Raised:
-    """`outer` are the exceptions that contain this one."""
+def _describe(error: BaseException, home: str, frames: list[str], outer: tuple[BaseException, ...]) -> Raised:
+    """Describe `error`. `outer` are the exceptions that contain it."""
     path = (*outer, error)
 
     def with_inner(value: Any) -> Any:
         if isinstance(value, BaseException):
             is_cycle = any(value is enclosing for enclosing in path)
             if len(outer) < MAX_DEPTH and not is_cycle:
-                return {_INNER: _described(value, home, [], path)}
-        return _mapped(with_inner, value)
+                return {_INNER: _describe(value, home, [], path)}
+        return _map_items(with_inner, value)
 
     def as_json(value: object) -> object:
         with suppress(Exception):
@@ -79,7 +82,7 @@ def _described(error: BaseException, home: str, frames: list[str], outer: tuple[
     # The `args` of an OSError lack the names of its files.
     given = OSError.__reduce__(error)[1] if isinstance(error, OSError) else error.args
     args = [as_json(argument) for argument in given]
-    attributes = _mapped(as_json, vars(error))
+    attributes = _map_items(as_json, vars(error))
     # Bytes that were too long have become text.
     binary = [index for index, encoded in enumerate(args) if type(given[index]) is bytes and type(encoded) is not str]
     return Raised(
@@ -93,7 +96,7 @@ def _described(error: BaseException, home: str, frames: list[str], outer: tuple[
     )
 
 
-def _mapped(function: Callable[[Any], Any], value: Any) -> Any:
+def _map_items(function: Callable[[Any], Any], value: Any) -> Any:
     """Apply `function` to the items of a dict, a list or a tuple. Any other value is returned as it is."""
     if type(value) is dict:
         return {name: function(part) for name, part in value.items()}
@@ -104,15 +107,15 @@ def _mapped(function: Callable[[Any], Any], value: Any) -> Any:
 
 def decode_error(data: str, home: str) -> Exception:
     """The exception that `encode_error` has encoded."""
-    return _recreated(msgspec.json.decode(data, type=Raised), home)
+    return _recreate(msgspec.json.decode(data, type=Raised), home)
 
 
-def _recreated(raised: Raised, home: str) -> Exception:
+def _recreate(raised: Raised, home: str) -> Exception:
     def with_inner(value: Any) -> Any:
         with suppress(msgspec.ValidationError):
             if type(value) is dict and list(value) == [_INNER]:
-                return _recreated(msgspec.convert(value[_INNER], Raised), home)
-        return _mapped(with_inner, value)
+                return _recreate(msgspec.convert(value[_INNER], Raised), home)
+        return _map_items(with_inner, value)
 
     def recreated(value: Value) -> Any:
         packed, as_json = value
@@ -122,10 +125,12 @@ def _recreated(raised: Raised, home: str) -> Exception:
         b64decode(argument) if index in raised.binary else with_inner(argument)
         for index, argument in enumerate(raised.args)
     ]
-    raised.attributes = _mapped(with_inner, raised.attributes)
+    raised.attributes = _map_items(with_inner, raised.attributes)
     summary = f"{raised.classes[0].rpartition(':')[2]}: {raised.text}"
     error: Exception = MethodFailed(summary)
-    classes = sorted(_loaded(Exception, raised, home), key=lambda cls: raised.classes.index(_name_of(cls, home)))
+    classes = sorted(
+        _loaded_classes(Exception, raised, home), key=lambda cls: raised.classes.index(_name_of(cls, home))
+    )
     for cls in classes:  # The most specific class comes first.
         usable = [made for made in _instances_of(cls, raised) if _text_of(made) == raised.text or _has_text(made)]
         if usable:
@@ -139,21 +144,23 @@ def _recreated(raised: Raised, home: str) -> Exception:
 
 
 def _name_of(cls: type, home: str) -> str:
-    """The module of the object's class is left out: one process may call it `ledger`, and another `__main__`."""
+    """The name of a class with its module. The module `home` is left out, because one process may call it `ledger`, and
+    another `__main__`."""
     module = "" if cls.__module__ == home else cls.__module__
     return f"{module}:{cls.__qualname__}"
 
 
-def _loaded(base: type[Exception], raised: Raised, home: str) -> Iterator[type[Exception]]:
+def _loaded_classes(base: type[Exception], raised: Raised, home: str) -> Iterator[type[Exception]]:
     """The classes of the exception that exist in this process, below `base`; the latest definition of each first."""
     for cls in reversed(base.__subclasses__()):
         if _name_of(cls, home) in raised.classes and cls is not StopIteration:  # A coroutine cannot raise that.
             yield cls
-            yield from _loaded(cls, raised, home)
+            yield from _loaded_classes(cls, raised, home)
 
 
 def _instances_of(cls: type[Exception], raised: Raised) -> Iterator[Exception]:
-    """Attempts to recreate the exception. A constructor may need other arguments than those that end up in `args`."""
+    """Yield the results of several ways to recreate the exception. A constructor may need other arguments than those
+    that end up in `args`."""
     for args, is_constructed in (raised.args, False), (raised.args, True), ([raised.text], False):
         with suppress(Exception):
             error = cls(*args) if is_constructed else cls.__new__(cls, *args)
@@ -167,7 +174,7 @@ def _instances_of(cls: type[Exception], raised: Raised) -> Iterator[Exception]:
 
 
 def _has_text(error: Exception) -> bool:
-    """An exception that has lost its message would probably fail in the handler, too."""
+    """Whether a recreated exception has a message. One without would probably fail in the caller's handler, too."""
     return _text_of(error) not in ("", _placeholder(error))
 
 

@@ -1,20 +1,22 @@
-"""Runs the methods of replicated objects on a draft, and records their effects as those of a script.
+"""Runs the methods of replicated objects on the leader, and records their effects like those of a script.
 
-A method changes only its `ObjectState`. The changes become writes when it has returned, and its result and all values
-have their types. The reply is the result as JSON, or an error:
+`__init__.py` lists the words of a call (`args`), and defines *draft*, *form* and *shape*.
+
+A method changes only its `ObjectState`. The changes become writes only after the method has returned, and its result
+and all values have passed their type checks. The reply is the result as JSON, or an error:
 
     RAISED json     the method raised an exception (see `raised.py`)
     NOMETHOD text   this server lacks the class or the method, or has a lower schema version than the data or the caller
-    TRYAGAIN text   another server may have what this one lacks, and is about to become the leader (see `needs`); or the
-                    data are being migrated (see `migration`)
-    SHAPE text      the caller has another version of the method: send the call again with its shape (see `shapes`)
-    UNSTORED text   a migration, the shapes of a new class, or a default that a query has read (see `defaults.py`) must be
-                    stored first, or only the leader can answer: send the query as a command
+    TRYAGAIN text   another server may have what this one lacks, and is about to become the leader (`deploys/needs.py`);
+                    or the data are being migrated (`deploys/migration.py`)
+    SHAPE text      the caller has another version of the method: send the call again with its shape
+    UNSTORED text   a migration, the shapes of a new class, or a default that a query has read (see `defaults.py`)
+                    must be stored first, or only the leader can answer: send the query as a command
 
 A call without the name of a method only stores the shapes of the class (see `calls_to_store_shapes`).
 
-A caller that puts the `SEPARATOR` after its arguments may add `Extras`, and gets the form of the result (see `forms`).
-Others, such as Redis clients, get plain JSON, and never UNSTORED.
+A caller that puts the `SEPARATOR` after its arguments may add `Extras`, and gets the form of the result. Other callers,
+such as Redis clients, get plain JSON, and never UNSTORED.
 """
 
 import time
@@ -62,12 +64,14 @@ REMEMBERED_MS: Final = 24 * 60 * 60 * 1000
 """How long an idempotency key is remembered, unless the caller says otherwise."""
 
 _SENT_AGAIN: Final = (b"-TRYAGAIN", b"-UNSTORED", b"-SHAPE")
+"""After these errors the caller sends the call again, so the metrics do not count them."""
 
 
 class MethodRunner:
-    """Runs one method at a time. The writes of one may have at most `effect_bytes`, unless that is None.
+    """Runs one method at a time. A call may write at most `effect_bytes`, unless that is None.
 
-    `started_s` is the time of day at which this version of the code was started; by default, now."""
+    `started_s` is the Unix time at which this version of the code was started; by default, now. `noun`, `sha` and
+    `text` have these names because the node treats this class like the runner of Lua scripts."""
 
     noun = "method"
 
@@ -81,8 +85,8 @@ class MethodRunner:
         self._calls: Counter[tuple[bytes, str]] = Counter()
         self._last_args: list[bytes] = []
         self.within_time_limit: Callable[[Callable[[], Any]], Any] = lambda work: work()
-        """Runs code of the user, and returns its result. After the time limit, it interrupts that code with Overdue,
-        and raises ScriptStopped."""
+        """Runs code of the user, and returns its result. After the time limit, the code is interrupted with Overdue,
+        and ScriptStopped is raised."""
         self.start_migration: Callable[[Migration], None] = Migration.run
         """Runs a migration, or lets another thread do that."""
         self.is_leader: Callable[[], bool] = lambda: True
@@ -112,7 +116,8 @@ class MethodRunner:
     def run(self, database: Database, args: list[bytes], shortage: bytes = b"") -> ScriptResult:
         """Execute a command with the flag `runs_method` on a draft. Raises ScriptStopped.
 
-        `shortage` is the error for methods that do not free space, if there is no room."""
+        `shortage` is empty, unless memory or disk space is short. It is then the error for methods that do not free
+        space."""
         reply, writes, _ = self.call(database, args, shortage, {})
         return ScriptResult(self.sha, reply, effects_of(database, writes))
 
@@ -160,7 +165,7 @@ class MethodRunner:
             self._calls[counted_name, outcome] += 1
         commands = list(map(codec.encode, writes))
         if self._effect_bytes is not None and sum(map(len, commands)) > self._effect_bytes:
-            first = 0 if call is None else call.writes_of_migration  # A migration has the limit for itself.
+            first = 0 if call is None else call.writes_of_migration  # A migration is checked separately.
             if sum(map(len, commands[first:])) - shape_bytes_in(writes[first:]) > self._effect_bytes:
                 raise ScriptStopped(f"it writes more than {self._effect_bytes:,} bytes (script_effect_bytes)")
         return reply, writes, commands
@@ -223,7 +228,8 @@ def effects_of(database: Database, writes: Writes) -> ScriptEffects:
 
 @dataclass(slots=True)
 class MethodCall:
-    """One call, with the words `args`. It adds its commands to `writes`; those of a migration even if it fails."""
+    """One call, with the words `args`. It adds its commands to `writes`. The commands of a migration are added even if
+    the call fails."""
 
     runner: MethodRunner
     database: DatabaseView
@@ -251,7 +257,7 @@ class MethodCall:
         self.state = None
         arguments, extras = checked_arguments(method, self.args, self.runner.needs, self.database)
         has_idempotency_key = len(self.args) > 5
-        marker = self._marker if has_idempotency_key and method.writes else b""
+        marker = self._once_marker_key if has_idempotency_key and method.writes else b""
         outcome = self.database.get(marker) if marker else None
         if isinstance(outcome, bytes):
             result = earlier_result(method, self.args[5], outcome, self.args[3])
@@ -281,7 +287,9 @@ class MethodCall:
         return result
 
     def _writes_of_query(self, state: ObjectState, changes: Writes) -> Writes:
-        """A query changes nothing. But if it may write, it stores the values that factories have made for it."""
+        """The writes of a query; usually none. Raises if the query has changed a field.
+
+        A query that was sent as a command stores the values that default factories have made during it."""
         is_completed = state.has_completed_records()
         if (is_completed or state.has_read_computed_default) and _could_be_a_command(self.args):
             raise CommandFailed(f"UNSTORED {self.method.title} reads a default that is not stored yet".encode())
@@ -297,33 +305,35 @@ class MethodCall:
         return self.args[0].upper() == b"EVALMETHOD"
 
     @property
-    def _marker(self) -> bytes:
-        """The key that remembers a call with an idempotency key, in the same entry as its writes."""
+    def _once_marker_key(self) -> bytes:
+        """The key under which the outcome of a call with an idempotency key is stored, in the same log entry as its
+        writes."""
         return b"%b%b:once:%b" % (PREFIX, self.args[1], self.args[5])
 
     def _call(self, state: ObjectState, arguments: dict[str, Any]) -> bytes:
         return self.method.result.pack(self.method.run(state.instance, arguments))
 
     def _prepared_state(self) -> ObjectState:
-        """The state after a migration, with the shapes of the class, and with its computed defaults."""
+        """The state in which the method runs. First migrates the data, and stores shapes and computed defaults, if
+        needed."""
         may_write = self._may_write
         state = ObjectState(self.database, self.declared, is_query=not self.method.writes)
         if 0 < state.schema < self.declared.schema:
-            state = self._after(self._migrated(may_write, state.schema))
+            state = self._add_writes(self._migration_writes(may_write, state.schema))
         elif state.outdated_fields:
             writes = self.runner.shape_writes(self.declared, self.database, is_command=may_write)
             if writes and may_write:
-                state = self._after(writes)
+                state = self._add_writes(writes)
             elif writes and self.runner.is_leader() and _could_be_a_command(self.args):
                 raise CommandFailed(f"UNSTORED the shapes of {self.declared.name} are not stored yet".encode())
         # A command that frees space must pass during a shortage, so it is not refused for the defaults.
         if may_write and state.lacks_defaults():
             before = ObjectState(self.database, self.declared)
             _, default_writes = self._run(before, before.store_defaults)
-            state = self._after([*default_writes, before.schema_write()])
+            state = self._add_writes([*default_writes, before.schema_write()])
         return state
 
-    def _migrated(self, may_write: bool, schema: int) -> Writes:
+    def _migration_writes(self, may_write: bool, schema: int) -> Writes:
         """The writes of the migration.
 
         The draft of a query is dropped, and the next leader might get other values, such as new ids. So a caller that
@@ -344,7 +354,7 @@ class MethodCall:
         state = "is being stored" if writes else "is still running"
         raise CommandFailed(f"TRYAGAIN {migration.title} {state}, so the call was not executed".encode())
 
-    def _after(self, writes: Writes) -> ObjectState:
+    def _add_writes(self, writes: Writes) -> ObjectState:
         """Add these writes to those of the call, and return the state after them."""
         self.writes += writes
         pending = PendingWrites(self.database)

@@ -1,4 +1,4 @@
-"""Runs the code of a class in the same surroundings everywhere: in tests, in a server, and in any thread."""
+"""Runs the user's methods with the same context variables everywhere: in tests, in a server, and in any thread."""
 
 import decimal
 from collections.abc import Callable
@@ -17,7 +17,7 @@ class Overdue(BaseException):
 
 
 class UserCode:
-    """Runs methods with the context variables that were set when the class was defined, and not with those of a caller.
+    """Runs methods with the context variables that were set when the class was defined, and not with the caller's.
 
     They include the context of `decimal`, which a new thread would start without."""
 
@@ -27,7 +27,7 @@ class UserCode:
         self._context.run(decimal.setcontext, declared.decimal_context.copy())
 
     def run(self, title: str, state: ObjectState, work: Callable[[], T]) -> tuple[T, Writes]:
-        """The result of `work`, and the commands for its changes to `state`. Raises what it raises."""
+        """The result of `work`, and the commands for its changes to `state`. Passes on any exception of `work`."""
         return self._context.copy().run(self._run, title, state, work)
 
     def _run(self, title: str, state: ObjectState, work: Callable[[], T]) -> tuple[T, Writes]:

@@ -1,16 +1,20 @@
-"""Contender: one place in the queue of a lock, first while it waits, then while it holds the lock.
+"""Contender: a client's entry in the queue of a lock. It waits for the lock, and then holds it.
+
+The store gives each contender a *token*, a number that grows with each contender. The *owner* of the lock is the
+contender with the lowest token.
 
 The store removes a contender when it has not been renewed for its time to live (`store/commands/fenced_locks.py`). A
 task renews it after a third of that time. In between, the task sends a query that the leader holds until this contender
 becomes the owner or is removed (`node/service/lock_waits.py`). A contender that waits behind several others of the same
 client has no such task, and is renewed by `lock_queue.py`.
 
-The client must detect the loss of a lock before the store passes it on, even if no server is reachable. So it counts
-the time to live on its own clock, from the moment when it *sent* the last successful renewal. It subtracts a tenth to
-allow for clock drift.
+The client must detect the loss of a lock before the store gives the lock to the next contender, even if no server is
+reachable. So the client counts the time to live on its own clock, from the moment when it *sent* the last successful
+renewal. It subtracts a tenth to allow for clock drift.
 
-A contender ends when its client follows a restored cluster. If that cluster has inherited the lock, the lock stays
-taken until the holder releases it or it expires, since the holder may still be working.
+A contender ends when its client switches to a cluster that was restored from a backup (`ClusterClient.follow`). If that
+cluster has inherited the lock, the lock stays taken until the holder releases it or it expires, since the holder may
+still be working.
 """
 
 import asyncio
@@ -27,8 +31,9 @@ from tfraft.client.waiting import held_query
 from tfraft.errors import CommandError, LeaseLost, Refused, TfRaftError
 
 RENEWED_AFTER: Final = 1 / 3
+"""The fraction of the time to live after which a contender is renewed."""
 TRUSTED_FOR: Final = 0.9
-"""Shares of the time to live."""
+"""The fraction of the time to live after which the client considers the lock lost. The rest allows for clock drift."""
 PAUSE_S: Final = 0.1
 """The pause after a request has failed."""
 _TOO_OLD: Final = "locks need a newer version on all servers (cluster version 4): upgrade them"
@@ -68,43 +73,45 @@ class Contender:
         self._queue = LockQueue.used(cluster, key, ttl_s)
         self._renewed_at = self._clock()
         self._renewal_sent_at = self._renewed_at
-        self._has_lapsed = False
+        self._has_expired = False
         self._may_be_stored = False
         """Whether the store may have this contender, so that `end` must remove it."""
-        self._keeper: asyncio.Task[None] | None = None
-        self._leaving: asyncio.Task[Any] | None = None
+        self._renewal_task: asyncio.Task[None] | None = None
+        self._removal_task: asyncio.Task[Any] | None = None
         self.key = key
         self.name = cluster.random.randbytes(12).hex().encode()
+        """A random id, by which the store identifies this contender."""
         self.token = 0
         self.cluster_id = ""
-        """The id of the cluster that has given it the token."""
+        """The id of the cluster that assigned the token."""
         self.is_owner = False
         self.settled = asyncio.Event()
-        """Set when it has become the owner, or has ended."""
+        """Set when this contender has become the owner, or has ended."""
         self.ended = asyncio.Event()
 
     @property
     def remaining_s(self) -> float:
-        """The time until it ends, unless it is renewed; 0 if it has ended."""
+        """The time until this contender expires, unless it is renewed; 0 if it has ended."""
         remaining_s = self._renewed_at + TRUSTED_FOR * self._ttl_s - self._clock()
         if remaining_s <= 0:
-            self._has_lapsed = True  # This is final, even if a renewal is answered later.
-        return 0.0 if self._has_lapsed else remaining_s
+            self._has_expired = True  # This is final, even if a renewal is answered later.
+        return 0.0 if self._has_expired else remaining_s
 
     @property
     def age_s(self) -> float:
-        """The time since it was last renewed."""
+        """The time since this contender was last renewed."""
         return self._clock() - self._renewed_at
 
     @property
     def is_active(self) -> bool:
-        """Whether it renews itself, and watches the owner."""
-        return self._keeper is not None
+        """Whether this contender has its own task that renews it and watches the owner (see `lock_queue.py`)."""
+        return self._renewal_task is not None
 
     async def join(self, value: bytes, timeout_s: float) -> None:
         """Join the queue, and stay in it until `end`, which must also be called after an error.
 
-        The cluster must answer within `timeout_s`. Waiting for other contenders to join does not count for that."""
+        The cluster must answer within `timeout_s`. That excludes the time spent waiting for other contenders to
+        join."""
         self._cluster.on_close.add(self.end)
         command = encode([b"TF.ACQUIRE", self.key, self.name, b"%d" % ceil(1000 * self._ttl_s), value])
         async with self._queue.joining:
@@ -113,85 +120,93 @@ class Contender:
             left_s = min(timeout_s, max(0.0, self._call.timeout_s - self.age_s))
             self._renewed_at = self._clock()
             self._may_be_stored = True
-            reply = await self._cluster.apply(command, left_s, guard=self._note_cluster)
+            reply = await self._cluster.apply(command, left_s, guard=self._record_cluster_id)
             self.token, owner = lock_result(reply)
         if self.cluster_id != self._cluster.cluster_id:
             self.end()
         if not self.ended.is_set():
             self._cluster.on_replaced[self._on_replaced] = None
             self._queue.add(self)
-            self._note_owner(owner)
+            self._update_ownership(owner)
 
-    def _note_cluster(self) -> None:
+    def _record_cluster_id(self) -> None:
         self.cluster_id = self._cluster.cluster_id
 
     def _on_replaced(self) -> None:
+        """End this contender, because the client has switched to a restored cluster. An owner's lock is not freed
+        yet."""
         if self.is_owner:
             self._may_be_stored = False
             self._cluster.on_close.add(self._release_inherited)
         self.end()
 
     def _release_inherited(self) -> None:
+        """Release the lock that a restored cluster has inherited, if `_on_replaced` has postponed that."""
         if self._release_inherited in self._cluster.on_close:
             self._cluster.on_close.remove(self._release_inherited)
             self._cluster.apply_in_background(encode([b"HDEL", self.key, self.name]), self._call.timeout_s)
 
     def activate(self) -> None:
         """Start the task that renews this contender and watches the owner."""
-        if self._keeper is None and not self._cluster.is_closed:
-            self._keeper = asyncio.create_task(self._keep(), name=f"lease of {self.key!r}")
+        if self._renewal_task is None and not self._cluster.is_closed:
+            self._renewal_task = asyncio.create_task(self._keep_renewing(), name=f"lease of {self.key!r}")
 
     def lapse(self) -> None:
-        """Note that it has ended. Unlike `end`, this may be called in any thread."""
-        self._has_lapsed = True
+        """Mark this contender as expired. Unlike `end`, this may be called in any thread."""
+        self._has_expired = True
 
     def end(self) -> None:
         """Release the lock or leave the queue, without waiting for the cluster. Further calls have no effect."""
         if not self.ended.is_set():
-            self._has_lapsed = True
+            self._has_expired = True
             self.settled.set()
             self.ended.set()
             self._cluster.on_close.discard(self.end)
             self._cluster.on_replaced.pop(self._on_replaced, None)
-            if self._keeper is not None:
-                self._keeper.cancel()
-            self._leaving = self._queue.leave(self, is_removed=self._may_be_stored)
+            if self._renewal_task is not None:
+                self._renewal_task.cancel()
+            self._removal_task = self._queue.leave(self, is_removed=self._may_be_stored)
 
     async def leave(self, timeout_s: float = inf) -> None:
-        """Like `end`, but waits for the cluster while the lock could still be held, and at most for one call."""
+        """Like `end`, but wait until the cluster has removed this contender.
+
+        The wait ends early after `timeout_s`, after the timeout of a call, or when the contender would have expired."""
         timeout_s = min(self.remaining_s, self._call.timeout_s, timeout_s)
         self.end()
         self._release_inherited()
-        tasks = [task for task in (self._keeper, self._leaving) if task is not None]
+        tasks = [task for task in (self._renewal_task, self._removal_task) if task is not None]
         if tasks:
             await asyncio.wait(tasks, timeout=timeout_s)
 
     async def leave_after(self, seconds: float) -> bool:
-        """End now, but let the store keep the lock for this time. Returns whether it does."""
+        """End now, but let the store keep the lock for another `seconds`. Returns whether the store has confirmed
+        that."""
         self._may_be_stored = False
         self.end()
         with suppress(TfRaftError):
-            reply = await self._cluster.apply(self._renewal(seconds), self._call.timeout_s)
+            reply = await self._cluster.apply(self._renewal_command(seconds), self._call.timeout_s)
             return result_in(reply) is not None
         return False
 
     def begin_renewal(self) -> bytes:
-        """The command that renews it. Pass its result to `end_renewal`."""
+        """Record the time, and return the command that renews this contender. Pass its result to `end_renewal`."""
         self._renewal_sent_at = self._clock()
-        return self._renewal(self._ttl_s)
+        return self._renewal_command(self._ttl_s)
 
     def end_renewal(self, owner: Any) -> None:
         """Note the result of the command from `begin_renewal`, unless this contender has become active since."""
         if not self.is_active:
-            self._note_renewal(owner, self._renewal_sent_at)
+            self._record_renewal(owner, self._renewal_sent_at)
 
     def fence(self) -> tuple[bytes, bytes]:
-        """The key and the version by which a transaction is fenced. Raises `LeaseLost` if it has ended."""
+        """The key and version that make a transaction depend on holding this lock.
+
+        Raises `LeaseLost` if this contender has ended."""
         if not self.remaining_s:
             raise LeaseLost("nothing was executed: the lease has ended")
         return self.key, b"#%d" % self.token
 
-    async def _keep(self) -> None:
+    async def _keep_renewing(self) -> None:
         while self.remaining_s:
             try:
                 await self._watch_owner()
@@ -201,35 +216,35 @@ class Contender:
         self.end()
 
     async def _watch_owner(self) -> None:
-        """Return when a renewal is due, or is needed to find out whether this contender is still there."""
+        """Follow the owner of the lock until a renewal is due, or until the store has removed this contender."""
         with suppress(TimeoutError):
             due_s = self._renewed_at + RENEWED_AFTER * self._ttl_s - self._clock()
             async with asyncio.timeout(due_s):
                 while due_s > 0:
-                    # An owner waits for any other token. A waiter waits for the end of all that are ahead of it.
+                    # An owner waits until the owner is another token. A waiter waits until all lower tokens are gone.
                     tokens = range(self.token, self.token + 1) if self.is_owner else range(1, self.token)
                     owner, _ = await next_owner(self._cluster, self._call, self.key, tokens, due_s)
                     if owner != self.token and owner not in tokens:
-                        self._has_lapsed = True
+                        self._has_expired = True
                         return
-                    self._note_owner(owner)
+                    self._update_ownership(owner)
 
     async def _renew(self) -> None:
         sent_at = self._clock()
-        reply = await self._cluster.apply(self._renewal(self._ttl_s), self.remaining_s)
-        self._note_renewal(result_in(reply), sent_at)
+        reply = await self._cluster.apply(self._renewal_command(self._ttl_s), self.remaining_s)
+        self._record_renewal(result_in(reply), sent_at)
 
-    def _renewal(self, seconds: float) -> bytes:
+    def _renewal_command(self, seconds: float) -> bytes:
         return encode([b"TF.RENEW", self.key, self.name, b"%d" % ceil(1000 * seconds)])
 
-    def _note_renewal(self, owner: Any, sent_at: float) -> None:
-        if not isinstance(owner, int):
-            self._has_lapsed = True
+    def _record_renewal(self, owner: Any, sent_at: float) -> None:
+        if not isinstance(owner, int):  # The store no longer has this contender.
+            self._has_expired = True
         elif self.remaining_s:
             self._renewed_at = sent_at
-            self._note_owner(owner)
+            self._update_ownership(owner)
 
-    def _note_owner(self, owner: int) -> None:
+    def _update_ownership(self, owner: int) -> None:
         """Become the owner if `owner` is this contender's token. A lease that is nearly over must be renewed first."""
         if owner == self.token and self.remaining_s > RENEWED_AFTER * self._ttl_s:
             self.is_owner = True

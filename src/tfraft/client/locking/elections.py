@@ -22,7 +22,9 @@ class _Ended(Exception):
 
 
 async def _next_leader(cluster: ClusterClient, call: CallSettings, key: bytes, known: range) -> LockOwner | None:
-    """Wait for a leader whose token is not in `known`, where 0 stands for no leader. Raises `_Ended`."""
+    """Wait for a leader whose token is not in `known`, and return it. The token 0 stands for "no leader".
+
+    Raises `_Ended` when the client is closed, or at its deadline."""
     while not cluster.is_closed:
         left_s = (call.deadline or inf) - monotonic()
         has_time = left_s > 0
@@ -47,6 +49,7 @@ def _token_range(leader: LockOwner | None) -> range:
 
 
 def _candidacy(request: LockRequest, value: Word, wait_s: float | None) -> LockRequest:
+    """The request for the election's lock, with the `value` and `wait_s` of one campaign."""
     return LockRequest.of(request.key.removeprefix(PREFIX), request.ttl_s, wait_s, value)
 
 

@@ -17,11 +17,13 @@ from tfraft.client.watchers import AsyncWatcher
 from tfraft.core.requests import Consistency
 from tfraft.errors import Overloaded, Unavailable
 
-ASKED_AT_ONCE: Final = 100
+MAX_CONCURRENT_QUERIES: Final = 100
 
 
 class Holders:
-    """Follows the locks with a prefix. A watch reports which locks have changed, and a query gets each one's holder."""
+    """Tracks the holders of the locks with a prefix.
+
+    A watch reports which locks have changed, and a query for each of these locks gets its holder."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, prefix: Text) -> None:
         self._cluster = cluster
@@ -31,7 +33,7 @@ class Holders:
         self._owners: dict[bytes, LockOwner] = {}
         self._changed_keys: set[bytes] = set()
         """The locks whose holders must be queried again."""
-        self._last: dict[Any, LockOwner] | None = None
+        self._last_result: dict[Any, LockOwner] | None = None
 
     async def current(self) -> dict[Any, LockOwner]:
         """The holders by the names of their locks. Raises `Unavailable`."""
@@ -39,7 +41,7 @@ class Holders:
             await self._watcher.start()
             if not await self._read_changes(self._call.left_s):
                 raise Unavailable("the holders could not be listed in time")
-            return await self._updated()
+            return await self._refresh_holders()
         finally:
             await self.close()
 
@@ -51,14 +53,14 @@ class Holders:
                 if not has_changes:
                     break
             try:
-                holders = await self._updated()
+                holders = await self._refresh_holders()
             except (Unavailable, Overloaded):
                 if not self._cluster.is_of_this_process:
                     raise
                 await asyncio.sleep(PAUSE_S)
             else:
-                if holders != self._last:
-                    self._last = holders
+                if holders != self._last_result:
+                    self._last_result = holders
                     return holders.copy()
         return None
 
@@ -67,7 +69,8 @@ class Holders:
         await self._watcher.close()
 
     async def _read_changes(self, timeout_s: float | None) -> bool:
-        """Wait for a change, and take all that have arrived. Returns whether there was one."""
+        """Wait for a change, then add the keys of all received changes to `_changed_keys`. False if none has
+        arrived."""
         change = await self._watcher.get(timeout_s)
         if change is None:
             return False
@@ -79,13 +82,13 @@ class Holders:
             change = self._watcher._take()
         return True
 
-    async def _updated(self) -> dict[Any, LockOwner]:
+    async def _refresh_holders(self) -> dict[Any, LockOwner]:
         keys = sorted(self._changed_keys)
-        for start in range(0, len(keys), ASKED_AT_ONCE):
-            await self._ask(keys[start : start + ASKED_AT_ONCE])
+        for start in range(0, len(keys), MAX_CONCURRENT_QUERIES):
+            await self._query_owners(keys[start : start + MAX_CONCURRENT_QUERIES])
         return {self._name_of(key): owner for key, owner in sorted(self._owners.items())}
 
-    async def _ask(self, keys: list[bytes]) -> None:
+    async def _query_owners(self, keys: list[bytes]) -> None:
         queries = [owner_after(self._cluster, self._call, key) for key in keys]
         owners = await asyncio.gather(*queries, return_exceptions=True)
         for key, owner in zip(keys, owners, strict=True):
@@ -114,7 +117,7 @@ async def observed(holders: Holders) -> AsyncIterator[dict[Any, LockOwner]]:
 def observed_blocking(
     connection: ForkSafeConnection, call: CallSettings, prefix: Text
 ) -> Iterator[dict[Any, LockOwner]]:
-    """Like `observed`, without asyncio. No poll is open between the results, so there is nothing to close."""
+    """Like `observed`, without asyncio. The watch has no open request between two results, so it needs no closing."""
     cluster, background = connection.current()
     holders = Holders(cluster, call, prefix)
     try:

@@ -1,4 +1,7 @@
-"""What the holder of a lock has: a lease, with its fencing token."""
+"""Leases. Acquiring a lock returns a lease: the right to the lock for a limited time, which is renewed automatically.
+
+Its *fencing token* is higher than that of all earlier holders, so other systems can reject a holder that is outdated.
+"""
 
 import asyncio
 from collections.abc import Coroutine, Generator

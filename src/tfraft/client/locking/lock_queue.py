@@ -1,4 +1,6 @@
-"""The contenders of one client for one lock. Even thousands of them must not crowd out the client's other calls.
+"""Manages all contenders (see `contender.py`) of one client for one lock.
+
+Even thousands of contenders must not delay the client's other calls.
 
 Only the first few can become the owner soon, so only they are *active*: they renew themselves, and each has a query at
 the leader (see `contender.py`). All others are renewed in batches, one write at a time. Contenders also join only a few
@@ -18,13 +20,17 @@ from tfraft.client.sending.routing import ClusterClient
 from tfraft.errors import TfRaftError
 
 ACTIVE: Final = 3
+"""How many contenders at the front of the queue are active."""
 JOINING_AT_ONCE: Final = 32
 RENEWED_AT_ONCE: Final = 200
 DUE_AFTER: Final = 1 / 4
+"""The fraction of the time to live after which an inactive contender is due for renewal."""
 CHECKED_EVERY: Final = 1 / 12
-"""Shares of the time to live. Their sum is a third, the time after which an active contender is renewed."""
+"""The interval between checks for due contenders, as a fraction of the time to live.
+
+The two fractions add up to a third, the time after which an active contender is renewed."""
 LEAVING_S: Final = 60.0
-"""The timeout for removing a contender that has ended from the store."""
+"""The maximum timeout of the write that removes ended contenders from the store."""
 
 _token_of: Final = attrgetter("token")
 
@@ -60,58 +66,61 @@ class LockQueue:
         self._cluster = cluster
         self._key = key
         self._ttl_s = ttl_s
-        self._users = 0
+        self._contender_count = 0
         self._members: list[QueueMember] = []
         """The contenders that have a token, sorted by it."""
-        self._renewing: asyncio.Task[None] | None = None
-        self._leavers: list[bytes] = []
-        self._leaving: asyncio.Task[Any] | None = None
+        self._renewal_task: asyncio.Task[None] | None = None
+        self._names_to_remove: list[bytes] = []
+        self._removal_task: asyncio.Task[Any] | None = None
         self.joining = asyncio.Semaphore(JOINING_AT_ONCE)
 
     @classmethod
     def used(cls, cluster: ClusterClient, key: bytes, ttl_s: float) -> Self:
-        """The queue for a new contender, which must call `leave` once."""
+        """Get or create the queue, and count a new contender in it. That contender must call `leave` exactly once."""
         if (key, ttl_s) not in cluster.lock_queues:
             cluster.lock_queues[key, ttl_s] = cls(cluster, key, ttl_s)
         queue: Self = cluster.lock_queues[key, ttl_s]
-        queue._users += 1
+        queue._contender_count += 1
         return queue
 
     def add(self, member: QueueMember) -> None:
         """Add a contender that has received its token, and keep it renewed."""
         insort(self._members, member, key=_token_of)
         self._activate_first()
-        if not member.is_active and self._renewing is None:
-            self._renewing = asyncio.create_task(self._renew_others(), name=f"waiters for {self._key!r}")
+        if not member.is_active and self._renewal_task is None:
+            self._renewal_task = asyncio.create_task(self._renew_inactive(), name=f"waiters for {self._key!r}")
 
     def leave(self, member: QueueMember, *, is_removed: bool) -> asyncio.Task[Any] | None:
         """Forget a contender. With `is_removed`, also remove it from the store, and return the task that does that."""
-        place = bisect_left(self._members, member.token, key=_token_of)
-        if place < len(self._members) and self._members[place] is member:
-            del self._members[place]
+        index = bisect_left(self._members, member.token, key=_token_of)
+        if index < len(self._members) and self._members[index] is member:
+            del self._members[index]
             self._activate_first()
-        self._users -= 1
-        if not self._users:
+        self._contender_count -= 1
+        if not self._contender_count:
             del self._cluster.lock_queues[self._key, self._ttl_s]
-            if self._renewing is not None:
-                self._renewing.cancel()
+            if self._renewal_task is not None:
+                self._renewal_task.cancel()
         if not is_removed:
             return None
-        if not self._leavers:
-            self._leaving = self._cluster.apply_in_background(self._removal, min(self._ttl_s, LEAVING_S))
-        self._leavers.append(member.name)
-        return self._leaving
+        # The task builds its command only when it starts, so it removes all names that are added until then.
+        if not self._names_to_remove:
+            self._removal_task = self._cluster.apply_in_background(
+                self._take_removal_command, min(self._ttl_s, LEAVING_S)
+            )
+        self._names_to_remove.append(member.name)
+        return self._removal_task
 
-    def _removal(self) -> bytes:
-        names = self._leavers
-        self._leavers = []
+    def _take_removal_command(self) -> bytes:
+        names = self._names_to_remove
+        self._names_to_remove = []
         return encode([b"HDEL", self._key, *names])
 
     def _activate_first(self) -> None:
         for member in self._members[:ACTIVE]:
             member.activate()
 
-    async def _renew_others(self) -> None:
+    async def _renew_inactive(self) -> None:
         while True:
             await asyncio.sleep(CHECKED_EVERY * self._ttl_s)
             due_after_s = DUE_AFTER * self._ttl_s

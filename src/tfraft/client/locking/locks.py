@@ -27,9 +27,9 @@ L = TypeVar("L", AsyncLease, Lease)
 PREFIX: Final = b"tf-raft:lock:"
 MIN_TTL_S: Final = 0.1
 MAX_TTL_S: Final = 7 * 24 * 3600.0
-LATE_SHARE: Final = 0.1
-MIN_LATE_S: Final = 1.0
-"""After `wait_s`, an answer may still take this share of the timeout of a call, but at least this long."""
+GRACE_FRACTION: Final = 0.1
+MIN_GRACE_S: Final = 1.0
+"""After `wait_s`, an answer may still take `GRACE_FRACTION` of the timeout of a call, but at least `MIN_GRACE_S`."""
 
 
 @record
@@ -67,7 +67,7 @@ class LockRequest:
 
 
 class Acquisition:
-    """One attempt to get a lock. It joins the queue again whenever it has lost its place, as in an outage."""
+    """One attempt to get a lock. If its contender expires while waiting, as in an outage, a new one joins the queue."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, request: LockRequest) -> None:
         self._cluster = cluster
@@ -108,6 +108,7 @@ class Acquisition:
             await self._contender.leave()
 
     async def _wait_for_turn(self, contender: Contender) -> bool:
+        """Join the queue, and wait. Returns whether `contender` has become the owner in time."""
         await contender.join(self._request.value, self._answer_timeout_s)
         with suppress(TimeoutError):
             async with asyncio.timeout(None if self._ends_at == inf else self._left_s):
@@ -121,14 +122,14 @@ class Acquisition:
     @property
     def _answer_timeout_s(self) -> float:
         """How long the next answer of the cluster may take."""
-        grace_s = max(MIN_LATE_S, LATE_SHARE * self._call.timeout_s)
+        grace_s = max(MIN_GRACE_S, GRACE_FRACTION * self._call.timeout_s)
         return min(self._call.left_s, max(0.0, self._left_s) + grace_s)
 
 
 async def owner_after(
     cluster: ClusterClient, call: CallSettings, key: bytes, tokens: range = range(0), wait_s: float = 0
 ) -> LockOwner | None:
-    """The owner of a lock; see `next_owner`."""
+    """The owner of a lock, or None. Waits up to `wait_s` for an owner whose token is not in `tokens`."""
     token, value = await next_owner(cluster, call, key, tokens, wait_s)
     if not token:
         return None
@@ -136,7 +137,7 @@ async def owner_after(
 
 
 def acquire_blocking(connection: ForkSafeConnection, acquisition: Acquisition) -> Lease:
-    """Run `acquisition` in the background. If the thread is interrupted, it holds no lock afterwards."""
+    """Run `acquisition` on the background loop. If the calling thread is interrupted, the lock is released again."""
     _, background = connection.current()
     try:
         return Lease(background.run(acquisition.run), background)
@@ -146,7 +147,7 @@ def acquire_blocking(connection: ForkSafeConnection, acquisition: Acquisition) -
         raise
 
 
-def _take(leases: list[tuple[object, L]], user: object) -> L:
+def _pop_lease(leases: list[tuple[object, L]], user: object) -> L:
     """Remove and return the lease of `user`, the task or thread that leaves its `with` block.
 
     If the block was entered by another task or thread, this is the oldest lease."""
@@ -181,7 +182,7 @@ class AsyncLock:
         return lease
 
     async def __aexit__(self, *error: object) -> None:
-        await _take(self._entered, asyncio.current_task()).release()
+        await _pop_lease(self._entered, asyncio.current_task()).release()
 
 
 class BlockingLock:
@@ -211,4 +212,4 @@ class BlockingLock:
         return lease
 
     def __exit__(self, *error: object) -> None:
-        _take(self._entered, threading.get_ident()).release()
+        _pop_lease(self._entered, threading.get_ident()).release()

@@ -1,4 +1,4 @@
-"""Tracks the attempts of one request that are waiting for their answers at the same time.
+"""Tracks the *open* attempts of one request: the copies that were sent to servers, and are not answered yet.
 
 A leader that has not answered after half of a request's timeout may be frozen, so the client asks the other servers.
 But the leader may also be busy with earlier requests. So the attempt stays open meanwhile, and the first answer counts.
@@ -39,10 +39,15 @@ Reply: TypeAlias = tuple[ServerId, Answer]
 _SCRIPT: Final = re.compile(rb"EVAL|FCALL", re.IGNORECASE)
 _SCRIPT_WITHIN_BYTES: Final = 32
 """The name of a command is within this many bytes of the start of its encoding."""
-_RANKS: Final = {AnswerStatus.OK: 3, AnswerStatus.FAILED: 3, AnswerStatus.TIMEOUT: 2, AnswerStatus.NOT_LEADER: 0}
-"""If two attempts get different answers, the one with the higher rank is the answer to the request."""
-_RANK_OF_REFUSAL: Final = 1
-"""The rank of all other statuses."""
+_PRIORITY_BY_STATUS: Final = {
+    AnswerStatus.OK: 3,
+    AnswerStatus.FAILED: 3,
+    AnswerStatus.TIMEOUT: 2,
+    AnswerStatus.NOT_LEADER: 0,
+}
+"""If two attempts get different answers, the one with the higher priority is the answer to the request."""
+_REFUSAL_PRIORITY: Final = 1
+"""The priority of all other statuses."""
 
 
 def runs_script(query: bytes) -> bool:
@@ -94,8 +99,10 @@ class OpenAttempts:
         self._loop = asyncio.get_running_loop()
         self._tasks: list[asyncio.Task[None]] = []
         self._servers: list[ServerId] = []
+        """The server of each attempt whose answer has not been taken yet. A server may appear several times."""
         self._answers: deque[tuple[ServerId, Answer | Exception]] = deque()
         self._arrival: asyncio.Future[None] | None = None
+        """The future on which `next_answer` waits."""
 
     def __bool__(self) -> bool:
         return bool(self._servers)
@@ -152,8 +159,8 @@ class OpenAttempts:
         Returns the next answer of any attempt, with its server; `STILL_OPEN` if there is none within `wait_s`."""
         open_count = self._servers.count(server)
         limit = MAX_UNANSWERED_READS if is_read(request) else MAX_OPEN_WRITES
-        has_enough = open_count >= limit
-        if not self._answers and not has_enough:
+        is_at_limit = open_count >= limit
+        if not self._answers and not is_at_limit:
             self._servers.append(server)
             self._tasks.append(self._loop.create_task(self._attempt(server, send), name="request of a tf-raft client"))
         reply = await self.next_answer(wait_s)
@@ -213,16 +220,16 @@ class OpenAttempts:
 
 
 def merged(request: NodeRequest, first: Answer, second: Answer) -> Answer:
-    """Merge the answers to two attempts: each request of a batch gets the answer with the higher rank."""
+    """Merge the answers to two attempts: each request of a batch gets the answer with the higher priority."""
     pairs = zip(own_answers(request, first), own_answers(request, second), strict=True)
-    answers = tuple(max(pair, key=_rank) for pair in pairs)
+    answers = tuple(max(pair, key=_priority) for pair in pairs)
     if isinstance(request, ClientBatch):
         return Answer(AnswerStatus.OK, answers=answers)
     return answers[0]
 
 
-def _rank(answer: Answer) -> int:
-    return _RANKS.get(answer.status, _RANK_OF_REFUSAL)
+def _priority(answer: Answer) -> int:
+    return _PRIORITY_BY_STATUS.get(answer.status, _REFUSAL_PRIORITY)
 
 
 def _is_overloaded(request: NodeRequest, answer: Answer) -> bool:
@@ -230,5 +237,7 @@ def _is_overloaded(request: NodeRequest, answer: Answer) -> bool:
 
 
 def may_try_again(answer: Answer, deadline: Deadline) -> bool:
-    """Whether a request was refused as too late, but its deadline has been extended since, as in a pipeline."""
+    """Whether to repeat a request that was refused because it could not begin in time.
+
+    That is useful only if the deadline has been extended since, as in a pipeline."""
     return is_late(answer) and deadline.left_s > deadline.timeout_s / 2

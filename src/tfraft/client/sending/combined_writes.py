@@ -1,7 +1,9 @@
-"""Sends a batch of writes (see `combining.py`) as one TF.EACH, with one sequence number.
+"""Sends a batch of writes (see `combining.py`) with one sequence number, as one TF.EACH command.
+
+TF.EACH executes the commands in its arguments one after another, and returns the list of their replies.
 
 The session executes the batch once, and stores all replies. A later attempt must not execute a call that has already
-ended, so it sends `NO_EFFECT` in the place of that call.
+ended, so the attempt contains `NO_EFFECT`, a harmless read, instead of that call.
 
 `OutcomeUnknown.retry` sends only `NO_EFFECT`, under the sequence number of the batch. If the batch was executed, the
 call finds its reply in the stored response. Otherwise the batch can no longer be executed, and the call is sent again
@@ -25,7 +27,8 @@ from tfraft.errors import OutcomeUnknown, Refused
 
 NO_EFFECT: Final = encode([b"DBSIZE"])
 _NOT_A_BATCH_PREFIXES: Final = (b":", b"-")
-"""The first byte of the reply to `NO_EFFECT`, and of the error from a custom state machine that lacks TF.EACH."""
+"""A response with one of these first bytes is not a list of replies. ":" starts the reply to `NO_EFFECT`, and "-" the
+error of a custom state machine that lacks TF.EACH."""
 _decode_replies: Final = msgspec.msgpack.Decoder(list[bytes]).decode
 
 
@@ -56,7 +59,7 @@ def _encode_batch(batch: Batch) -> bytes:
 def _outcomes(response: bytes, count: int) -> list[bytes | None]:
     """The replies in the response to a batch of at least `count` writes.
 
-    None stands for a write that was not executed, because the batch had no room or no time left."""
+    None stands for a write that was not executed, because the batch had reached its limit of size or time."""
     if response.startswith(_NOT_A_BATCH_PREFIXES):
         return [None] * count
     outcomes: list[bytes | None] = []
@@ -82,7 +85,8 @@ class Retry:
         self._single_write = Write(command)
 
     def result_of(self, write: Write) -> Result:
-        """The result of the batch or of the single write. If it is not final, it is an error that offers this retry."""
+        """The result of `write`, which is the batch or the single write. Attaches this retry to an error that is not
+        final."""
         result = write.result
         if isinstance(result, OutcomeUnknown) and not write.is_settled:
             self._retries.offer(result, self._resume)

@@ -1,4 +1,4 @@
-"""Combines concurrent writes into one request, which costs the client and the servers far less than one for each.
+"""Combines concurrent writes into one request, which costs the client and the servers far less than separate requests.
 
 A call is sent at once if no other call is in progress. Otherwise the calls of one iteration of the event loop form a
 *batch*. Only calls with the same timeout share a batch, so that they end at the same time. Batches are sent in order.
@@ -18,15 +18,17 @@ from tfraft.errors import TOO_LATE_TO_BEGIN, Overloaded, TfRaftError
 MAX_BATCH_CALLS: Final = 64
 SAME_TIMEOUT_S: Final = 0.002
 """Timeouts that differ by less than this count as equal, so that calls with a common deadline can share a batch."""
-MIN_SHARE_LEFT: Final = 0.25
-"""A call is sent again only if this share of its timeout is left. With less, a busy leader could not even refuse it."""
+MIN_FRACTION_LEFT: Final = 0.25
+"""A call is sent again only if this fraction of its timeout is left. With less time, a busy leader could not even
+refuse the call before it times out."""
 
 Outcomes: TypeAlias = Sequence[Result | None]
 """The result of each call of a batch; None for one that was not executed, and must be sent alone."""
 
 
 class Batch:
-    """Calls that are sent together. The future of each is done as soon as the call has ended, or was cancelled."""
+    """Calls that are sent together. Each call has a future, which is done as soon as the call has ended, or was
+    cancelled."""
 
     __slots__ = ("commands", "futures", "task", "timeout_s")
 
@@ -46,16 +48,16 @@ class Combiner:
     ) -> None:
         self._send_alone = send_alone
         self._send_batch = send_batch
-        self._open: Batch | None = None
-        self._calls = 0
+        self._open_batch: Batch | None = None
+        self._active_calls = 0
         self.unsent: set[Batch] = set()
         """The batches that will be sent in the next iteration of the event loop."""
 
     async def call(self, command: bytes, timeout_s: float) -> bytes:
         """The response to `command`. Raises the errors of `send_alone`."""
-        self._calls += 1
+        self._active_calls += 1
         try:
-            if self._calls == 1:
+            if self._active_calls == 1:
                 return await self._send_alone(command, timeout_s)
             batch = self._batch_for(timeout_s)
             loop = asyncio.get_running_loop()
@@ -72,25 +74,25 @@ class Combiner:
             if result is not None:
                 return result_or_raise(result)
             left_s = began_at + timeout_s - loop.time()
-            if left_s < MIN_SHARE_LEFT * timeout_s:
+            if left_s < MIN_FRACTION_LEFT * timeout_s:
                 raise Overloaded(f"{TOO_LATE_TO_BEGIN}: it has waited {timeout_s - left_s:.1f} s behind other requests")
             return await self._send_alone(command, left_s)
         finally:
-            self._calls -= 1
+            self._active_calls -= 1
 
     def close_batch(self) -> None:
         """Let the next call begin a new batch."""
-        self._open = None
+        self._open_batch = None
 
     def _batch_for(self, timeout_s: float) -> Batch:
-        batch = self._open
+        batch = self._open_batch
         if batch is not None:
-            has_room = len(batch.commands) < MAX_BATCH_CALLS
+            has_space = len(batch.commands) < MAX_BATCH_CALLS
             has_other_timeout = abs(batch.timeout_s - timeout_s) > SAME_TIMEOUT_S
-            if has_room and not has_other_timeout:
+            if has_space and not has_other_timeout:
                 return batch
         batch = Batch(timeout_s)
-        self._open = batch
+        self._open_batch = batch
         self.unsent.add(batch)
         batch.task = asyncio.create_task(self._send(batch), name="calls of a tf-raft client")
         batch.task.add_done_callback(partial(self._end, batch))
@@ -116,8 +118,8 @@ class Combiner:
 
     def _close(self, batch: Batch) -> None:
         self.unsent.discard(batch)
-        if self._open is batch:
-            self._open = None
+        if self._open_batch is batch:
+            self._open_batch = None
 
     def _end(self, batch: Batch, task: "asyncio.Task[None]") -> None:
         """End the calls of a batch whose task has failed or was cancelled, as when the event loop shuts down."""

@@ -15,41 +15,46 @@ from tfraft.errors import Unavailable
 LARGE_BYTES: Final = 64 * 1024
 """Shorter writes never wait."""
 MAX_OPEN_BYTES: Final = 16 * 1024 * 1024
+"""Maximum total size of the large writes in progress."""
 PAUSE_S: Final = 0.005
 REPEATED_BYTES_PER_S: Final = 20e6
-"""Writes that a full session has refused are sent again at this rate, because each attempt takes space in the log."""
+"""Writes that a full session (see `session_writes.py`) has refused are sent again at this rate, because each attempt
+takes space in the log."""
 MIN_REPEATED_BYTES: Final = 16 * 1024
-"""The minimum size that an attempt counts as. Otherwise a thousand short pops would keep the leader busy refusing."""
+"""A repeated write counts as at least this size. Otherwise a thousand short pops would keep the leader busy with
+refusals."""
 
 
 class LargeWrites:
     """Lets large writes begin in the order of their calls, as far as they fit into `MAX_OPEN_BYTES`."""
 
     def __init__(self) -> None:
-        self._room = asyncio.Semaphore(MAX_OPEN_BYTES // LARGE_BYTES)
-        self._turn = asyncio.Lock()
-        """One write at a time acquires its room. Otherwise two could each hold a part, and block each other."""
+        self._capacity = asyncio.Semaphore(MAX_OPEN_BYTES // LARGE_BYTES)
+        """The free part of `MAX_OPEN_BYTES`, in units of `LARGE_BYTES`."""
+        self._acquire_lock = asyncio.Lock()
+        """Only one write at a time acquires units. Otherwise two writes could each hold some, and block each other."""
         self._refused_bytes = 0
+        """The total size of the writes that are waiting in `pause`."""
 
     def room(self, size_bytes: int, deadline: Deadline) -> AbstractAsyncContextManager[None]:
-        """Wait for room, and keep it within the block. Raises `Unavailable` at the deadline."""
-        return nullcontext() if size_bytes < LARGE_BYTES else self._take(size_bytes, deadline)
+        """Reserve `size_bytes` for the duration of an `async with` block. Raises `Unavailable` at the deadline."""
+        return nullcontext() if size_bytes < LARGE_BYTES else self._reserve(size_bytes, deadline)
 
     @asynccontextmanager
-    async def _take(self, size_bytes: int, deadline: Deadline) -> AsyncIterator[None]:
+    async def _reserve(self, size_bytes: int, deadline: Deadline) -> AsyncIterator[None]:
         with ExitStack() as taken:
             try:
-                async with asyncio.timeout_at(deadline.at), self._turn:
+                async with asyncio.timeout_at(deadline.at), self._acquire_lock:
                     for _ in range(min(size_bytes, MAX_OPEN_BYTES) // LARGE_BYTES):
-                        await self._room.acquire()
-                        taken.callback(self._room.release)
+                        await self._capacity.acquire()
+                        taken.callback(self._capacity.release)
             except TimeoutError:
                 reason = f"nothing was sent: earlier large writes took more than {deadline.timeout_s:g} s"
                 raise Unavailable(reason) from None
             yield
 
     async def pause(self, size_bytes: int, deadline: Deadline) -> None:
-        """Pause before refused writes of `size_bytes` are repeated. The pause grows with the bytes that wait."""
+        """Pause before refused writes of `size_bytes` are repeated. The pause grows with `_refused_bytes`."""
         backlog_s = self._refused_bytes / REPEATED_BYTES_PER_S
         longest_s = max(0.0, deadline.left_s) / 2
         pause_s = PAUSE_S + min(backlog_s, longest_s)

@@ -12,13 +12,15 @@ from tfraft.errors import OTHER_CLUSTER
 FIRST_PAUSE_S: Final = 0.002
 MAX_PAUSE_S: Final = 0.05
 PAUSE_GROWTH: Final = 1.15
-"""If no leader is known, there is a pause between servers. It grows slowly: a crashed leader is replaced in 30 ms."""
+"""If no leader is known, there is a pause between servers. The pause grows slowly, because a crashed leader is replaced
+in 30 ms."""
 MIN_ATTEMPT_S: Final = 0.1
 """A request that may be repeated waits at one server for half of the remaining time, but at least for this long."""
 MAX_UNANSWERED_READS: Final = 2
-"""How many copies of a read one server gets without answering. The first may have been lost with its connection."""
+"""Maximum number of unanswered copies of a read at one server. It is 2 because the first copy may have been lost with
+its connection."""
 AVOIDED_S: Final = 10.0
-"""How long a server gets no distributed reads after it has failed to answer one."""
+"""How long `ReadRotation` skips a server after it has failed to answer a read."""
 
 
 def is_foreign(answer: Answer) -> bool:
@@ -43,7 +45,7 @@ class Deadline:
         return self.at - self._time()
 
     def note_progress(self) -> None:
-        """Note that a part of the call has been answered."""
+        """Called when a part of the call has been answered. Only `SlidingDeadline` reacts to that."""
 
 
 class SlidingDeadline(Deadline):
@@ -83,18 +85,18 @@ class LeaderSearch:
 
     A known leader comes first. Otherwise each server is asked once, and after that one server after each pause."""
 
-    __slots__ = ("_foreign", "_pause_s", "_since_pause", "_tried", "_unanswered")
+    __slots__ = ("_asked_since_pause", "_foreign", "_pause_s", "_tried", "_unanswered")
 
     def __init__(self) -> None:
         self._tried: dict[ServerId, None] = {}
         """An ordered set: the server that was asked longest ago comes first."""
-        self._since_pause: set[ServerId] = set()
+        self._asked_since_pause: set[ServerId] = set()
         """The servers that were asked since the last pause."""
         self._pause_s = FIRST_PAUSE_S
         self._foreign: tuple[ServerId, ...] = ()
         """The servers whose addresses now belong to another cluster."""
         self._unanswered: tuple[ServerId, ...] = ()
-        """One item for each read that has timed out."""
+        """The server of each attempt of this read that has timed out. A server may appear several times."""
 
     def next(self, leader: ServerId | None, members: Collection[ServerId]) -> ServerId | None:
         """The next server to ask; None if it is time for a pause."""
@@ -103,15 +105,15 @@ class LeaderSearch:
             members = [member for member in members if self._unanswered.count(member) < MAX_UNANSWERED_READS]
             if self._unanswered.count(leader) >= MAX_UNANSWERED_READS:
                 server = None
-        if server is None or server in self._since_pause:
+        if server is None or server in self._asked_since_pause:
             server = next((member for member in members if member not in self._tried), None)
-        if server is None and not self._since_pause:
+        if server is None and not self._asked_since_pause:
             server = next((member for member in self._tried if member in members), None)
         if server is not None:
             # Move it to the end of the order.
             self._tried.pop(server, None)
             self._tried[server] = None
-            self._since_pause.add(server)
+            self._asked_since_pause.add(server)
         return server
 
     def count_unanswered(self, server: ServerId) -> None:
@@ -131,8 +133,8 @@ class LeaderSearch:
         return Answer(AnswerStatus.NOT_LEADER)
 
     def pause_s(self) -> float:
-        """The length of the pause that begins now; after it, servers may be asked again."""
-        self._since_pause.clear()
+        """Begin a pause, and return its length. The next pause is longer. After a pause, servers may be asked again."""
+        self._asked_since_pause.clear()
         pause_s = self._pause_s
         self._pause_s = min(PAUSE_GROWTH * pause_s, MAX_PAUSE_S)
         return pause_s

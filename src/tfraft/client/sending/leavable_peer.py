@@ -23,6 +23,8 @@ def leavable(peer: PeerConnection) -> LeavablePeer:
 
 
 class _CancellingPeer:
+    """Adds `leave` to a connection. Each request runs under an `asyncio.timeout`, which `leave` lets expire."""
+
     def __init__(self, peer: PeerConnection) -> None:
         self._peer = peer
         self._open: dict[asyncio.Timeout, NodeRequest] = {}

@@ -9,7 +9,7 @@ from tfraft.client.retry import Result
 from tfraft.client.sending.leader_search import Deadline
 
 MAX_REMEMBERED: Final = 4096
-"""Maximum number of calls that are remembered as writes."""
+"""Maximum number of entries in the set of scripts that are known to write."""
 
 
 def is_refused_write(reply: Result) -> bool:
@@ -22,7 +22,7 @@ class ReadingScripts:
 
     def __init__(self, query_all: Callable[[Sequence[bytes], Deadline], Awaitable[list[Result]]]) -> None:
         self._query_all = query_all
-        self._writing: set[tuple[bytes, ...]] = set()
+        self._known_to_write: set[tuple[bytes, ...]] = set()
 
     async def try_as_queries(self, commands: Sequence[EncodedCommand], deadline: Deadline) -> list[Result]:
         """Send the leading script calls of `commands` as queries. Returns the results up to the first one that writes.
@@ -32,13 +32,14 @@ class ReadingScripts:
         if not tried:
             return []
         results = await self._query_all([command.encoded for command in tried], deadline)
-        if len(self._writing) >= MAX_REMEMBERED:
-            self._writing.clear()
+        if len(self._known_to_write) >= MAX_REMEMBERED:
+            self._known_to_write.clear()
         for command, result in zip(tried, results, strict=True):
-            # An EVAL has an empty name, and is not remembered: it is refused only until its script is stored.
+            # An EVAL has an empty name, and is not remembered: a server refuses it as a query only until the script is
+            # stored.
             if is_refused_write(result) and any(command.scripts):
-                self._writing.add(command.scripts)
+                self._known_to_write.add(command.scripts)
         return list(takewhile(lambda result: not is_refused_write(result), results))
 
     def _may_be_read(self, command: EncodedCommand) -> bool:
-        return bool(command.scripts) and command.scripts not in self._writing
+        return bool(command.scripts) and command.scripts not in self._known_to_write

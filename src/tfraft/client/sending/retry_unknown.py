@@ -1,8 +1,8 @@
 """Implements `error.retry()`, which continues the call that raised the error and returns that call's result.
 
-The layer that owns the writes of a call attaches a function that sends them again (`Retries`). Each layer above wraps
-this function as it wrapped the first attempt: `convert_reply` converts the reply, and `run_blocking` waits for it in a
-program without asyncio.
+The layer that owns the writes of a call stores a function in `error.again` that sends those writes again (`Retries`).
+Each layer above wraps this function as it wrapped the first attempt: `convert_reply` converts the reply, and
+`run_blocking` waits for it in a program without asyncio.
 """
 
 import asyncio
@@ -73,7 +73,9 @@ async def convert_reply(reply: Awaitable[A], read: Callable[[A], T], timeout_s: 
 
 @contextmanager
 def without_retry() -> Iterator[None]:
-    """Remove `retry` from errors in one step of a larger call. It would finish only that step, but look successful."""
+    """Remove `retry` from errors that are raised in the block, which is one step of a larger call.
+
+    A retry would finish only that step, but look as if the whole call had succeeded."""
     try:
         yield
     except TfRaftError as error:

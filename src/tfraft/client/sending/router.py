@@ -4,9 +4,10 @@
 If no leader is known, the servers are asked in turn, with growing pauses (`leader_search.py`). Reads that any server
 may answer are distributed over all servers.
 
-**Slow servers.** An attempt that may wait behind scripts stays open while other servers are asked (`attempts.py`).
-A server executes every copy of a read, however long that takes, so needless copies are avoided: a read stays with the
-announced leader (`believe`) until another one is announced, and no server gets a third copy of an unanswered read.
+**Slow servers.** If a request may be queued behind writes or scripts at a server, we keep waiting for its answer while
+we ask other servers (`attempts.py`). A server executes every copy of a read, however long that takes, so needless
+copies are avoided: a read keeps waiting at the *announced* leader (the one passed to `believe`) until another leader is
+announced. And no server gets a third copy of an unanswered read.
 """
 
 import asyncio
@@ -54,7 +55,7 @@ from tfraft.ports import PeerConnection, PeerFactory
 
 _SINGLE_CALLS: Final = (ClientQuery, ClientRequest)
 _OK: Final = AnswerStatus.OK
-"""Looking up a member of an enum is slow."""
+"""An alias, because looking up a member of an enum is slow."""
 
 
 @dataclass(slots=True)
@@ -64,13 +65,13 @@ class _PendingRequest:
     request: NodeRequest
     deadline: Deadline
     cluster_id: str
-    is_bound: bool
-    """Whether it must not be sent to a cluster that replaces this one."""
+    is_bound_to_cluster: bool
+    """Whether the request must not be sent to a cluster that replaces this one (see `ClusterClient.follow`)."""
     revise: Revise | None
     may_repeat: bool
-    """Whether it may be sent again after an attempt without an answer."""
+    """Whether the request may be sent again after an attempt without an answer."""
     attempts: OpenAttempts | None
-    """None if each attempt is given up before the next one. Otherwise it is truthy while an attempt is open."""
+    """The attempts that wait for answers; truthy while there is one. None if attempts of this request never overlap."""
     includes_timeout: bool
     """Whether each attempt includes the remaining timeout."""
     preferred: ServerId | None
@@ -95,6 +96,7 @@ class _PendingRequest:
 
 
 def _is_progress(answer: Answer) -> bool:
+    """Whether `answer` finishes its request, so that a sliding deadline is extended."""
     return answer.status in DEFINITE and not needs_new_number(answer) and not is_late(answer)
 
 
@@ -114,9 +116,9 @@ class Router:
         self._leader_found = asyncio.Event()
         self._peers: dict[ServerId, tuple[str, LeavablePeer]] = {}
         """The address of each server, and the connection to it."""
-        self._retired: list[PeerConnection] = []
+        self._retired_peers: list[PeerConnection] = []
         """Connections that get no new requests, and are closed with the client."""
-        self._pausing = 0
+        self._paused_requests = 0
         """The number of requests that are pausing until a leader is found."""
         self._rotation = ReadRotation()
         self._closed = False
@@ -160,7 +162,7 @@ class Router:
             self._leader = None
         if server in self._peers:
             _, peer = self._peers.pop(server)
-            self._retired.append(peer)
+            self._retired_peers.append(peer)
 
     async def _ask_all(
         self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str | None, revise: Revise | None = None
@@ -197,9 +199,9 @@ class Router:
     ) -> tuple[Answer, bool]:
         """Send `request`. Returns the answer, and whether an earlier attempt may have been executed.
 
-        With `cluster_id`, the request is sent to no other cluster. With `is_idempotent`, it may always be repeated,
-        and includes no timeout."""
-        is_bound = cluster_id is not None
+        With `cluster_id`, the request is sent to no other cluster. With `is_idempotent`, it may always be repeated, and
+        the server is not told the caller's timeout."""
+        is_bound_to_cluster = cluster_id is not None
         if cluster_id is None:
             cluster_id = self.cluster_id
         attempts = OpenAttempts() if may_queue(request) else None
@@ -208,7 +210,7 @@ class Router:
             request,
             deadline,
             cluster_id=cluster_id,
-            is_bound=is_bound,
+            is_bound_to_cluster=is_bound_to_cluster,
             revise=revise,
             may_repeat=is_idempotent or may_retry(request),
             attempts=attempts,
@@ -230,7 +232,8 @@ class Router:
         return await attempts.begin(server, attempt, left_s / 2, partial(self._search, pending))
 
     async def _search(self, pending: _PendingRequest, reply: Reply | None) -> tuple[Answer, bool]:
-        """Ask servers until there is a result for `_ask`. `reply` is that of the first attempt, if one was made."""
+        """Ask servers until there is a result for `_ask`. `reply` is the reply to the first attempt, if one was
+        made."""
         answer = NO_ANSWER
         try:
             while True:
@@ -242,9 +245,9 @@ class Router:
                     if answer.status in DEFINITE:
                         return answer, pending.maybe_executed
                 if self._must_give_up(pending):
-                    return self._without_result(answer, pending), pending.maybe_executed
+                    return self._give_up_answer(answer, pending), pending.maybe_executed
                 if pending.cluster_id != self.cluster_id:
-                    if pending.is_bound:
+                    if pending.is_bound_to_cluster:
                         return REPLACED, pending.maybe_executed
                     self._start_again(pending)
                 reply = await self._next_reply(pending)
@@ -262,7 +265,11 @@ class Router:
 
     def _may_try_others(self, pending: _PendingRequest, server: ServerId | None, left_s: float) -> bool:
         """Whether other servers are asked when `server` has not answered after half of the time that is left."""
-        return pending.may_repeat and left_s > 2 * MIN_ATTEMPT_S and not self._stays_at(server, pending.request)
+        return (
+            pending.may_repeat
+            and left_s > 2 * MIN_ATTEMPT_S
+            and not self._must_keep_waiting_at(server, pending.request)
+        )
 
     def _start_again(self, pending: _PendingRequest) -> None:
         """Continue in the cluster that has replaced the earlier one."""
@@ -282,7 +289,7 @@ class Router:
         server = pending.search.next(pending.preferred or self._leader, self._members)
         if server is None:
             # The request that finds the leader wakes the others, so only a few need to ask often.
-            pause_s = min(pending.search.pause_s() * (1 + self._pausing), MAX_PAUSE_S, left_s)
+            pause_s = min(pending.search.pause_s() * (1 + self._paused_requests), MAX_PAUSE_S, left_s)
             if attempts:
                 return await attempts.next_answer(pause_s)
             await self._pause(pause_s)
@@ -316,7 +323,7 @@ class Router:
                 pending.has_timed_out = True
         return answer
 
-    def _without_result(self, last: Answer, pending: _PendingRequest) -> Answer:
+    def _give_up_answer(self, last: Answer, pending: _PendingRequest) -> Answer:
         """The answer to a request that is given up. `last` is the answer to its last attempt."""
         deadline = pending.deadline
         if not pending.maybe_executed:
@@ -337,19 +344,19 @@ class Router:
             return NO_ANSWER
         return await self._peer(server).request(request, timeout_s)
 
-    def _stays_at(self, server: ServerId | None, request: NodeRequest) -> bool:
+    def _must_keep_waiting_at(self, server: ServerId | None, request: NodeRequest) -> bool:
         """Whether `request` is a read that only `server` can answer, until another leader is announced."""
         return server == self._announced and is_read(request) and not answered_anywhere(request)
 
     async def _pause(self, seconds: float) -> None:
         """Sleep, or return early when a leader is found, by another request or by a notification."""
-        self._pausing += 1
+        self._paused_requests += 1
         try:
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds):
                     await self._leader_found.wait()
         finally:
-            self._pausing -= 1
+            self._paused_requests -= 1
 
     def _timeout_reason(self, deadline: Deadline) -> str:
         """The reason when there was no answer in time."""
@@ -379,7 +386,7 @@ class Router:
         known_address, peer = self._peers.get(server, ("", None))
         if peer is None or known_address != address:
             if peer is not None:
-                self._retired.append(peer)
+                self._retired_peers.append(peer)
             peer = leavable(self._connect(server, address))
             self._peers[server] = (address, peer)
         return peer

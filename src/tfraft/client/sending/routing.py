@@ -3,9 +3,10 @@
 **Retries.** Every write is sent in a session (`session_writes.py`), so that it is executed only once even if it is sent
 repeatedly (§6.3). `client/retry.py` decides what happens after each kind of answer.
 
-**Another cluster.** After `follow`, no request of an earlier session is sent: a restored cluster may have given the
-session's id to another client, and may have lost its record of executed requests. Such requests end as with
-SESSION_EXPIRED. A write that depends on a reply of the old cluster has a `Guard`, which keeps it out of a new session.
+**Another cluster.** `follow` switches to a cluster that has replaced the current one, as after a restore. From then on,
+no request of an earlier session is sent: a restored cluster may have given the session's id to another client, and may
+have lost its record of executed requests. Such requests end as with SESSION_EXPIRED. A write that depends on a reply of
+the old cluster has a `Guard`, a function that raises an error before the write is sent in a new session.
 """
 
 import asyncio
@@ -59,7 +60,7 @@ CLEAN_UP_PAUSE_S: Final = 0.2
 _OK: Final = AnswerStatus.OK
 _LINEARIZABLE: Final = Consistency.LINEARIZABLE
 _STALE: Final = Consistency.STALE
-"""Looking up a member of an enum is slow."""
+"""These three are aliases, because looking up a member of an enum is slow."""
 _CLEANED_UP: Final = frozenset(DEFINITE) - {AnswerStatus.OVERLOADED}
 """The statuses after which `clean_up` does not send its command again."""
 
@@ -83,7 +84,7 @@ class ClusterClient(Router):
         super().__init__(connect, members, reachability)
         self.clock: Callable[[], float] = elapsed_s
         self.random: Random = SystemRandom()
-        """The simulator replaces these two. The clock also runs while the machine sleeps."""
+        """The simulator replaces `clock` and `random`. The clock also runs while the machine sleeps."""
         self._lanes = SessionLanes(self._register, lambda: self.clock())
         self._sessions = SessionWrites(
             ask=self._ask,
@@ -96,23 +97,24 @@ class ClusterClient(Router):
         self._process_id = os.getpid()
         self._background: set[asyncio.Task[object]] = set()
         self.on_close: set[Callable[[], None]] = set()
-        """Called when `close` begins. They can still use `apply_in_background`."""
+        """Callbacks that run when `close` begins. They can still use `apply_in_background`."""
         self.on_replaced: dict[Callable[[], None], None] = {}
-        """Called at the end of `follow`, in this order."""
+        """An ordered set of callbacks that run at the end of `follow`."""
         self.former_ids: frozenset[str] = frozenset()
         """The ids of the clusters that this client used before `follow`."""
         self.lock_queues: dict[tuple[bytes, float], Any] = {}
-        """See `client/locking/lock_queue.py`."""
+        """The `LockQueue` for each key and time to live (see `client/locking/lock_queue.py`)."""
         self.conflict_turns: WeakValueDictionary[tuple[object, ...], Any] = WeakValueDictionary()
-        """See `client/conflicts.py`."""
+        """The lock with which `transact` calls take turns, by their watched keys (see `client/conflicts.py`)."""
         self.fresh_until = 0.0
-        """Until this time of the event loop, stale reads are made linearizable: they could be older than a watch."""
+        """Until this time of the event loop, STALE reads are sent as linearizable ones. Otherwise they could return
+        data that is older than the versions that a transaction watches."""
         self.has_waiters = False
         """Whether the cluster is known to support waiting without polling (see `client/waiting.py`)."""
         self.reading_scripts = ReadingScripts(self.send_reads)
         self._writes = Combiner(self.apply, self._send_batch)
         self._methods = Combiner(self.apply, self._send_batch)
-        """Methods have batches of their own: they may be slow, and the leader runs them together."""
+        """Methods of replicated objects have separate batches: they may be slow, and the leader runs them together."""
 
     @property
     def is_of_this_process(self) -> bool:
@@ -170,7 +172,7 @@ class ClusterClient(Router):
         return send_batch(self._sessions, batch)
 
     async def _write_alone(self, command: EncodedCommand, timeout_s: float, guard: Guard | None) -> bytes:
-        await self._let_batches_pass()
+        await self._flush_batches()
         if not command.scripts:
             return await self.apply(command.encoded, timeout_s, guard)
         deadline = Deadline(timeout_s)
@@ -181,7 +183,7 @@ class ClusterClient(Router):
             guard()
         return result_or_raise(results[0])
 
-    async def _let_batches_pass(self) -> None:
+    async def _flush_batches(self) -> None:
         """Let the collected batches be sent first, so that writes stay in the order of their calls."""
         if self._writes.unsent or self._methods.unsent:
             self._writes.close_batch()
@@ -207,13 +209,13 @@ class ClusterClient(Router):
         At most `MAX_UNANSWERED` commands."""
         self._check_process()
         writes = [Write(_as_bytes("a command", command)) for command in commands]
-        await self._let_batches_pass()
+        await self._flush_batches()
         return await self._sessions.results(writes, Deadline(timeout_s))
 
     async def send_writes(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool = False) -> None:
         """Send `writes` in order, until all are settled or one has an unknown outcome. `is_retry` continues a call."""
         self._check_process()
-        await self._let_batches_pass()
+        await self._flush_batches()
         await self._sessions.send(writes, deadline, is_retry=is_retry)
 
     def new_retries(self, timeout_s: float) -> Retries:
@@ -236,9 +238,9 @@ class ClusterClient(Router):
     def clean_up(self, command: bytes | Callable[[], Awaitable[bytes]], after: Write | None = None) -> None:
         """Send an idempotent command in the background, until it has been executed or the client is closed.
 
-        It needs no session, so it reaches even a frozen server at once. The write `after` is executed before it, or
-        never: the command is also sent under the sequence number of that write. If `command` is a function, it is
-        awaited, and returns the command."""
+        The command needs no session, so it reaches even a frozen server at once. The write `after` cannot be executed
+        later than the command, because the command is also sent under the sequence number of that write. If `command`
+        is a function, it is awaited, and returns the command."""
 
         async def send() -> None:
             encoded = await command() if callable(command) else command
@@ -267,8 +269,8 @@ class ClusterClient(Router):
     async def apply_numbered(
         self, make: Make, keep: Callable[[bytes], Coroutine[Any, Any, None]], deadline: Deadline
     ) -> bytes:
-        """Like `apply`, for a command that depends on its client id and sequence number, which `make` receives.
-        `make` also serves as its guard.
+        """Like `apply`, for a command that depends on its client id and sequence number, which `make` receives. Like a
+        `guard`, `make` can raise an error to prevent the write.
 
         The store keeps the response until `keep` has returned, or as long as the session exists if `keep` fails."""
         write = Write(b"", make=make)
@@ -367,7 +369,7 @@ class ClusterClient(Router):
         return ClientSession(client_id, cluster_id)
 
     def _check_process(self) -> None:
-        """Raise `Unavailable` in a forked child: the server would mistake it for its parent."""
+        """Raise `Unavailable` in a forked child: the server would mistake the child for its parent."""
         if not self.is_of_this_process:
             raise Unavailable(
                 f"nothing was sent: this client was created in process {self._process_id}. {CONNECT_AGAIN}"
@@ -393,8 +395,8 @@ class ClusterClient(Router):
         self._closed = True
         for task in self._background:
             task.cancel()
-        peers = self._retired + [peer for _, peer in self._peers.values()]
-        self._retired = []
+        peers = self._retired_peers + [peer for _, peer in self._peers.values()]
+        self._retired_peers = []
         self._peers = {}
         for peer in peers:
             await peer.close()

@@ -9,14 +9,17 @@ from tfraft.client.sending.leader_search import Deadline
 from tfraft.core.requests import ClientRequest
 
 MAX_UNANSWERED: Final = 1000
-"""Maximum distance to the lowest unanswered request. The store keeps the responses to a few more requests than this."""
+"""Maximum difference between a new sequence number and the lowest unanswered one. The store keeps the responses to a
+few more requests than this."""
 IDLE_S: Final = 1800.0
 """A session that was unused for this long, half of its default lifetime, is replaced before the next write. Otherwise
 a write that is repeated after a change of leader could find its session expired, and its outcome would be unknown."""
 PAUSED_S: Final = 0.5
 POLLS_AFTER_PAUSE: Final = 8
-"""After `PAUSED_S` without writes, the event loop first runs this many iterations to read what has arrived. A write on
-a connection that ended while the loop was not running would have to be repeated, with the same risk as for `IDLE_S`."""
+"""After `PAUSED_S` without writes, the next write first lets the event loop run this many iterations.
+
+The loop then detects a connection that was closed while the loop was not running. A write on that connection would have
+to be repeated, with the same risk as described for `IDLE_S`."""
 
 
 class ClientSession:
@@ -27,10 +30,12 @@ class ClientSession:
         self.cluster_id = cluster_id
         self.next_number = 1
         self.acknowledged_below = 1
-        """The highest `lowest_unanswered` of any request so far."""
+        """The highest `lowest_unanswered` of any request so far. The store may forget the responses below this
+        number."""
         self.used_at = 0.0
         self.is_retired = False
-        """Whether it takes no new requests. It then acknowledges no more responses, so the store keeps them."""
+        """Whether the session takes no new requests. It then acknowledges no more responses, so the store keeps
+        them."""
         # Numbers only grow, so the first key is the lowest. A plain dict takes more and more time to find its first
         # key, because it has to skip the places of deleted ones.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
@@ -46,7 +51,8 @@ class ClientSession:
         return last_number - lowest_unanswered <= MAX_UNANSWERED
 
     def begin(self, command: bytes, in_order: bool = False) -> ClientRequest:
-        """The request for `command`. It may be sent repeatedly until `end`."""
+        """Assign the next sequence number to `command`. Returns the request, which may be sent repeatedly until
+        `end`."""
         number = self.next_number
         self.next_number += 1
         self._unanswered[number] = None
@@ -59,7 +65,7 @@ class ClientSession:
         self._unanswered.pop(request.sequence_num, None)
 
     def reserve(self, request: ClientRequest) -> None:
-        """Keep the response to `request` as long as the session exists, unless the request has ended."""
+        """Retire the session, so that the store keeps the response to `request`. Does nothing after `end(request)`."""
         if request.sequence_num in self._unanswered:
             self.is_retired = True
 
@@ -82,7 +88,7 @@ class SessionLanes:
         self._sessions.clear()
 
     def ready(self, lane: Hashable, count: int) -> ClientSession | None:
-        """The session of `lane`, if `count` requests can be sent in it at once."""
+        """The session of `lane`, marked as used now; None if `count` requests cannot be sent in it without waiting."""
         session = self._sessions.get(lane)
         now = self._clock()
         if session is None or now - session.used_at > PAUSED_S or not session.has_room(count):

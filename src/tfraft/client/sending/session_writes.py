@@ -1,12 +1,14 @@
 """The write loop of the Python client: sends a list of writes in order, so that each is executed once (§6.3).
 
-Every write goes through this loop; a single write is a list of one. Each round sends the open writes again. If there
-are none, it gives sequence numbers to waiting writes (see `write.py`). A retry runs the loop again on the same writes.
+Every write goes through this loop; a single write is a list of one. `write.py` defines the states of a write: waiting,
+open and settled. Each round of the loop sends the open writes again. If there are none, the round gives sequence
+numbers to waiting writes, and sends those. A retry runs the loop again on the same writes.
 
 **Full sessions.** A session refuses writes while it stores 1 MiB of responses that are not acknowledged. A refused
-write gets a new number, so that it does not hold up the acknowledgement of later ones. It also moves to the session of
-the next *lane*, so that a stream of large replies cannot starve it. Writes that hold their responses have separate
-lanes, since they wait for an ordinary write before they acknowledge anything.
+write gets a new number, so that it does not hold up the acknowledgement of later ones. The client has several sessions,
+one per *lane*. The refused write moves to the next lane, so that a stream of large replies cannot starve it. Writes
+whose responses must stay in the session (`Write.holds_response`) have separate lanes, since they wait for an ordinary
+write before they acknowledge anything.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -34,12 +36,12 @@ class _Lane(NamedTuple):
 LANES: Final = 3
 _FIRST_LANE: Final = _Lane(holds_response=False, refusals=0)
 _OK: Final = AnswerStatus.OK
-"""Looking up a member of an enum is slow."""
+"""An alias, because looking up a member of an enum is slow."""
 _CANCELLED: Final = RequestOutcome(Answer(AnswerStatus.TIMEOUT, reason="the call was cancelled"))
 
 Ask: TypeAlias = Callable[[NodeRequest, Deadline, str, Revise | None], Awaitable[tuple[Answer, bool]]]
 AskAll: TypeAlias = Callable[[Sequence[ClientCall], Deadline, str, Revise | None], Awaitable[list[RequestOutcome]]]
-"""`ClusterClient._ask` and `ClusterClient._ask_all`."""
+"""The signatures of `Router._ask` and `Router._ask_all`."""
 
 
 class SessionWrites:
@@ -119,12 +121,12 @@ class SessionWrites:
                     write.settle(error)
 
     async def _send_rounds(self, writes: Sequence[Write], deadline: Deadline, *, is_retry: bool) -> None:
-        window = len(writes)
+        max_batch_size = len(writes)
         refusals = 0
-        # A retry starts with writes that have no answer. That must not end it before its first round.
+        # A retry starts with unanswered writes. They would normally end the loop, but must be sent at least once.
         starts_retry = is_retry and any(write.is_open for write in writes)
         while True:
-            unsettled = _unsettled(writes)
+            unsettled = _settle_overtaken(writes)
             if not unsettled:
                 return
             if not starts_retry and any(_stops_later_ones(write) for write in writes):
@@ -137,7 +139,7 @@ class SessionWrites:
                 await self._attempt(open_writes, requests, deadline, is_retry=is_retry)
                 continue
 
-            batch = unsettled[:window]
+            batch = unsettled[:max_batch_size]
             if is_session_full(batch[0].answer):
                 await self._large_writes.pause(_size_bytes(batch), deadline)
             lane = _Lane(batch[0].holds_response, min(refusals, LANES - 1))
@@ -147,7 +149,7 @@ class SessionWrites:
 
             # Even a refused write takes space in the log, so the next round sends only as many as were accepted.
             accepted = len([write for write in batch if not is_session_full(write.answer)])
-            window = 2 * len(batch) if accepted == len(batch) else max(accepted, 1)
+            max_batch_size = 2 * len(batch) if accepted == len(batch) else max(accepted, 1)
             refusals = 0 if accepted else refusals + 1
 
     async def _attempt(
@@ -170,10 +172,10 @@ def _size_bytes(writes: Sequence[Write]) -> int:
     return sum(len(write.command) for write in writes)
 
 
-def _unsettled(writes: Sequence[Write]) -> list[Write]:
-    """The writes that must still be sent, in order.
+def _settle_overtaken(writes: Sequence[Write]) -> list[Write]:
+    """Settle the overtaken writes with their refusals. Returns the writes that must still be sent, in order.
 
-    A waiting write is *overtaken* if a later one may have been executed. It is settled here, with its refusal."""
+    A waiting write is *overtaken* if a later write may have been executed. Sending it now would break the order."""
     left: list[Write] = []
     is_overtaken = False
     for write in reversed(writes):

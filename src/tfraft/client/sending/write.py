@@ -6,9 +6,9 @@ A write is in one of three states:
 * *open*: an attempt with its number may have been executed, or may still be. It is only sent with that number.
 * *settled*: it has its final result, and is never sent again.
 
-An open write retires its session, which from then on acknowledges no responses. So the store keeps the response of the
-write for a retry. If that session is full after its last acknowledgement, it stays full. Then no delayed attempt can be
-executed, and the write may get a new number.
+An open write *retires* its session: the session takes no new writes, and acknowledges no more responses. So the store
+keeps the response of the write for a retry. If a retired session is full (see `session_writes.py`) after its last
+acknowledgement, it stays full. Then no delayed attempt can be executed, and the write may get a new number.
 """
 
 from collections.abc import Awaitable, Callable
@@ -45,8 +45,8 @@ class Write:
     """A write of `command`.
 
     With `make`, the command contains its own sequence number, so that other clients can ask the session for its
-    response. The session then holds the response until `hand_over` has stored it elsewhere. In this case `command` is
-    not sent, and only its size is used."""
+    response (see `client/once.py`). The session then holds the response until `hand_over` has stored it elsewhere. In
+    this case `command` is not sent, and only its size is used."""
 
     __slots__ = ("_guard", "_make", "_result", "answer", "command", "is_open", "request", "revise", "session")
 
@@ -112,6 +112,7 @@ class Write:
         if is_expired or self.is_open:
             self.session.is_retired = True
         has_latest_acknowledgement = self.request.lowest_unanswered == self.session.acknowledged_below
+        # The session stays full, so no delayed attempt can be executed any more (see the top of this file).
         if is_session_full(answer) and has_latest_acknowledgement:
             self.is_open = False
         if not self.is_open and needs_new_number(answer):

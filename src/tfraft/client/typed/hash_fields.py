@@ -1,4 +1,4 @@
-"""Typed methods for the deadlines of hash fields; names and order of arguments are those of redis-py."""
+"""Typed methods for the expiry times of hash fields; names and order of arguments are those of redis-py."""
 
 from collections.abc import Sequence
 from enum import Enum

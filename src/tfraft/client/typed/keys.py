@@ -171,7 +171,7 @@ class KeyCommands:
 
         `by` and `get` are patterns of other keys, in which * stands for the member. `groups` returns the results of
         several `get` as tuples."""
-        words = ["SORT", key, *_sorting(start, num, by, get, desc, alpha)]
+        words = ["SORT", key, *_sort_options(start, num, by, get, desc, alpha)]
         if store is not None:
             return Request([*words, "STORE", store], as_int, once)
         size = len(each_of(get)) if groups and get is not None else 0
@@ -189,7 +189,7 @@ class KeyCommands:
         alpha: bool = False,
     ) -> Request[list[bytes | None]]:
         """Like `sort`, as a read."""
-        return Request(["SORT_RO", key, *_sorting(start, num, by, get, desc, alpha)], as_values_or_none)
+        return Request(["SORT_RO", key, *_sort_options(start, num, by, get, desc, alpha)], as_values_or_none)
 
     @command
     def expire(
@@ -277,7 +277,7 @@ class KeyCommands:
         return Request(["PEXPIRETIME", key], as_int)
 
 
-def _sorting(
+def _sort_options(
     start: int | None, num: int | None, by: Text | None, get: Several | None, desc: bool, alpha: bool
 ) -> list[Word]:
     words: list[Word] = [] if by is None else ["BY", by]

@@ -11,7 +11,7 @@ Moment: TypeAlias = int | datetime
 
 
 def flags(**given: bool) -> list[Word]:
-    """The names of the options that are true."""
+    """The upper-case names of the options that are true: `flags(nx=True, xx=False)` is `["NX"]`."""
     return [name.upper() for name, is_given in given.items() if is_given]
 
 
@@ -25,7 +25,7 @@ def choice(option: Enum | str | None) -> list[Word]:
 
 
 def numbers(**given: float | None) -> list[Word]:
-    """The name and number of each option that is given."""
+    """The name and value of each option that is not None: `numbers(count=5, rank=None)` is `["COUNT", 5]`."""
     words: list[Word] = []
     for name, number in given.items():
         if number is not None:

@@ -12,6 +12,7 @@ from tfraft.errors import CommandError
 Bound: TypeAlias = float | str
 """A score, or text such as `(5` for more or less than 5, `-inf` and `+inf`."""
 Convert: TypeAlias = Callable[[float], Any]
+"""The type of `score_cast_func`, which converts each score in a result."""
 
 
 class SortedSetCommands:
@@ -305,7 +306,7 @@ def _pop(name: str, key: Text, count: int | None, once: Text | None) -> Request[
     words: list[Word] = [name, key]
     if count is not None:
         words.append(count)
-    return Request(words, _scored(float), once)
+    return Request(words, _score_reader(float), once)
 
 
 def _rank(name: str, key: Text, member: Word, withscore: bool, convert: Convert) -> Request[Any]:
@@ -323,11 +324,11 @@ def _rank(name: str, key: Text, member: Word, withscore: bool, convert: Convert)
 
 def _members(words: list[Word], withscores: bool, convert: Convert, limit: Collection[Word] = ()) -> Request[list[Any]]:
     if withscores:
-        return Request([*words, "WITHSCORES", *limit], _scored(convert))
+        return Request([*words, "WITHSCORES", *limit], _score_reader(convert))
     return Request([*words, *limit], as_values)
 
 
-def _scored(convert: Convert) -> Callable[[Any], list[Any]]:
+def _score_reader(convert: Convert) -> Callable[[Any], list[Any]]:
     """Reads members with scores, which may come as pairs or as an alternating list."""
 
     def read(value: Any) -> list[Any]:
@@ -345,6 +346,7 @@ def _limit(offset: int | None, num: int | None) -> list[Word]:
 
 
 def _sources(keys: Several | Mapping[Any, float], aggregate: str | None) -> list[Word]:
+    """The arguments that ZUNION and similar commands share: the number of keys, the keys, and their options."""
     names = list(keys) if isinstance(keys, Mapping) else each_of(keys)
     words: list[Word] = [len(names), *names]
     if isinstance(keys, Mapping):

@@ -19,7 +19,7 @@ from tfraft.client.typed.return_types import (
 )
 
 
-def _equal(ifeq: Word | None, ifne: Word | None) -> list[Word]:
+def _comparison_options(ifeq: Word | None, ifne: Word | None) -> list[Word]:
     words: list[Word] = []
     if ifeq is not None:
         words += ["IFEQ", ifeq]
@@ -58,7 +58,11 @@ class StringCommands:
         has_comparison = ifeq is not None or ifne is not None
         if not (has_flag or has_expiry or has_comparison):
             return Request(["SET", key, value], as_done, once)  # Saves 15 % of the client's work for a combined SET.
-        options = [*flags(nx=nx, xx=xx, keepttl=keepttl, get=get), *expiry(ex, px, exat, pxat), *_equal(ifeq, ifne)]
+        options = [
+            *flags(nx=nx, xx=xx, keepttl=keepttl, get=get),
+            *expiry(ex, px, exat, pxat),
+            *_comparison_options(ifeq, ifne),
+        ]
         return Request(["SET", key, value, *options], as_value if get else as_done, once)
 
     @command
@@ -81,7 +85,7 @@ class StringCommands:
         self, key: Text, ifeq: Word | None = None, ifne: Word | None = None, *, once: Text | None = None
     ) -> Request[bool]:
         """Delete a key if its string is equal to `ifeq`, or is not `ifne`; returns whether it was deleted."""
-        return Request(["DELEX", key, *_equal(ifeq, ifne)], as_flag, once)
+        return Request(["DELEX", key, *_comparison_options(ifeq, ifne)], as_flag, once)
 
     @command
     def getex(

@@ -1,4 +1,4 @@
-"""The rule for two versions of a type: what becomes of values that one has written when the other reads them.
+"""Compares two versions of a type: what happens when one version reads values that the other has written?
 
     the reader                                                      the change
     has all that was written                                        additions: they get their defaults
@@ -6,8 +6,9 @@
     also has a new attribute there, whose type fits the lost one    ambiguous: it may have been renamed
     would take the same JSON for something else                     needs a migration
 
-It applies to stored data (see `stored_data.py`), and to the arguments and results of calls. Types are given as their
-shapes (see `values/shapes.py`).
+The comparison applies to stored data (see `stored_data.py`), and to the arguments and results of calls. Types are given
+as their shapes (see `values/shapes.py`, which explains the marks `.:=|#!` in paths). A *location* is the path of a
+record or a value.
 """
 
 import re
@@ -20,7 +21,7 @@ from typing import Final
 from tfraft.objects.values.shapes import Shape, root_of
 from tfraft.record import record
 
-_CHANGED_BY: Final = {
+_MISREAD_AS: Final = {
     "str": ("int", "float", "bool", "bytes", "bytes in a model"),
     "int": ("bool", "datetime", "date", "timedelta"),
     "bytes": ("str", "bytes in a model"),
@@ -29,14 +30,14 @@ _CHANGED_BY: Final = {
     "datetime": ("date",),
     "list": ("set", "frozenset"),
 }
-"""For a kind of value, those that may accept its JSON, but make something else of it."""
-_FITTING: Final = (
+"""For each kind of value, the other kinds that may accept its JSON, but decode it to a different value."""
+_COMPATIBLE_KINDS: Final = (
     {"int", "float", "Decimal", "timedelta"},
     {"datetime", "date"},
     {"bytes", "bytes in a model"},
     *({"str", kind} for kind in ("Decimal", "UUID", "datetime", "date", "time", "bytes", "bytes in a model")),
 )
-"""Kinds of values that a renamed attribute may change between."""
+"""Groups of kinds. If a lost and a new attribute have kinds in the same group, the attribute may have been renamed."""
 _COLLECTIONS: Final = {"list": "sequence", "set": "sequence", "frozenset": "sequence", "key": "mapping"}
 
 
@@ -52,10 +53,11 @@ class ShapeChange(Enum):
 
 @record
 class Comparison:
-    """`missing` is what the reader lacks or gives another meaning, and `added` what only the reader has.
+    """The differences between the written values and the type that reads them.
 
-    `conflicts` say, by path, how it would misread values. `renames` has, for each new attribute that may be a
-    renamed one, the paths of the lost ones that it may stand for."""
+    `missing` has the paths that the reader lacks or gives another meaning. `added` has the paths that only the reader
+    has. `conflicts` explains, by path, how the reader would misread a value. `renames` maps each new attribute that may
+    be a renamed one to the lost attributes that may be its former name."""
 
     missing: Shape
     added: list[str]
@@ -80,7 +82,7 @@ class Comparison:
 
     @property
     def dropped(self) -> list[str]:
-        """The attributes that the reader would drop, without those within them."""
+        """The attributes that the reader would drop, without the attributes nested in them."""
         paths = [path for path in self.missing if can_be_dropped(path)]
         return [path for path in paths if _split(path)[0] not in self.missing]
 
@@ -97,11 +99,12 @@ class Comparison:
 def compare(written: Shape, reader: Shape, writer: Shape | None = None, *, is_converted: bool = False) -> Comparison:
     """Compare what values may contain with the type that reads them.
 
-    `writer` is what else is known of the type that wrote them, such as an attribute that no value has yet. If a
-    migration lies between the two, an attribute `is_converted` to any type, so all types fit."""
+    `writer` is the whole shape of the type that wrote the values, if known. It may have attributes that no value has
+    yet. `is_converted` means that a migration lies between the two versions, so a renamed attribute may have any
+    type."""
     known = (writer or {}) | written
     missing = missing_from(reader, written)
-    added = [path for path in reader if path not in known and not _is_remark(path)]
+    added = [path for path in reader if path not in known and not _is_metadata(path)]
     conflicts = dict(_conflicts(written, reader))
     if writer:
         conflicts |= dict(_new_records(added, written, known, reader))
@@ -112,15 +115,16 @@ def compare(written: Shape, reader: Shape, writer: Shape | None = None, *, is_co
 def missing_from(own: Shape, other: Shape) -> Shape:
     """The part of `other` that `own` lacks, or gives another meaning."""
     missing = {path: meanings for path, meanings in other.items() if path not in own or _differ(own[path], meanings)}
-    return {path: meanings for path, meanings in missing.items() if not _is_remark(path)}
+    return {path: meanings for path, meanings in missing.items() if not _is_metadata(path)}
 
 
 def can_be_dropped(path: str) -> bool:
-    """Whether a class that lacks this path would silently lose data. A missing member or kind makes it raise."""
+    """Whether a class that lacks this path would silently lose data. A class that lacks an enum member or a kind of
+    value raises an error instead."""
     return re.search("[:=#!]", path) is None
 
 
-def _is_remark(path: str) -> bool:
+def _is_metadata(path: str) -> bool:
     """Whether this path describes no part of the JSON, but a class name (`#`) or a `NotRenamedFrom` marker (`!`)."""
     return re.match("[^=]*[#!]", path) is not None
 
@@ -130,9 +134,9 @@ def _differ(some: list[str], others: list[str]) -> bool:
 
 
 def _split(path: str) -> tuple[str, str]:
-    """The place of the record that has an attribute, and its name. The place of a field is empty."""
-    place, _, name = path.rpartition(".")
-    return place, name
+    """Split the path of an attribute into the location of its record, and its name. A field has an empty location."""
+    location, _, name = path.rpartition(".")
+    return location, name
 
 
 # --- Values that would be misread ---
@@ -142,51 +146,55 @@ def _conflicts(written: Shape, reader: Shape) -> Iterator[tuple[str, str]]:
     """The path of each value that `reader` would misread, and an explanation."""
     for path, meanings in written.items():
         # The mark is ":" before a kind of value, "#" before the name of a class, and otherwise empty.
-        place, mark, name = re.split("([:#]|$)", path, maxsplit=1)
+        location, mark, name = re.split("([:#]|$)", path, maxsplit=1)
         taken_for: list[str] = []
         if _differ(reader.get(path, []), meanings):
             taken_for = reader[path]
         elif mark == ":" and path not in reader:
-            taken_for = [kind for kind in _CHANGED_BY.get(name, ()) if f"{place}:{kind}" in reader]
-        elif mark == "#" and f"{place}|{name}" not in written and "|" not in place:
-            taken_for = [twin for twin in _twins_of(_below(written, place), reader, place) if twin != name]
+            taken_for = [kind for kind in _MISREAD_AS.get(name, ()) if f"{location}:{kind}" in reader]
+        elif mark == "#" and f"{location}|{name}" not in written and "|" not in location:
+            taken_for = [
+                twin
+                for twin in _members_with_attributes(_paths_below(written, location), reader, location)
+                if twin != name
+            ]
         if taken_for:
-            what = f"{path} means {meanings[0]}" if meanings else f"{place} is a {name}"
+            what = f"{path} means {meanings[0]}" if meanings else f"{location} is a {name}"
             yield path, f"{what}, but the other version of the class would take it for {taken_for[0]}"
 
 
 def _new_records(added: list[str], written: Shape, old: Shape, new: Shape) -> Iterator[tuple[str, str]]:
-    """The places where a record would read a dict, and replace the keys that it does not have with defaults."""
-    for place in _attributes_by_place(added):
-        if place not in written or _below(old, place):
+    """The locations where a record would read a dict, and replace the keys that it does not have with defaults."""
+    for location in _attributes_by_location(added):
+        if location not in written or _paths_below(old, location):
             continue
-        kinds = _kinds_at(old, place)
+        kinds = _kinds_at(old, location)
         is_any = kinds.issubset(_COLLECTIONS)
-        is_changed_dict = "key" in kinds and not kinds.issubset(_kinds_at(new, place))
+        is_changed_dict = "key" in kinds and not kinds.issubset(_kinds_at(new, location))
         if is_any or is_changed_dict:
-            yield place, f"{place} has no records, but the other version of the class would read records there"
+            yield location, f"{location} has no records, but the other version of the class would read records there"
 
 
-def _twins_of(attributes: set[str], shape: Shape, place: str) -> list[str]:
-    """The members of the union at `place` that have the same JSON as a record with these attributes."""
-    members = [path.removeprefix(f"{place}|") for path in shape if path.startswith(f"{place}|")]
-    return [name for name in members if name.isidentifier() and _below(shape, f"{place}|{name}") == attributes]
+def _members_with_attributes(attributes: set[str], shape: Shape, location: str) -> list[str]:
+    """The members of the union at `location` that have the same JSON as a record with these attributes."""
+    members = [path.removeprefix(f"{location}|") for path in shape if path.startswith(f"{location}|")]
+    return [name for name in members if name.isidentifier() and _paths_below(shape, f"{location}|{name}") == attributes]
 
 
-def _below(shape: Shape, place: str) -> set[str]:
-    return {path.removeprefix(place) for path in shape if path.startswith(f"{place}.")}
+def _paths_below(shape: Shape, location: str) -> set[str]:
+    return {path.removeprefix(location) for path in shape if path.startswith(f"{location}.")}
 
 
 # --- Attributes that may have been renamed ---
 
 
 def _possible_renames(written: Shape, old: Shape, new: Shape, is_converted: bool) -> Iterator[tuple[str, list[str]]]:
-    """The path of a new attribute, and those of the lost ones that it may stand for."""
-    old_attributes = _attributes_by_place(old)
-    new_attributes = _attributes_by_place(new)
-    for old_place, new_place in _same_records(old, new):
-        before = old_attributes[old_place]
-        after = new_attributes[new_place]
+    """For each new attribute that may be a renamed one: its path, and the paths of its possible former names."""
+    old_attributes = _attributes_by_location(old)
+    new_attributes = _attributes_by_location(new)
+    for old_location, new_location in _same_records(old, new):
+        before = old_attributes[old_location]
+        after = new_attributes[new_location]
         lost = [path for name, path in before.items() if name not in after and path in written]
         gained = [path for name, path in after.items() if name not in before]
         for path in gained:
@@ -196,36 +204,38 @@ def _possible_renames(written: Shape, old: Shape, new: Shape, is_converted: bool
 
 
 def _same_records(old: Shape, new: Shape) -> Iterator[tuple[str, str]]:
-    """The old and the new place of each record: the same place, or another one that has its class in that field."""
-    # The members of a union are compared by their own paths. Those of the union mix the attributes of all.
+    """The old and the new location of each record: the same location, or another location in the same field that has
+    the record's class."""
+    # The members of a union are compared by their own paths, because the union's paths mix the attributes of all
+    # members.
     unions = _unions_in(old) & _unions_in(new)
-    for place in _attributes_by_place(old):
-        if not _is_in_any(place, unions):
-            yield place, place
+    for location in _attributes_by_location(old):
+        if not _is_in_any(location, unions):
+            yield location, location
     new_classes = _classes_in(new)
-    for key, old_places in _classes_in(old).items():
-        new_places = new_classes.get(key, set())
-        yield from product(sorted(old_places - new_places), sorted(new_places - old_places))
+    for key, old_locations in _classes_in(old).items():
+        new_locations = new_classes.get(key, set())
+        yield from product(sorted(old_locations - new_locations), sorted(new_locations - old_locations))
 
 
 def _classes_in(shape: Shape) -> dict[tuple[str, str], set[str]]:
-    """The places of the records, by their field and the name of their class."""
+    """The locations of the records, by their field and the name of their class."""
     unions = _unions_in(shape)
-    places = defaultdict(set)
-    for path in filter(_is_remark, shape):
-        place, _, name = path.partition("#")
-        if name and not _is_in_any(place, unions):
-            places[root_of(place), name].add(place)
-    return places
+    locations = defaultdict(set)
+    for path in filter(_is_metadata, shape):
+        location, _, name = path.partition("#")
+        if name and not _is_in_any(location, unions):
+            locations[root_of(location), name].add(location)
+    return locations
 
 
-def _attributes_by_place(paths: Iterable[str]) -> defaultdict[str, dict[str, str]]:
+def _attributes_by_location(paths: Iterable[str]) -> defaultdict[str, dict[str, str]]:
     """For each record, the paths of its attributes by name."""
     attributes: defaultdict[str, dict[str, str]] = defaultdict(dict)
     for path in paths:
-        place, name = _split(path)
+        location, name = _split(path)
         if can_be_dropped(path) and not re.search(r"[|\[*]", name):
-            attributes[place][name] = path
+            attributes[location][name] = path
     return attributes
 
 
@@ -233,27 +243,27 @@ def _unions_in(shape: Shape) -> set[str]:
     return {path.rpartition("|")[0] for path in shape if "|" in path and can_be_dropped(path)}
 
 
-def _is_in_any(place: str, unions: set[str]) -> bool:
-    return any(f"{place}.".startswith(f"{union}.") for union in unions)
+def _is_in_any(location: str, unions: set[str]) -> bool:
+    return any(f"{location}.".startswith(f"{union}.") for union in unions)
 
 
 def _may_be_renamed(old_path: str, old: Shape, new_path: str, new: Shape, is_converted: bool) -> bool:
     if old[old_path] and old[old_path] == new[new_path]:
-        # The new one reads the value of the old one, whatever the class says of them.
+        # The new attribute would read the value of the old one, whatever markers the class has.
         return True
     # After a rollback, and for an old caller, it is the lost attribute that has the marker.
     old_name = _split(old_path)[1]
     new_name = _split(new_path)[1]
     if f"{new_path}!{old_name}" in new or f"{old_path}!{new_name}" in old:
         return False
-    return is_converted or _fit(_kinds_at(old, old_path), _kinds_at(new, new_path))
+    return is_converted or _are_compatible(_kinds_at(old, old_path), _kinds_at(new, new_path))
 
 
-def _kinds_at(shape: Shape, place: str) -> set[str]:
+def _kinds_at(shape: Shape, location: str) -> set[str]:
     """The kinds of values that an attribute may have, and of those in its collections."""
     kinds = set()
     for path in shape:
-        rest = path.removeprefix(place) if path.startswith(place) else ""
+        rest = path.removeprefix(location) if path.startswith(location) else ""
         if rest.startswith(":"):
             kinds.add(rest[1:])
         elif rest.startswith("="):
@@ -271,7 +281,7 @@ def _kind_of_choice(value: str) -> str:
     return "str" if value.startswith(("'", '"')) else "int"
 
 
-def _fit(some: set[str], others: set[str]) -> bool:
+def _are_compatible(some: set[str], others: set[str]) -> bool:
     """Whether attributes with these kinds may be the same. No kind at all stands for `Any`."""
     if not some or not others:
         return True
@@ -284,4 +294,4 @@ def _fit(some: set[str], others: set[str]) -> bool:
     others = others - _COLLECTIONS.keys()
     if not some or not others or some & others:
         return True
-    return any(some & group and others & group for group in _FITTING)
+    return any(some & group and others & group for group in _COMPATIBLE_KINDS)

@@ -1,10 +1,10 @@
-"""Runs `migrate` apart from the calls, so that a server can go on with its other work meanwhile.
+"""Runs a class's `migrate` method, which converts old data to a new schema, without blocking the server.
 
 1. The first call that finds old data starts a `Migration`, which a server runs in another thread. Calls of that object
-   get TRYAGAIN until it has ended.
-2. It works on copies of the hashes that it uses, and changes nothing. Its result is a list of writes.
-3. The next command puts these into one entry of the log, if the hashes still equal the copies. Otherwise, as after
-   another leader has changed them, it starts a new migration.
+  get TRYAGAIN until the migration has ended.
+2. The migration works on copies of the hashes that it uses, and changes nothing. Its result is a list of writes.
+3. The next command puts these writes into one entry of the log, if the hashes still equal the copies. Otherwise, as
+  after another leader has changed the hashes, the command starts a new migration.
 
 So the data are migrated completely or not at all, and a leader that fails leaves nothing to clean up.
 A migration that has failed is not run again by the same server.
@@ -32,9 +32,9 @@ MAX_COMPRESSED_BYTES: Final = MAX_ENTRY_BYTES - 1024 * 1024
 
 
 class _Copies:
-    """A `DatabaseView` with a copy of each hash in `database`, made when it is first used.
+    """A `DatabaseView` with a copy of each hash in `database`, made when that hash is first used.
 
-    Another thread may change `database` meanwhile. A copy is then outdated, which `are_current` finds."""
+    Another thread may change `database` meanwhile. A copy is then outdated, which `are_current` detects."""
 
     def __init__(self, database: DatabaseView) -> None:
         self._database = database
@@ -97,9 +97,9 @@ class Migration:
         """The writes that convert the data; empty until the migration has succeeded."""
         self.added_bytes = 0
         self.is_long = False
-        """Whether a call has had to wait for it."""
+        """Whether a call has had to wait for this migration."""
         self.failure = b""
-        """The error for the calls that need it, if it has failed."""
+        """The error reply for calls that need this migration, if it has failed."""
         self.reason = ""
         """The text of that error."""
 
@@ -131,16 +131,17 @@ class Migration:
             raise refusal
 
     def stop(self, reason: str) -> None:
-        """Let it fail, because it has exceeded a limit."""
+        """Mark the migration as failed, because it has exceeded a limit."""
         remedy = "raise that setting, or add a new field and move the entries with a command, a batch at a time"
         self._fail(CommandError(f"stopped, since {reason}"), remedy)
 
     def is_outdated(self, database: DatabaseView) -> bool:
-        """Whether it must run again, because `database` has other data than those that it has converted."""
+        """Whether the migration must run again, because the data in `database` have changed since it read them."""
         return self._copies.is_torn or (bool(self.writes) and not self.has_read(database))
 
     def has_read(self, database: DatabaseView) -> bool:
-        """Whether the data that it has read are those in `database`. Call this only after it has ended."""
+        """Whether `database` still has the data that the migration has read. Call this only after the migration has
+        ended."""
         return self._copies.are_current(database)
 
     def _fail(self, error: BaseException, remedy: str) -> None:
@@ -163,7 +164,7 @@ class Migration:
 
 
 def excess_of(writes: Writes, effect_bytes: int) -> str:
-    """Says which limit of one entry these writes exceed, if any."""
+    """Describe the limit of a log entry that these writes exceed; empty if they exceed none."""
     commands = list(map(codec.encode, writes))
     size_bytes = sum(map(len, commands))
     if size_bytes > effect_bytes and size_bytes - shape_bytes_in(writes) > effect_bytes:

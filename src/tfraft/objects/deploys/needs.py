@@ -1,7 +1,8 @@
 """Decides whether this server may run a call while the servers have different versions of a class.
 
-A leader never runs a call that it understands only in part. It describes what it lacks as a `Need`, and sends that to
-the other servers as a *probe* (see `node/service/objects.py`). If one of them has it, leadership moves there.
+A leader never runs a call that it understands only in part. The leader describes what it lacks as a `Need`, and sends
+the other servers a *probe*: a query that asks whether they have it (see `node/service/objects.py`). If a server does,
+leadership moves to that server.
 
     the leader lacks                                                    if no server has it
     the class, the method or the schema                                 the call is refused
@@ -11,7 +12,7 @@ the other servers as a *probe* (see `node/service/objects.py`). If one of them h
 
 Two rules keep leadership from moving back and forth between versions:
 
-1. It never moves to a server that could not serve the stored data of some object as well as the leader can.
+1. Leadership never moves to a server that could not serve the stored data of some object as well as the leader can.
 2. If the leader has itself answered a probe with OK, a call moves leadership only to a server that was started later.
 """
 
@@ -37,25 +38,29 @@ from tfraft.store.arguments import to_integer
 from tfraft.store.failures import CommandFailed
 
 DECLINED: Final = b"-DECLINED "
-"""Starts the answer of a server that has the code, but cannot take over. The rest is the error for the caller."""
+"""The prefix of the reply of a server that has the code, but cannot take over. The error for the caller follows it."""
 
 
-class _Terms(msgspec.Struct, omit_defaults=True):
-    """The conditions of a probe, besides the method and the schema. The server must have these parts of the shape of
-    the `call` and of the stored `data` of each object, and must have started after `started_s`."""
+class _ProbeConditions(msgspec.Struct, omit_defaults=True):
+    """What a probe requires of a server, besides the method and the schema.
+
+    The server's classes must have the paths in `call` (for the method) and in `data` (for the stored data, by object).
+    The server must have started after `started_s`."""
 
     call: Shape = {}
     data: dict[str, Shape] = {}
     started_s: float = 0.0
 
 
-_TERMS: Final = ValueCodec("the probe", _Terms)
+_CONDITIONS_CODEC: Final = ValueCodec("the probe", _ProbeConditions)
 
 
 @record
 class Need:
-    """`probe` is the query that a suitable server answers with OK. If the call runs without such a server, the need
-    `is_optional`, and a search that has found none counts until the term ends."""
+    """Something that this server lacks. `probe` is the query that a suitable server answers with OK.
+
+    `is_optional` means that the call also runs if there is no such server. A failed search is then not repeated in the
+    same term."""
 
     probe: bytes
     is_optional: bool = False
@@ -65,18 +70,19 @@ class Search(Enum):
     """The state of the search for a server."""
 
     PENDING = auto()
-    """It has not ended, or leadership is moving."""
+    """The search has not ended, or leadership is moving."""
     UNANSWERED = auto()
     """Some servers have not answered, and those that have lack what is needed."""
     NOT_FOUND = auto()
 
 
 Find = Callable[[Need], tuple[Search, bytes]]
-"""Returns the state of the search, which it starts if necessary, and the error of a server that has declined."""
+"""Starts a search if necessary. Returns its state, and the error of a server that has declined, if any."""
 
 
 class Needs:
-    """Checks calls against the classes and migrations of this server, both by name. The server started at `started_s`.
+    """Checks calls against this server's classes (`types`) and `migrations`, both by object name. `started_s` is the
+    start time of the server.
 
     The methods that check a call with the words `args` raise CommandFailed if this server must not run it."""
 
@@ -93,17 +99,17 @@ class Needs:
     # --- Checks of a call ---
 
     def method_for(self, args: list[bytes], database: DatabaseView, schema_of_data: int) -> MethodSignature:
-        """The method that is called."""
+        """The method that the call names. Refuses the call if this server lacks the class, the schema or the method."""
         declared = self._types.get(args[1])
         name = args[2].decode(errors="replace")
         schema = max(schema_of(args), schema_of_data)
         if declared is None:
             missing = f"the class {args[1].decode(errors='replace'):.100}: load it with --objects, or objects="
-            self._refuse(args, Need(_probe(args, schema, _Terms())), missing)
+            self._refuse(args, Need(_probe(args, schema, _ProbeConditions())), missing)
         if declared.schema < schema:
             missing = f"schema {schema} of {declared.name}, only {declared.schema}: upgrade it"
-            others = {name: shape for name, shape in self._known_of(database).items() if name != declared.name}
-            self._refuse(args, Need(_probe(args, schema, _Terms(data=others))), missing)
+            others = {name: shape for name, shape in self._supported_shapes(database).items() if name != declared.name}
+            self._refuse(args, Need(_probe(args, schema, _ProbeConditions(data=others))), missing)
         if name not in declared.methods:
             self.refuse(args, database, {}, f"the method {declared.name}.{name:.100}")
         return declared.methods[name]
@@ -111,7 +117,9 @@ class Needs:
     def refuse(
         self, args: list[bytes], database: DatabaseView, call: Shape, missing: str, error: bytes = b""
     ) -> NoReturn:
-        """Look for a server that has this part of the shape of a call. If there is none, the call gets `error`."""
+        """Refuse the call, and look for a server whose method has the paths in `call`.
+
+        If there is none, the call gets `error`, or a NOMETHOD error that names `missing`."""
         self._refuse(args, Need(self._probe_for(args, database, call)), missing, error)
 
     def prefer(self, args: list[bytes], database: DatabaseView, call: Shape) -> None:
@@ -131,10 +139,10 @@ class Needs:
         missing = part_of(comparison.missing, declared.by_stored_name)
         if not missing and not refusal:
             return True
-        data = self._known_of(database)
+        data = self._supported_shapes(database)
         data[declared.name] = data.get(declared.name, {}) | missing
         args_without_method = [b"", declared.name.encode(), b""]
-        probe = _probe(args_without_method, declared.schema, _Terms(data=data))
+        probe = _probe(args_without_method, declared.schema, _ProbeConditions(data=data))
         search, declined = self.find(Need(probe, is_optional=not refusal))
         if refusal:
             if search is Search.PENDING:
@@ -151,27 +159,30 @@ class Needs:
         return is_removed
 
     def refuse_unmigrated(self, args: list[bytes], migration: Migration, schema_of_data: int) -> NoReturn:
-        """Look for a server that needs no migration for this call, or that has a better one."""
+        """Look for a server that needs no migration for this call, or whose migration may succeed."""
         schema = max(schema_of(args), schema_of_data)
-        search, _ = self.find(Need(_probe(args, schema, _Terms())))
+        search, _ = self.find(Need(_probe(args, schema, _ProbeConditions())))
         if search is Search.PENDING and 0 < schema_of(args) < migration.declared.schema:
             raise CommandFailed(f"TRYAGAIN {migration.title} has failed on this server".encode())
         raise CommandFailed(migration.failure)
 
     def _refuse(self, args: list[bytes], need: Need, missing: str, error: bytes = b"") -> NoReturn:
-        """Only the Python client sends a call again. Others get an `error` at once, since it may be a typo."""
+        """Raise TRYAGAIN while a suitable server may still be found, and otherwise the final error.
+
+        Only the Python client, which sends `SEPARATOR`, repeats a call. Other clients get `error` at once, since the
+        cause may be a typo."""
         search, declined = self.find(need)
-        is_open = search is Search.PENDING or (search is Search.UNANSWERED and not declined)
-        if is_open and (not error or SEPARATOR in args[3]):
+        may_still_be_found = search is Search.PENDING or (search is Search.UNANSWERED and not declined)
+        if may_still_be_found and (not error or SEPARATOR in args[3]):
             raise CommandFailed(f"TRYAGAIN the server does not have {missing}".encode())
         raise CommandFailed(declined or error or f"NOMETHOD the server does not have {missing}".encode())
 
     def _probe_for(self, args: list[bytes], database: DatabaseView, call: Shape) -> bytes:
         started_after_s = self._started_s if self.found_for else 0.0
-        terms = _Terms(call=call, data=self._known_of(database), started_s=started_after_s)
-        return _probe(args, max(schema_of(args), stored_schema(database, args[1])), terms)
+        conditions = _ProbeConditions(call=call, data=self._supported_shapes(database), started_s=started_after_s)
+        return _probe(args, max(schema_of(args), stored_schema(database, args[1])), conditions)
 
-    def _known_of(self, database: DatabaseView) -> dict[str, Shape]:
+    def _supported_shapes(self, database: DatabaseView) -> dict[str, Shape]:
         """For each object, the part of the stored shapes that its class has on this server."""
         known: dict[str, Shape] = {}
         for declared in self._types.values():
@@ -184,33 +195,35 @@ class Needs:
     # --- Probes of other servers ---
 
     def answer(self, args: list[bytes], database: DatabaseView, schema_of_data: int) -> bytes:
-        """The reply to a probe, which names no method if it is about the data. Raises CommandFailed or TypeMismatch."""
+        """The reply to a probe of another server. A probe about the data names no method.
+
+        Raises CommandFailed or TypeMismatch."""
         declared = self._types.get(args[1])
         name = args[2].decode(errors="replace")
-        terms = _TERMS.decode(args[3].removeprefix(PROBE) or b"{}")
+        conditions = _CONDITIONS_CODEC.decode(args[3].removeprefix(PROBE) or b"{}")
         schema = max(schema_of(args), schema_of_data)
         method = None if declared is None else declared.methods.get(name)
         lacks_method = bool(name) and method is None
         if declared is None or declared.schema < schema or lacks_method:
             raise CommandFailed(b"NOMETHOD the server does not have the class, the method or the schema")
-        obstacle = self._obstacle(declared, database, terms)
+        data_error = self._data_error(declared, database, conditions)
         if method is None:
-            has_other_version = bool(obstacle)
+            has_other_version = bool(data_error)
         else:
-            has_other_version = bool(missing_from(method.shape, terms.call))
+            has_other_version = bool(missing_from(method.shape, conditions.call))
         if has_other_version:
             raise CommandFailed(b"NOMETHOD the server has another version of the class")
         for other in self._types.values():
-            if not obstacle and self._obstacle(other, database, terms):
-                obstacle = _declined(declared, f"cannot serve the data of {other.name}")
-        if not obstacle and self._started_s <= terms.started_s:
-            obstacle = _declined(declared, "was not started after the leader")
-        if obstacle:
-            return replies.error(DECLINED[1:] + obstacle)
-        self.found_for = _probe(args, schema, _Terms(terms.call, terms.data))
+            if not data_error and self._data_error(other, database, conditions):
+                data_error = _declined(declared, f"cannot serve the data of {other.name}")
+        if not data_error and self._started_s <= conditions.started_s:
+            data_error = _declined(declared, "was not started after the leader")
+        if data_error:
+            return replies.error(DECLINED[1:] + data_error)
+        self.found_for = _probe(args, schema, _ProbeConditions(conditions.call, conditions.data))
         return replies.OK
 
-    def _obstacle(self, declared: ObjectType, database: DatabaseView, terms: _Terms) -> bytes:
+    def _data_error(self, declared: ObjectType, database: DatabaseView, conditions: _ProbeConditions) -> bytes:
         """The error for a call, if this server could not serve the data of an object; otherwise empty."""
         name = declared.name.encode()
         schema = stored_schema(database, name)
@@ -218,7 +231,7 @@ class Needs:
             return self._migrations[name].failure if name in self._migrations else b""
         if refusal := refusal_of(declared, compare_with_data(declared, database)):
             return b"RAISED " + encode_error(refusal, "")
-        if missing := missing_from(declared.shape, terms.data.get(declared.name, {})):
+        if missing := missing_from(declared.shape, conditions.data.get(declared.name, {})):
             return _declined(declared, f"lacks {min(missing):.200}, which is stored")
         return _declined(declared, "has an older schema") if declared.schema < schema else b""
 
@@ -233,7 +246,7 @@ def schema_of(args: list[bytes]) -> int:
     return to_integer(args[4]) if len(args) > 4 else 0
 
 
-def _probe(args: list[bytes], schema: int, terms: _Terms) -> bytes:
-    """Servers of release 0.3 understand only a probe without terms."""
-    question = PROBE + (b"" if terms == _Terms() else encode_unchecked(terms))
+def _probe(args: list[bytes], schema: int, conditions: _ProbeConditions) -> bytes:
+    """Encode a probe. Empty `conditions` are omitted, because servers of release 0.3 do not understand conditions."""
+    question = PROBE + (b"" if conditions == _ProbeConditions() else encode_unchecked(conditions))
     return codec.encode([b"EVALMETHOD_RO", *args[1:3], question, b"%d" % schema])

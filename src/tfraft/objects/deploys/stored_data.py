@@ -1,4 +1,7 @@
-"""Compares a class with the data of its object (see `comparison.py`), and explains a refusal."""
+"""Compares a class with the stored data of its object (see `comparison.py`), and explains why it cannot use them.
+
+The data are described by the shapes that were stored with them (see `fields/stored_shapes.py`).
+"""
 
 import inspect
 import re
@@ -17,30 +20,30 @@ from tfraft.objects.values.shapes import Shape, declaration_at, part_of, root_of
 def compare_with_data(
     declared: ObjectType, database: DatabaseView, has_old_data: Callable[[str], bool] | None = None
 ) -> Comparison:
-    """What a class would make of the data. With `has_old_data`, only the fields for which it is true count."""
+    """Compare a class with the stored data. With `has_old_data`, only the fields for which it returns true count."""
     shapes = stored_shapes(database, declared)
     names = declared.by_stored_name.keys() | shapes_in(shapes).declared_fields()
     has_field_data = has_old_data or partial(has_data, database, declared)
-    filled = frozenset(name for name in names if has_field_data(name))
-    return _compare(declared, shapes, filled, stored_schema(database, declared.name.encode()))
+    fields_with_data = frozenset(name for name in names if has_field_data(name))
+    return _compare(declared, shapes, fields_with_data, stored_schema(database, declared.name.encode()))
 
 
 @lru_cache(64)
-def _compare(declared: ObjectType, shapes: bytes, filled: frozenset[str], schema: int) -> Comparison:
+def _compare(declared: ObjectType, shapes: bytes, fields_with_data: frozenset[str], schema: int) -> Comparison:
     stored = shapes_in(shapes)
-    written: Shape = {name: [] for name in stored.declared_fields() if name in filled}
+    written: Shape = {name: [] for name in stored.declared_fields() if name in fields_with_data}
     retired: Shape = {}
-    for name in sorted(filled):
+    for name in sorted(fields_with_data):
         written |= stored.fields.get(name, {})
         retired |= stored.retired.get(name, {})
     comparison = compare(written, declared.shape, stored.declared)
-    # What has been removed earlier counts only if its value or its position is used again.
+    # A member that was removed earlier is a conflict only if its value or its position is used again.
     misread = compare(retired, declared.shape).conflicts | comparison.conflicts
-    for name in sorted(filled & declared.by_stored_name.keys()):
+    for name in sorted(fields_with_data & declared.by_stored_name.keys()):
         misread |= _lost_aliases(declared.by_stored_name[name], stored)
-    conflicts = {path: _misread(f"{declared.name}.{root_of(path)}", text) for path, text in misread.items()}
+    conflicts = {path: _misread_message(f"{declared.name}.{root_of(path)}", text) for path, text in misread.items()}
     if stored.declared and schema == declared.schema:
-        for name in sorted(filled & declared.named_by_migrate.difference(stored.named_by_migrate)):
+        for name in sorted(fields_with_data & declared.named_by_migrate.difference(stored.named_by_migrate)):
             conflicts[name] = (
                 f"{declared.name}.migrate() has a new step for {name}, which would not run, as the data have schema "
                 f"{schema} already: raise it, with `class {declared.cls.__name__}(Replicated, schema={schema + 1})`"
@@ -60,7 +63,7 @@ def _has_attribute(shape: Shape, name: str) -> bool:
     return any(path.endswith(f".{name}") for path in shape)
 
 
-def _misread(title: str, conflict: str) -> str:
+def _misread_message(title: str, conflict: str) -> str:
     return (
         f"in the stored data of {title}, {conflict}: keep the old values, names and types. "
         "Or raise the schema, and in migrate(), take the field with a copy of the old type"
@@ -68,11 +71,11 @@ def _misread(title: str, conflict: str) -> str:
 
 
 def refusal_of(declared: ObjectType, comparison: Comparison) -> TypeMismatch | None:
-    """The error if a class must not use the data with which it was compared."""
+    """The error to raise if `comparison` shows that the class must not use the data; otherwise None."""
     if comparison.conflict:
         return TypeMismatch(comparison.conflict)
     if comparison.renames:
-        questions = [_question(declared, new, old) for new, old in comparison.renames.items()]
+        questions = [_rename_advice(declared, new, old) for new, old in comparison.renames.items()]
         advice = (
             "To convert the values instead, raise the schema, and in migrate(), take each such field with its old name "
             "and a copy of its old type. The data are unchanged"
@@ -81,7 +84,7 @@ def refusal_of(declared: ObjectType, comparison: Comparison) -> TypeMismatch | N
     return None
 
 
-def _question(declared: ObjectType, new_path: str, old_paths: list[str]) -> str:
+def _rename_advice(declared: ObjectType, new_path: str, old_paths: list[str]) -> str:
     field = declared.by_stored_name[root_of(new_path)]
     name, annotation = declaration_at(field.stored_name, field.annotation, new_path)
     text = re.sub(r"(\w+\.|<locals>\.)+", "", inspect.formatannotation(annotation))  # Without the modules.
@@ -106,7 +109,7 @@ def check_old_name(field: DeclaredField, shapes: bytes) -> None:
 
 
 def check_old_type(declared: ObjectType, field: DeclaredField, shapes: bytes) -> None:
-    """Raises TypeMismatch if a migration would misread data, or lose some that the new class may have a place for."""
+    """Raises TypeMismatch if a migration would misread data, or lose an attribute that the new class may still have."""
     stored = shapes_in(shapes)
     name = field.stored_name
     written: Shape = {name: []} | stored.fields.get(name, {})
@@ -115,7 +118,7 @@ def check_old_type(declared: ObjectType, field: DeclaredField, shapes: bytes) ->
     conflicts |= _lost_aliases(field, stored)
     if conflicts:
         first_conflict = next(iter(conflicts.values()))
-        raise TypeMismatch(_misread(field.title, first_conflict))
+        raise TypeMismatch(_misread_message(field.title, first_conflict))
     lost = [path for paths in comparison.renames.values() for path in paths]
     lost += [path for path in comparison.dropped if _has_attribute(declared.shape, path.rpartition(".")[2])]
     if lost:

@@ -1,10 +1,10 @@
 """The values in one hash of an object during a call. Only those that the method uses are decoded.
 
-A method may change a value in place, also after it has assigned it. So all values with parts are kept as they are, and
-encoded when the method has ended. What their JSON does not say is in a second hash, which has a `Note` for those
-entries that need one.
+A method may change a value in place, even after assigning it. So each value with parts is *held*: kept as a Python
+object, and encoded only when the method has ended. A second hash has a `Note` for each entry that needs more than its
+JSON, such as a form (see `values/forms.py`).
 
-A key is stored when its entry is added. If it has parts that can be changed in place, such a change is refused.
+A key is stored when its entry is added. A later change of the key in place is refused.
 """
 
 from dataclasses import dataclass
@@ -26,10 +26,13 @@ from tfraft.store.types.values import MAX_VALUE_BYTES
 
 
 class Note(msgspec.Struct, omit_defaults=True):
-    """`key` is the original key of an entry, `form` that of its value, and `groups` are explained in `sharing`.
+    """Metadata of an entry.
 
-    `form` and `groups` apply only to a value with this `checksum`: an older server or a Redis client may have replaced
-    the value. `key_groups` are the groups in the key."""
+    `key` is the entry's original key, if its name does not show it. `form` is the form of its value. `groups` and
+    `key_groups` mark the objects in the value and in the key that are also stored elsewhere (see `sharing.py`).
+
+    `form` and `groups` apply only to a value with this `checksum`, because an older server or a Redis client may have
+    replaced the value."""
 
     key: str = ""
     checksum: int = 0
@@ -52,7 +55,7 @@ class Held:
     data: bytes | None = None
     form: Form | None = None
     is_settled: bool = False
-    """Whether that encoding cannot become outdated."""
+    """Whether that encoding is final, because the value cannot be changed in place."""
 
 
 class FieldEntries:
@@ -70,12 +73,13 @@ class FieldEntries:
         self.has_only_atoms = True
         """Whether no held value can change in place, or has a form. If so, the end of the call skips most checks."""
         self.has_old_names = False
-        """Whether release 0.2 may have named some entries (see `keys`)."""
+        """Whether some entries may have names in the format of release 0.2 (see `values/keys.py`)."""
         self.completed: list[bytes] = []
-        """The entries whose records have got a new attribute from a factory, such as `uuid4`, when they were read."""
+        """The entries whose records lacked an attribute when they were read, and got it from a factory, such as
+        `uuid4`."""
 
     def reopen(self, database: DatabaseView) -> None:
-        """Forget the values of a call, whose writes `database` now has."""
+        """Prepare for the next call: forget the values of the last call, whose writes are now in `database`."""
         if not self.has_only_atoms:
             self._sharing.originals.clear()
             self.completed = []
@@ -89,7 +93,7 @@ class FieldEntries:
             self.notes.reopen(database)
 
     def get(self, name: bytes, codec: ValueCodec) -> Any:
-        """Raises KeyError if there is no such entry."""
+        """The value of an entry. Raises KeyError if there is no such entry."""
         if (value := self.find(name, codec)) is MISSING:
             raise KeyError(name)
         return value
@@ -111,7 +115,9 @@ class FieldEntries:
         return value
 
     def hold(self, name: bytes, codec: ValueCodec, data: bytes, form: Form | None) -> Any:
-        """Decode the value of an entry, or its default, which is stored only if the method changes it."""
+        """Decode the value of an entry, or its default, and hold it if it has parts.
+
+        A default is stored only if the method changes it."""
         value = codec.decode(data, form)
         if type(value) not in ATOMS and has_parts(value):
             self.held[name] = Held(value, codec, data, form)
@@ -131,7 +137,7 @@ class FieldEntries:
                 self._write(name, self.held[name])
 
     def put(self, name: bytes, codec: ValueCodec, value: Any, key: str = "") -> None:
-        """Assign a value. `key` is for the note of a new entry. Raises TypeMismatch, now or in `encode`."""
+        """Assign a value. `key` becomes `Note.key` of a new entry. Raises TypeMismatch, now or in `encode`."""
         if name in self.data:
             self.replace(name, codec, value)
             return
@@ -161,7 +167,7 @@ class FieldEntries:
         return Held(value, codec, data, form, is_settled=True)
 
     def hold_key(self, name: bytes, codec: ValueCodec, key: Any) -> None:
-        """Note the key of an entry, which the method has just read or added."""
+        """Hold a key that the method has just read or added, to detect a change in place."""
         if codec.has_hooks:
             self.has_only_atoms = False
             self._sharing.originals.add(lambda: codec.decode(*codec.encode(key)))
@@ -172,7 +178,7 @@ class FieldEntries:
             self._sharing.watch(paths_in(key), self.note_of(name).key_groups, codec.name)
 
     def delete(self, name: bytes) -> None:
-        """Raises KeyError if there is no such entry."""
+        """Remove an entry. Raises KeyError if there is no such entry."""
         del self.data[name]
         self.version += 1
         self.held.pop(name, None)
@@ -198,12 +204,12 @@ class FieldEntries:
         return _decode_note(self.notes[name]) if name in self.notes else _NO_NOTE
 
     def release(self, name: bytes) -> None:
-        """See `Sharing.release`."""
+        """Report to `Sharing.release` that the value of this entry is being read, replaced or removed."""
         if groups := self.note_of(name).groups:
             self._sharing.release((self.notes.key, name), groups.values())
 
     def encode(self) -> None:
-        """Bring `data` up to date with the values that the method has. Raises TypeMismatch or CommandError."""
+        """Bring `data` up to date with the held values. Raises TypeMismatch or CommandError."""
         for key in self.held_keys.values():
             if key.codec.encode(key.value) != (key.data, key.form):
                 raise CommandError(
@@ -221,7 +227,7 @@ class FieldEntries:
                     self._write(name, held)
 
     def annotate(self, shared: dict[int, str]) -> None:
-        """Bring the notes of the values that the method has up to date, after `encode`. See `Sharing.regroup`."""
+        """Update the notes of the held values and keys, after `encode`. `shared` is the result of `Sharing.regroup`."""
         has_notes = bool(shared or self.notes)
         for name, held in self.held.items():
             if has_notes or held.form:
@@ -274,7 +280,10 @@ def _has_gained_attributes(codec: ValueCodec, data: bytes, value: Any) -> bool:
 
 
 def _has_changed(held: Held, data: bytes, form: Form | None) -> bool:
-    """Other bytes may mean the same: the order of a set differs between processes, and a record may have new fields."""
+    """Whether the new encoding stands for another value than the stored one.
+
+    Different bytes may mean the same value: the order of a set differs between processes, and a record may have new
+    fields."""
     if held.data is None:
         return True
     before = held.codec.decode(held.data, held.form)

@@ -1,4 +1,4 @@
-"""A hash of the store with the changes of one call, and the commands that make them."""
+"""Collects the changes that one call makes to a hash of the store, and turns them into commands."""
 
 from collections import OrderedDict
 from collections.abc import Iterable, Iterator
@@ -23,7 +23,7 @@ class DatabaseView(Protocol):
 
 
 class ChangedHash(Overlay):
-    """The hash at `key`. It does not change the database."""
+    """The hash at `key`, with changes on top of it. The database itself is not changed."""
 
     _original: HashValue
 
@@ -77,13 +77,16 @@ class ChangedHash(Overlay):
         return chain(reversed(self._added), self._remaining(is_reversed=True))
 
     def _remaining(self, *, is_reversed: bool) -> Iterator[bytes]:
-        """The stored names that are left. Those removed from an end, as from a queue, are skipped only once."""
+        """The stored names that were not removed.
+
+        `_ends` remembers how far each end has been removed, so that popping from a queue does not skip the same names
+        again."""
         if is_reversed not in self._ends:
             self._ends[is_reversed], _ = tee(reversed(self._original) if is_reversed else self._original)
         end = self._ends[is_reversed]
-        while next(_branch_of(end), None) in self._removed:
+        while next(_copy_of_iterator(end), None) in self._removed:
             next(end)
-        return filterfalse(self._removed.__contains__, _branch_of(end))
+        return filterfalse(self._removed.__contains__, _copy_of_iterator(end))
 
     @property
     def is_changed(self) -> bool:
@@ -127,7 +130,7 @@ class ChangedHash(Overlay):
         return sum(len(name) + len(data) for name, data in written.items()) - before
 
 
-def _branch_of(names: Iterator[bytes]) -> Iterator[bytes]:
+def _copy_of_iterator(names: Iterator[bytes]) -> Iterator[bytes]:
     """An iterator that starts where `names` is, and does not advance it. `names` must be a result of `tee`."""
     _, branch = tee(names)
     return branch

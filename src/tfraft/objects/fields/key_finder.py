@@ -1,7 +1,7 @@
-"""Finds the entry for a key that may have many names (see `values/keys.py`).
+"""Finds the entry for a key of a mapping, when equal keys can be encoded as different names (see `values/keys.py`).
 
-Such a key has an *identity*, which is the same for equal keys. An index leads from there to the name, unless the two
-are the same.
+Such a key has an *identity*, an encoding that is the same for equal keys. An index maps the identity to the entry's
+name. It omits entries whose name is their identity.
 """
 
 from collections.abc import Callable, Iterator
@@ -20,30 +20,31 @@ from tfraft.objects.values.keys import KeyCodec, in_one_form, mark_in, parts_of
 from tfraft.objects.values.records import declared_names, kind_of
 
 MAX_INDEXED_LATER: Final = 20_000
-"""How many keys are indexed in a field that was stored without an index. Others are found only by their name."""
+"""Maximum number of keys that are indexed in a field that was stored without an index. Further keys are found only by
+their exact name."""
 
 _IS_COMPLETE: Final = b""
-"""This member of an index says that it has been built."""
+"""An index has a member with this name once it has been built."""
 
 
 class _OwnEquality(Exception):
     """The class of a key has its own `__eq__`, so the key has no identity."""
 
 
-def _compared(part: Any) -> Any:
+def _comparable(part: Any) -> Any:
     """A part of a key as it counts for `==`: `True` and `1.0` become 1, and a record becomes its compared fields."""
     if isinstance(part, bool) or (isinstance(part, float) and part.is_integer()):
         return int(part)
     if isinstance(part, time) and part.utcoffset() is not None:
         return datetime.combine(date(2000, 1, 2), part).astimezone(UTC)
     if isinstance(part, list):
-        return in_one_form(tuple(part), _compared)
+        return in_one_form(tuple(part), _comparable)
     kind = kind_of(part.__class__)
     if kind is None:
         return part
     if kind.compared_names is None:
         raise _OwnEquality
-    return {name: in_one_form(getattr(part, name), _compared) for name in kind.compared_names}
+    return {name: in_one_form(getattr(part, name), _comparable) for name in kind.compared_names}
 
 
 class KeyFinder:
@@ -64,14 +65,14 @@ class KeyFinder:
         if name in self._names:
             return name
         if not self._is_checked:
-            self._check_first()
+            self._check_first_key()
         found = self._lookup(key, name)
         if found is None and self._entries.has_old_names and mark_in(name):
             found = self._lookup_without_zones(key)
         return found or name
 
     def add(self, key: Any, name: bytes) -> None:
-        """Note a new entry, after `find` has returned its name."""
+        """Add a new entry to the index. `name` is the result of `find`."""
         if self._is_indexed(key):
             try:
                 self._add_to(self._index, name)
@@ -79,13 +80,13 @@ class KeyFinder:
                 self._by_equality[key] = name
 
     def remove(self, key: Any, name: bytes) -> None:
-        """Note that an entry is gone."""
+        """Remove an entry from the index."""
         if self._is_indexed(key):
             with suppress(_OwnEquality):
                 self._index.update_to(self._identity(name), None)
 
     def clear(self) -> None:
-        """Note that all entries are gone."""
+        """Empty the index."""
         if self._codec.has_many_names:
             self._open_index().clear()
             vars(self).pop("_index", None)
@@ -100,13 +101,17 @@ class KeyFinder:
         return None
 
     def _lookup_without_zones(self, key: Any) -> bytes | None:
-        """Release 0.2 has stored an unclear time without a mark, and without a note on its zone."""
+        """Find a key of release 0.2, which stored an unclear time (see `values/keys.py`) without a mark or a time
+        zone."""
         key = self._codec.key_of(self._codec.json_of(key))
         found = self._lookup(key, self._codec.name_of(key))
         return None if found is None or self._entries.note_of(found).key else found
 
-    def _check_first(self) -> None:
-        """If a record in the keys has changed its attributes, stored keys would seem to be missing."""
+    def _check_first_key(self) -> None:
+        """Raise TypeMismatch if the first stored key cannot be found by its value.
+
+        That happens if the records in the keys have other attributes now. All stored keys would then seem to be
+        missing."""
         first = next(iter(self._names), b"")
         is_found = True
         with suppress(TypeMismatch):  # There may be none, and during a migration, the old entries may have any type.
@@ -137,7 +142,7 @@ class KeyFinder:
 
     def _identity(self, name: bytes) -> bytes:
         key = self._codec.key_of(name)
-        identity = in_one_form(key, _compared)
+        identity = in_one_form(key, _comparable)
         if self._codec.has_union_of_records:
             classes = sorted(
                 type(part).__name__ for part in parts_of(key) if declared_names(part.__class__) is not None

@@ -1,4 +1,7 @@
-"""Notices that the entries of a field were stored for another type, which would make it look empty or wrong."""
+"""Detects that the entries of a field were stored for another type, which would make the field look empty or wrong.
+
+For this, a `Layout` is stored with each field that is stored entry by entry.
+"""
 
 from collections.abc import MutableSequence, MutableSet
 from contextlib import suppress
@@ -13,7 +16,10 @@ from tfraft.objects.values.forms import Form
 
 
 class Layout(msgspec.Struct, omit_defaults=True):
-    """How the entries of a field are stored. `form` is that of a collection which was assigned to the field."""
+    """How the entries of a field are stored.
+
+    `kind` is the name of the abstract collection class. `form` is the form of a collection that was assigned to the
+    field. For `has_old_names`, see `FieldEntries`."""
 
     kind: str
     has_text_keys: bool = False

@@ -10,11 +10,12 @@ Writes = list[list[bytes]]
 
 
 class _PendingHash(ChangedHash, HashValue):
-    """A `ChangedHash` that passes for a stored hash in later calls. The dict that it inherits stays empty."""
+    """A `ChangedHash` that later calls accept as a stored hash. The dict that it inherits from `HashValue` stays
+    empty."""
 
 
 class PendingWrites:
-    """The `DatabaseView` that `base` would be after some writes. `base` must not change meanwhile."""
+    """A `DatabaseView` of `base` with some writes applied on top. `base` must not change meanwhile."""
 
     def __init__(self, base: DatabaseView) -> None:
         self._base = base
@@ -53,8 +54,8 @@ class PendingWrites:
                 self._hashes[key] = _PendingHash(self._base, key)
             changed = self._hashes[key]
             if name == b"HSET":
-                for place in range(2, len(words), 2):
-                    changed[words[place]] = words[place + 1]
+                for index in range(2, len(words), 2):
+                    changed[words[index]] = words[index + 1]
             elif name == b"HDEL":
                 for member in words[2:]:
                     changed.update_to(member, None)
@@ -62,7 +63,7 @@ class PendingWrites:
                 changed.clear()
 
     def writes(self) -> Writes:
-        """Commands with the same result as all that were added."""
+        """Merged commands that have the same effect as all added writes."""
         writes: Writes = []
         for changed in self._hashes.values():
             writes += changed.writes()

@@ -1,11 +1,12 @@
 """Notices when a method changes a list, a dict or a record that is stored in several places.
 
-After `self.last = self.orders[name] = order`, both places have the same object for the rest of the call. Then each is
-stored as JSON of its own, so a later change in place would reach only one of them, where in Python it reaches both.
-Such a change is refused. Storing the object twice is not, since many are never changed again.
+After `self.last = self.orders[name] = order`, both places have the same object for the rest of the call. Then each
+place is stored as separate JSON. A change in a later call would affect only one copy, whereas in plain Python it
+affects both. Such a change is refused. Storing the object twice is allowed, since many objects are never changed again.
 
-An object that occurs more than once at the end of a call becomes a *group*. The note of each entry says where in its
-value there are members of groups (see `entries.py`), and one hash has the number of members of each group.
+An object that occurs more than once at the end of a call becomes a *group*, whose *members* are its stored copies. The
+note of each entry says where in its value there are members of groups (see `entries.py`), and one hash has the number
+of members of each group.
 """
 
 import os
@@ -30,7 +31,8 @@ class _GroupMember(NamedTuple):
 
 
 class Sharing:
-    """The groups of one object during a call. `open_counts` returns the hash with their numbers of members."""
+    """The groups of one replicated object during a call. `open_counts` returns the hash with their numbers of
+    members."""
 
     def __init__(self, open_counts: Callable[[], ChangedHash]) -> None:
         self._open_counts = open_counts
@@ -46,11 +48,11 @@ class Sharing:
 
     @cached_property
     def originals(self) -> Originals:
-        """What the call has read, which it may store in any of its fields."""
+        """The values with hooks that the call has read (see `values/hooks.py`)."""
         return Originals()
 
     def release(self, place: Hashable, groups: Iterable[str]) -> None:
-        """Note that the entry at `place`, which has members of these groups, is read, replaced or removed."""
+        """Record that the call reads, replaces or removes the entry at `place`, which has members of these groups."""
         if place not in self._opened:
             self._opened.add(place)
             self.is_used = True
@@ -58,7 +60,9 @@ class Sharing:
                 self._released[group] = self._released.get(group, 0) + 1
 
     def watch(self, found: Iterable[tuple[str, Any]], groups: Mapping[str, str], title: str) -> None:
-        """Note the members among the `paths_in` a value that was just decoded. `groups` has their groups by path."""
+        """Remember the contents of the group members in a value that was just decoded, to detect a change.
+
+        `found` is the result of `paths_in` for the value, and `groups` has the group of each member by path."""
         for path, member in found:
             if path in groups and self._stored_count(groups[path]) > 1:
                 self.is_used = True
@@ -76,9 +80,11 @@ class Sharing:
             self._members[identity] = member._replace(contents=[object()])  # These equal no other contents.
 
     def regroup(self, mutables: list[Any]) -> dict[int, str]:
-        """The groups of the objects that the call leaves in several places, by identity. Raises CommandError.
+        """Update the groups at the end of a call. Returns the group of each object that is stored in several places, by
+        `id`.
 
-        `mutables` has each object as often as it occurs in the entries that the call has used."""
+        `mutables` has each object as often as it occurs in the entries that the call has used. Raises CommandError if a
+        member was changed in place."""
         if not self._released and len(set(map(id, mutables))) == len(mutables):
             return {}
         self.is_used = True
@@ -95,7 +101,9 @@ class Sharing:
         return {identity: group for identity, group in groups.items() if counts[group] > 1}
 
     def _check(self, visible: Counter[str]) -> None:
-        """`visible` counts the members that remain in the store, and those that the method has seen."""
+        """Raise CommandError if a member was changed in place while its group has other members.
+
+        `visible` counts, by group, the members that remain in the store and the members that the method has read."""
         for member, group, contents, title in self._members.values():
             if visible[group] > 1 and contents_of(member) != contents:
                 raise CommandError(

@@ -1,9 +1,11 @@
-"""The fields of an object during one call. They decode only what the method uses, and keep its changes to themselves.
+"""The fields of an object during one call. Values are decoded on first use, and changes are collected in memory.
+
+An object named Ledger with a field `accounts` is stored under these keys:
 
     tf-raft:object:Ledger                   the schema version, the fields that are single values, layouts and shapes
     tf-raft:object:Ledger:accounts          the entries of a mapping, a set or a sequence
     tf-raft:object:Ledger:$notes:accounts   notes on those (see `entries.py`); without a field, on the single values
-    tf-raft:object:Ledger:$keys:accounts    an index of their keys (see `keys`)
+    tf-raft:object:Ledger:$keys:accounts    an index of their keys (see `key_finder.py`)
     tf-raft:object:Ledger:$shared           the objects that are stored in several places (see `sharing.py`)
 
 All are hashes, and most objects have only the first two kinds. Nothing is written until the method has ended.
@@ -34,7 +36,7 @@ from tfraft.objects.values.mutables import mutables_in
 
 @dataclass(slots=True)
 class _Collection:
-    """A field that is stored entry by entry. Its `value` is its `view`, until the method assigns another one."""
+    """A field that is stored entry by entry. `value` is the `view`, until the method assigns another collection."""
 
     entries: FieldEntries
     view: Any
@@ -57,7 +59,7 @@ class ObjectState:
         self._sharing = Sharing(partial(self._hash, b":$shared"))
         self._values = self._entries(b"")
         self._collections: dict[DeclaredField, _Collection] = {}
-        self._spare: dict[DeclaredField, _Collection] = {}
+        self._reusable: dict[DeclaredField, _Collection] = {}
         """The collections that only earlier calls have used (see `reopen`)."""
         self.schema = schema_in(self._values.data.stored)
         self.shapes = self._values.data.stored.get(SHAPES, b"")
@@ -74,7 +76,7 @@ class ObjectState:
         name = field.member
         if name in self._values.data or name in self._values.held:
             return self._values.get(name, field.values)
-        self._check_single(field)
+        self._check_has_no_entries(field)
         if field.default is None:
             raise AttributeError(f"{field.title} has no value yet: give it a default in the class")
         value = self._values.hold(name, field.values, *field.encoded_default())
@@ -86,11 +88,12 @@ class ObjectState:
     def write(self, field: DeclaredField, value: Any) -> None:
         if field.kind is None:
             if field.member not in self._values.data:
-                self._check_single(field)
+                self._check_has_no_entries(field)
             self._values.put(field.member, field.values, value)
         else:
             _form_of_assigned(field, value)  # Only checks the type.
-            # Stored at the end, as the method may use both again: `batch, self.jobs = self.jobs, []`.
+            # The collection is stored only at the end, because the method may still use both the old and the new one,
+            # as in `batch, self.jobs = self.jobs, []`.
             self._collection(field).value = value
 
     def call(self, method: MethodSignature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
@@ -101,17 +104,17 @@ class ObjectState:
     def take(self, field: DeclaredField, default: Any) -> Any:
         """Remove the data of a field of an older class, and return them. See `OldData`."""
         self._taken = self._taken or TakenObjects()
-        before = self._mutables_given()
+        before = self._mutables_in_use()
         value = self._take(field, default)
         self._taken_names.add(field.stored_name)
-        return self._taken.detached(value, before, self._mutables_given(), field.name)
+        return self._taken.detached(value, before, self._mutables_in_use(), field.name)
 
     def has_old_data(self, name: str) -> bool:
         """Whether the field with this stored name has data that a migration has not taken."""
         return name not in self._taken_names and has_data(self._database, self._declared, name)
 
     def lacks_defaults(self) -> bool:
-        """Whether `store_defaults` has anything to do."""
+        """Whether a field with a computed default has no stored value yet."""
         fields = self._declared.with_computed_defaults
         return bool(fields) and any(field.member not in self._values.data for field in fields)
 
@@ -126,7 +129,7 @@ class ObjectState:
         return self._declared.may_compute and any(entries.completed for entries in self._all_entries())
 
     def allow_completion(self) -> None:
-        """After a query that has changed nothing, let another call of `writes` store those records."""
+        """Let the next call of `writes` store the completed records. For a query that has changed nothing else."""
         self._is_query = False
 
     def writes(self) -> list[list[bytes]]:
@@ -154,7 +157,7 @@ class ObjectState:
         if self._is_query:
             return [words for entries in used for words in entries.data.writes()]
         if needs_notes or self._sharing.is_used:
-            self._annotate(used)
+            self._update_notes(used)
         self._update_layouts()
         if self.outdated_fields:
             self._update_shapes()
@@ -180,9 +183,9 @@ class ObjectState:
                 entries.held.popitem()
 
     def reopen(self) -> bool:
-        """Prepare for another command, when the database has got the `writes` of one, and no others for this object.
+        """Reset the state for the next command, after the `writes` of this one have been applied to the database.
 
-        The state is then like a new one. Returns False if a new one is needed."""
+        The object must have had no other writes. Returns False if this state cannot be reused."""
         if self._sharing.is_used or self.schema != self._declared.schema:
             return False
         database = self._database
@@ -193,13 +196,14 @@ class ObjectState:
             if self._values.data.stored.get(SHAPES, b"") != self.shapes:
                 return False
         for field, collection in self._collections.items():
-            # Other keys have an index and checks that depend on the entries.
+            # Only collections with plain keys are reused. Other keys have an index and checks that depend on the
+            # entries.
             if field.keys.is_plain and collection.value is collection.view:
                 collection.entries.reopen(database)
                 if field.kind is MutableSequence:
                     collection.view = StoredSequence(collection.entries, field.values)
                     collection.value = collection.view
-                self._spare[field] = collection
+                self._reusable[field] = collection
         self._collections = {}
         self.instance = self._declared.instance(self)
         return True
@@ -207,8 +211,8 @@ class ObjectState:
     # --- Opening fields ---
 
     def _collection(self, field: DeclaredField) -> _Collection:
-        if field in self._spare:
-            self._collections[field] = self._spare.pop(field)
+        if field in self._reusable:
+            self._collections[field] = self._reusable.pop(field)
         elif field not in self._collections:
             # During a migration, a field may be used before its old data are taken.
             self._collections[field] = self._open(field, self._entries(field.suffix), is_checked=not self._is_migrating)
@@ -249,7 +253,7 @@ class ObjectState:
             self._hashes[suffix] = ChangedHash(self._database, self._key + suffix)
         return self._hashes[suffix]
 
-    def _check_single(self, field: DeclaredField) -> None:
+    def _check_has_no_entries(self, field: DeclaredField) -> None:
         if self._has_entries(field) and not self._is_migrating:
             raise other_type(field.title, "entry by entry")
 
@@ -262,8 +266,8 @@ class ObjectState:
 
     # --- Taking old data. A field may have what an earlier step of the same migration has put into it. ---
 
-    def _mutables_given(self) -> list[Any]:
-        """The objects that the method has from its fields, if they can be changed in place. Reads nothing."""
+    def _mutables_in_use(self) -> list[Any]:
+        """The mutable objects that the method has got from its fields so far. Decodes no further values."""
         values = [held.value for entries in self._all_entries() for held in entries.held.values()]
         for collection in self._collections.values():
             if type(collection.view) is StoredSequence:
@@ -322,7 +326,8 @@ class ObjectState:
     # --- The end of the call ---
 
     def _replace(self, field: DeclaredField, collection: _Collection) -> None:
-        """Store an assigned collection in new entries. The old ones stay, as their view may be in any field."""
+        """Store an assigned collection in new entries. The old entries are kept, because their view may have been
+        assigned to any field."""
         collection.entries = self._entries(field.suffix)
         collection.form = _form_of_assigned(field, collection.value)
         view = self._view(field, collection.entries, Form("dict"))
@@ -342,7 +347,7 @@ class ObjectState:
         """Whether this is a field of the class, and not one that a migration has taken."""
         return self._declared.fields.get(field.name) is field
 
-    def _annotate(self, used: list[FieldEntries]) -> None:
+    def _update_notes(self, used: list[FieldEntries]) -> None:
         """Update the notes of all values that the method has used."""
         declared = {field: collection for field, collection in self._collections.items() if self._is_declared(field)}
         mutables = [collection.value for collection in declared.values()]
@@ -375,7 +380,9 @@ class ObjectState:
 
 
 def _form_of_assigned(field: DeclaredField, value: Any) -> Form | None:
-    """The form of a collection, unless it is like the one with which the field starts. Raises TypeMismatch."""
+    """The form of a collection that is assigned to `field`; None if it equals the form of the field's initial value.
+
+    Raises TypeMismatch."""
     assert field.kind is not None
     if field.kind is MutableSequence and type(value) in (deque, UserList) and getattr(value, "maxlen", None) is None:
         return None  # It becomes a list.

@@ -1,7 +1,8 @@
-"""What the first hash of an object says about its data: the schema, and the shapes with which fields were stored.
+"""The metadata in the main hash of an object: the schema version, and the shapes with which the fields were stored.
 
-A command that changes a field stores the shape of its own class for it. So a leader can tell, before it runs a method,
-that the data may have attributes that it would drop, or members of enums that it would misread.
+A *shape* describes a type (see `values/shapes.py`). A command that changes a field also stores the field's current
+shape. So a leader can tell, before it runs a method, that the data may have attributes that its class would drop, or
+members of enums that its class would misread.
 """
 
 from collections.abc import Callable, Collection
@@ -54,7 +55,7 @@ def stored_schema(database: DatabaseView, name: bytes) -> int:
 
 
 def schema_in(values: HashValue) -> int:
-    """The schema version in the first hash of an object."""
+    """The schema version in the main hash of an object."""
     return int(_SCHEMA_CODEC.decode(values.get(SCHEMA, b"0")))
 
 
@@ -91,7 +92,7 @@ def shapes_in(data: bytes) -> StoredShapes:
 
 @lru_cache(64)
 def are_settled(declared: ObjectType, data: bytes) -> bool:
-    """Whether a class like this one has stored these shapes. It then has all that the data may contain."""
+    """Whether the stored shapes `data` were written by an equal class, which can therefore read all of the data."""
     stored = shapes_in(data)
     if stored.declared != declared.shape or not declared.named_by_migrate.issubset(stored.named_by_migrate):
         return False
@@ -101,7 +102,7 @@ def are_settled(declared: ObjectType, data: bytes) -> bool:
 
 @lru_cache(64)
 def outdated_fields(declared: ObjectType, data: bytes) -> set[str]:
-    """The fields after whose change these shapes must be `updated`. Do not change the result."""
+    """The fields whose stored shapes must be updated (by `updated`) when they change. Do not modify the result."""
     if not are_settled(declared, data):
         return set(declared.by_stored_name)
     fields = shapes_in(data).fields
@@ -109,7 +110,8 @@ def outdated_fields(declared: ObjectType, data: bytes) -> set[str]:
 
 
 def updated(declared: ObjectType, data: bytes, has_old_data: Callable[[str], bool], changed: Collection[str]) -> bytes:
-    """The stored shapes after a class has `changed` some fields. Attributes that it lacks are forgotten."""
+    """The new stored shapes, after a call has changed the fields in `changed`. Attributes that the class lacks are
+    removed."""
     stored = shapes_in(data)
     fields = {name: shape for name, shape in stored.fields.items() if has_old_data(name)}
     retired = {name: shape for name, shape in stored.retired.items() if has_old_data(name)}

@@ -13,14 +13,15 @@ from tfraft.objects.values.mutables import contents_of, mutables_in
 
 
 class TakenObjects:
-    """The objects that a migration got through `self`, and that are in no field since they were taken."""
+    """The objects that a migration got through `self`, and that `take` has since removed from their fields."""
 
     def __init__(self) -> None:
         self._originals: list[tuple[Any, list[Any], str]] = []
         """Each object, with its contents when it was taken, and the name of its field."""
 
     def detached(self, value: Any, before: list[Any], after: list[Any], name: str) -> Any:
-        """`value`, which was taken from the field `name`, with copies of those objects.
+        """Return `value`, which was taken from the field `name`, with copies of the objects that the migration already
+        has.
 
         `before` and `after` are the mutable objects that the migration has from all fields, before and after `take`."""
         gone = {id(mutable): mutable for mutable in before}
@@ -35,7 +36,7 @@ class TakenObjects:
         return deepcopy(value, kept)
 
     def check(self) -> None:
-        """Raises CommandError if one of them has changed."""
+        """Raise CommandError if a taken object has changed since it was taken."""
         for original, contents, name in self._originals:
             if contents_of(original) != contents:
                 raise CommandError(

@@ -1,7 +1,8 @@
 """Views of the fields that are stored entry by entry. They behave like a dict, a set and a list.
 
-The usual operations use only the entries that they concern. All others run on a real copy, whose changes are then
-assigned to the view. A view is no subclass of its type: code in C would skip its methods, and find it empty.
+The usual operations decode only the entries that they need. All others run on a copy in a real dict, set or list, whose
+changes are then assigned to the view. A view is not a subclass of dict, set or list, because C code would bypass its
+methods and see an empty collection.
 """
 
 import dis
@@ -34,7 +35,7 @@ from tfraft.objects.values.keys import KeyCodec
 
 
 class _View:
-    """`_empty` is an empty collection of the type that the view stands for."""
+    """The base class of the views. `_empty` is an empty collection of the type that the view imitates."""
 
     __slots__ = ()
     _empty: Any
@@ -49,7 +50,7 @@ class _View:
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
-        """For `isinstance`."""
+        """The imitated type, so that `isinstance(view, dict)` and similar checks succeed."""
         return type(self._empty)
 
     def copy(self) -> Any:
@@ -64,13 +65,16 @@ class _View:
         return self.copy().__reduce_ex__(protocol)
 
 
-def _with_copy(function: Callable[[Any, Any], Any]) -> Any:
-    """An operator that does not change its operands."""
+def _operator_on_copy(function: Callable[[Any, Any], Any]) -> Any:
+    """Make an operator method that applies `function` to real copies of its operands."""
     return lambda self, other: function(self.copy(), other.copy() if isinstance(other, _View) else other)
 
 
 def _reflected(name: str, relevant: Callable[[Any, Any], Any] = lambda view, other: view.copy()) -> Any:
-    """An operator with a view on its right. For `items += view`, Python calls it instead of changing `items`."""
+    """Make a reflected operator method, such as `__radd__`, for a view that is the right operand.
+
+    Python also calls this method for `items += view`, which must change `items` in place. So the method inspects the
+    caller's bytecode. `relevant` returns the part of the view that the operator needs."""
 
     def method(self: _View, other: Any) -> Any:
         caller = sys._getframe(1)
@@ -87,8 +91,8 @@ def _augmented_assignments(code: CodeType) -> set[int]:
     return {step.offset for step in dis.get_instructions(code) if step.opname == "BINARY_OP" and "=" in step.argrepr}
 
 
-def _on_copy(function: Callable[[Any, Any], Any]) -> Any:
-    """An augmented assignment to a mapping."""
+def _in_place_via_copy(function: Callable[[Any, Any], Any]) -> Any:
+    """Make an in-place operator method for a mapping, such as `__iadd__`, that works on a real copy."""
 
     def assign(self: "StoredMapping", other: object) -> Any:
         self._change_copy(function, other.copy() if isinstance(other, _View) else other)
@@ -167,19 +171,19 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
             return False
         return self.copy() == (other.copy() if isinstance(other, _View) else other)
 
-    __or__ = _with_copy(operator.or_)
+    __or__ = _operator_on_copy(operator.or_)
     __ror__ = _reflected("or")
     # These are for a Counter. The copy of any other mapping raises TypeError.
-    __add__ = _with_copy(operator.add)
-    __sub__ = _with_copy(operator.sub)
-    __and__ = _with_copy(operator.and_)
-    __lt__ = _with_copy(operator.lt)
-    __le__ = _with_copy(operator.le)
-    __gt__ = _with_copy(operator.gt)
-    __ge__ = _with_copy(operator.ge)
-    __iadd__ = _on_copy(operator.iadd)
-    __isub__ = _on_copy(operator.isub)
-    __iand__ = _on_copy(operator.iand)
+    __add__ = _operator_on_copy(operator.add)
+    __sub__ = _operator_on_copy(operator.sub)
+    __and__ = _operator_on_copy(operator.and_)
+    __lt__ = _operator_on_copy(operator.lt)
+    __le__ = _operator_on_copy(operator.le)
+    __gt__ = _operator_on_copy(operator.gt)
+    __ge__ = _operator_on_copy(operator.ge)
+    __iadd__ = _in_place_via_copy(operator.iadd)
+    __isub__ = _in_place_via_copy(operator.isub)
+    __iand__ = _in_place_via_copy(operator.iand)
 
     def __pos__(self) -> Any:
         return +self.copy()
@@ -188,7 +192,7 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
         return -self.copy()
 
     def __ior__(self, other: Any) -> Self:  # type: ignore[misc]
-        if hasattr(self._empty, "most_common"):
+        if hasattr(self._empty, "most_common"):  # A Counter.
             self._change_copy(operator.ior, other)
         else:
             self.update(other)
@@ -215,7 +219,8 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
         return default
 
     def popitem(self, *args: Any, **options: Any) -> tuple[Any, Any]:
-        # The real type checks the arguments and chooses the end: it pops `iter` for the first, `reversed` for the last.
+        # Let the real type check the arguments and choose the end. In this probe, the first key is the function `iter`
+        # and the last is `reversed`, so the popped key is the function that starts at the chosen end.
         probe = copy(self._empty)
         if self:
             probe[iter] = None
@@ -305,7 +310,7 @@ def _call_method(name: str, real: Any, /, *args: Any, **named: Any) -> Any:
     return getattr(real, name)(*args, **named)
 
 
-class _Part:
+class _MappingView:
     """The keys, the values or the items of a mapping."""
 
     __slots__ = ()
@@ -323,17 +328,17 @@ class _Part:
         return repr(getattr(self._mapping.copy(), self._method)())
 
 
-class _Keys(_Part, KeysView[Any]):
+class _Keys(_MappingView, KeysView[Any]):
     _method = "keys"
     _read = StoredMapping._key_of
 
 
-class _Values(_Part, ValuesView[Any]):
+class _Values(_MappingView, ValuesView[Any]):
     _method = "values"
     _read = StoredMapping._value_of
 
 
-class _Items(_Part, ItemsView[Any, Any]):
+class _Items(_MappingView, ItemsView[Any, Any]):
     _method = "items"
     _read = StoredMapping._item_of
 
@@ -346,7 +351,7 @@ class _Items(_Part, ItemsView[Any, Any]):
 
 
 def _in_place(method: str) -> Any:
-    """An augmented assignment to a set."""
+    """Make an in-place operator method for a set, such as `__ior__`, that calls the method named `method`."""
 
     def assign(self: "StoredSet", other: object) -> Any:
         if not isinstance(other, set | frozenset):
@@ -357,7 +362,7 @@ def _in_place(method: str) -> Any:
     return assign
 
 
-def _common(view: "StoredSet", other: Any) -> set[Any]:
+def _common_members(view: "StoredSet", other: Any) -> set[Any]:
     return {member for member in other if member in view} if isinstance(other, Set) else set()
 
 
@@ -380,15 +385,15 @@ class StoredSet(_View, MutableSet[Any]):
         return (frozenset(member) if isinstance(member, set) else member) in self._members
 
     def __and__(self, other: Any) -> Any:
-        return _common(self, other) & other
+        return _common_members(self, other) & other
 
-    __or__ = _with_copy(operator.or_)
-    __sub__ = _with_copy(operator.sub)
-    __xor__ = _with_copy(operator.xor)
+    __or__ = _operator_on_copy(operator.or_)
+    __sub__ = _operator_on_copy(operator.sub)
+    __xor__ = _operator_on_copy(operator.xor)
     __ror__ = _reflected("or")
     __rxor__ = _reflected("xor")
-    __rand__ = _reflected("and", _common)
-    __rsub__ = _reflected("sub", _common)
+    __rand__ = _reflected("and", _common_members)
+    __rsub__ = _reflected("sub", _common_members)
     __ior__ = _in_place("update")
     __isub__ = _in_place("difference_update")
     __iand__ = _in_place("intersection_update")
@@ -418,19 +423,19 @@ class StoredSet(_View, MutableSet[Any]):
     def issuperset(self, other: Iterable[Any]) -> bool:
         """As for a set."""
         members = set(other)
-        return self._part_for(members) >= members
+        return self._subset_covering(members) >= members
 
     def intersection(self, *others: Iterable[Any]) -> set[Any]:
         """As for a set."""
         sets = list(map(set, others))
         if not sets:
             return self.copy()
-        return self._part_for(min(sets, key=len)).intersection(*sets)
+        return self._subset_covering(min(sets, key=len)).intersection(*sets)
 
-    def _part_for(self, members: set[Any]) -> set[Any]:
+    def _subset_covering(self, members: set[Any]) -> set[Any]:
         """A real subset of this set, which includes all of its members that are also in `members`."""
         try:
-            return _common(self, members) if len(members) < len(self) else self.copy()
+            return _common_members(self, members) if len(members) < len(self) else self.copy()
         except TypeMismatch:  # A value of another type may still be equal to a member.
             return self.copy()
 
@@ -460,62 +465,63 @@ class StoredSet(_View, MutableSet[Any]):
 class StoredSequence(_View, MutableSequence[Any]):
     """Stands for a list. Its entries are named by their indexes.
 
-    The items from the first one that has moved are in a real list, the *tail*, until `flush` stores them."""
+    An insertion or deletion moves all later items. From the first moved item on, the items are kept in a real list, the
+    *tail*, until `flush` stores them."""
 
-    __slots__ = ("_entries", "_start", "_tail", "_values")
+    __slots__ = ("_entries", "_tail", "_tail_start", "_values")
     _empty: Any = []  # noqa: RUF012 -- it is never changed
 
     def __init__(self, entries: FieldEntries, values: ValueCodec) -> None:
         self._entries = entries
         self._values = values
-        self._start = len(entries.data)
+        self._tail_start = len(entries.data)
         self._tail: list[Any] = []
 
     def __len__(self) -> int:
-        return self._start + len(self._tail)
+        return self._tail_start + len(self._tail)
 
     def __getitem__(self, index: Any) -> Any:
-        found = self._places(index)
+        found = self._positions(index)
         return list(map(self._item_at, found)) if isinstance(found, range) else self._item_at(found)
 
     def __setitem__(self, index: Any, value: Any) -> None:
-        found = self._places(index, "assignment ")
+        found = self._positions(index, "assignment ")
         if isinstance(found, range):
             items = list(value)
             self._tail_from(0)[index] = items
-        elif found < self._start:
+        elif found < self._tail_start:
             self._entries.put(b"%d" % found, self._values, value)
         else:
-            self._tail[found - self._start] = value
+            self._tail[found - self._tail_start] = value
 
     def __delitem__(self, index: Any) -> None:
-        found = self._places(index, "assignment ")
+        found = self._positions(index, "assignment ")
         if isinstance(found, int):
-            places = range(found, found + 1)
+            positions = range(found, found + 1)
         else:
-            places = found if found.step > 0 else found[::-1]
-        if places:
-            tail = self._tail_from(places[0])
-            del tail[places[0] - self._start : places[-1] + 1 - self._start : places.step]
+            positions = found if found.step > 0 else found[::-1]
+        if positions:
+            tail = self._tail_from(positions[0])
+            del tail[positions[0] - self._tail_start : positions[-1] + 1 - self._tail_start : positions.step]
 
     def __reversed__(self) -> Iterator[Any]:
-        def from_place(place: int) -> Iterator[Any]:
-            while 0 <= place < len(self):
-                yield self._item_at(place)
-                place -= 1
+        def from_position(position: int) -> Iterator[Any]:
+            while 0 <= position < len(self):
+                yield self._item_at(position)
+                position -= 1
 
-        return from_place(len(self) - 1)
+        return from_position(len(self) - 1)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, list) and len(self) == len(other) and self[:] == other[:]
 
-    __lt__ = _with_copy(operator.lt)
-    __le__ = _with_copy(operator.le)
-    __gt__ = _with_copy(operator.gt)
-    __ge__ = _with_copy(operator.ge)
-    __add__ = _with_copy(operator.add)
+    __lt__ = _operator_on_copy(operator.lt)
+    __le__ = _operator_on_copy(operator.le)
+    __gt__ = _operator_on_copy(operator.gt)
+    __ge__ = _operator_on_copy(operator.ge)
+    __add__ = _operator_on_copy(operator.add)
     __radd__ = _reflected("add")
-    __mul__ = __rmul__ = _with_copy(operator.mul)
+    __mul__ = __rmul__ = _operator_on_copy(operator.mul)
 
     def __imul__(self, times: int) -> Self:  # type: ignore[misc]
         self._tail_from(0).__imul__(times)
@@ -525,14 +531,14 @@ class StoredSequence(_View, MutableSequence[Any]):
         self._tail.append(value)
 
     def insert(self, index: int, value: Any) -> None:
-        place, _, _ = slice(operator.index(index), None).indices(len(self))  # Clamps the index, as a list does.
-        self._tail_from(place).insert(place - self._start, value)
+        position, _, _ = slice(operator.index(index), None).indices(len(self))  # Clamps the index, as a list does.
+        self._tail_from(position).insert(position - self._tail_start, value)
 
     def pop(self, index: int = -1) -> Any:
         if not -len(self) <= operator.index(index) < len(self):
             raise IndexError("pop index out of range" if self else "pop from empty list")
-        place = index % len(self)
-        return self._tail_from(place).pop(place - self._start)
+        position = index % len(self)
+        return self._tail_from(position).pop(position - self._tail_start)
 
     def reverse(self) -> None:
         self._tail_from(0).reverse()
@@ -543,7 +549,7 @@ class StoredSequence(_View, MutableSequence[Any]):
 
     def clear(self) -> None:
         self._entries.clear()
-        self._start = 0
+        self._tail_start = 0
         self._tail = []
 
     def copy(self) -> list[Any]:
@@ -556,24 +562,25 @@ class StoredSequence(_View, MutableSequence[Any]):
 
     def flush(self) -> None:
         """Store the tail in the entries."""
-        for place in range(len(self), len(self._entries.data)):
-            self._entries.delete(b"%d" % place)
-        for place, item in enumerate(self._tail, self._start):
-            self._entries.put(b"%d" % place, self._values, item)
+        for position in range(len(self), len(self._entries.data)):
+            self._entries.delete(b"%d" % position)
+        for position, item in enumerate(self._tail, self._tail_start):
+            self._entries.put(b"%d" % position, self._values, item)
 
-    def _places(self, index: Any, purpose: str = "") -> int | range:
+    def _positions(self, index: Any, purpose: str = "") -> int | range:
         try:
             return range(len(self))[index]  # type: ignore[no-any-return]
         except IndexError:
             raise IndexError(f"list {purpose}index out of range") from None
 
-    def _item_at(self, place: int) -> Any:
-        if place >= self._start:
-            return self._tail[place - self._start]
-        return self._entries.get(b"%d" % place, self._values)
+    def _item_at(self, position: int) -> Any:
+        if position >= self._tail_start:
+            return self._tail[position - self._tail_start]
+        return self._entries.get(b"%d" % position, self._values)
 
-    def _tail_from(self, place: int) -> list[Any]:
-        if place < self._start:
-            self._tail[:0] = list(map(self._item_at, range(place, self._start)))
-            self._start = place
+    def _tail_from(self, position: int) -> list[Any]:
+        """Extend the tail backwards until it includes `position`, and return it."""
+        if position < self._tail_start:
+            self._tail[:0] = list(map(self._item_at, range(position, self._tail_start)))
+            self._tail_start = position
         return self._tail

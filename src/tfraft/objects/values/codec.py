@@ -3,8 +3,9 @@
 A value has its type if decoding it as that type gives the same value again, with the help of its form (see `forms.py`).
 This also refuses what JSON would silently change, such as bytes in a field for text, or NaN.
 
-msgspec and pydantic decode most values in one step. If their result is not what was stored, `rebuilding` takes over.
-If attributes are stored under other keys than these libraries use, `renaming` translates the JSON.
+msgspec and pydantic decode most values in one step. If their result is not what was stored, `rebuilding.py` takes over.
+If attributes are stored under other keys than these libraries use, `renaming.py` translates the JSON.
+`objects/__init__.py` defines *record*, *atom* and *hook*.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -37,17 +38,21 @@ from tfraft.objects.values.renaming import Renaming
 from tfraft.objects.values.type_parts import class_of, is_union, unwrapped
 
 SEPARATOR: Final = b"\r\t"
-"""Separates JSON from metadata, such as its form. With nothing after it, it is only white space."""
-_SURELY_READ_BYTES: Final = 600
-"""Text and integers up to this size need not be decoded for the check. Python limits the digits of an integer."""
+"""Separates JSON from metadata, such as its form. If no metadata follows, it is just trailing white space in JSON."""
+_UNCHECKED_BYTES: Final = 600
+"""Text and integers below this size always decode to the same value, so the check is skipped. Longer integers may
+exceed Python's limit on digits."""
 _MAX_SIMPLE_BYTES: Final = 1_000
-_UNDECIDED: Final = object()
+_NEEDS_REBUILDING: Final = object()
 """Returned instead of a value if msgspec and pydantic cannot decode it as it was stored, so that it must be rebuilt."""
-_OTHER_KEYS: Final = "only a field itself can have tuples, records or None as keys: use a list of pairs here"
+_UNSUPPORTED_KEYS_MESSAGE: Final = (
+    "only a field itself can have tuples, records or None as keys: use a list of pairs here"
+)
 
 
 def _as_builtin(value: Any) -> object:
-    """Lets models, stored collections, and views such as `keys()`, be encoded."""
+    """The encoder's hook for types that msgspec does not know: models, stored collections, and views such as
+    `keys()`."""
     kind = kind_of(value.__class__)
     if isinstance(kind, Model):
         return msgspec.Raw(kind.as_json(value))
@@ -69,7 +74,8 @@ _check_syntax: Final = msgspec.json.Decoder(msgspec.Raw).decode
 
 
 def _decode_model(kind: Model, data: bytes | msgspec.Raw) -> Any:
-    """Saves msgspec's parsing of a value that is one model. Unlike msgspec, pydantic would accept `NaN`."""
+    """Decode a value that is one model directly with pydantic. The syntax check refuses `NaN`, which pydantic
+    accepts."""
     _check_syntax(data)
     return kind.from_json(bytes(data))
 
@@ -123,10 +129,10 @@ def _refuse_stored_as(annotation: Any) -> None:
 
 
 class ValueCodec:
-    """The values of one type. `name` says in errors what they are, as in `Ledger.accounts`.
+    """Encodes and decodes the values of one type. `name` describes them in errors, as in `Ledger.accounts`.
 
-    With `is_input`, values may come from any client, and the hooks of records (see `hooks.py`) may refuse or change them.
-    Otherwise, a value is decoded as it was stored. Raises SettingError if the type is not supported."""
+    With `is_input`, values may come from any client, and the hooks of records (see `hooks.py`) may refuse or change
+    them. Otherwise, a value is decoded as it was stored. Raises SettingError if the type is not supported."""
 
     def __init__(
         self, name: str, annotation: Any, containers: Containers = Containers.KEPT_OR_REFUSED, *, is_input: bool = False
@@ -160,7 +166,7 @@ class ValueCodec:
         if Renaming.is_needed(annotation):
             self._renaming = Renaming(annotation, self._labels, self._recoder_for, is_input=is_input)
         self._decode_simply = None if self.has_hooks or self._labels or self._renaming else self._decode_at_once
-        """For the usual types, which need nothing but msgspec."""
+        """The decoder for the usual types, which need nothing but msgspec; None for other types."""
 
     def _inspect(self, annotation: Any) -> tuple[Callable[[Any], Any] | None, inspect.Type]:
         try:
@@ -185,7 +191,7 @@ class ValueCodec:
 
     def encode(self, value: object) -> tuple[bytes, Form | None]:
         """The JSON and the form of a value. Hooks can refuse it only if it is input. Raises TypeMismatch."""
-        if type(value) is int and self._plain_type is int and value.bit_length() < _SURELY_READ_BYTES:
+        if type(value) is int and self._plain_type is int and value.bit_length() < _UNCHECKED_BYTES:
             return b"%d" % value, None
         data, form, _ = self.encode_for_field(value)
         return data, form
@@ -196,7 +202,7 @@ class ValueCodec:
         This runs for each value, so it returns a plain tuple: a named one takes six times as long to create."""
         try:
             data = encode_unchecked(value)
-            if type(value) is self._plain_type and len(data) < _SURELY_READ_BYTES:
+            if type(value) is self._plain_type and len(data) < _UNCHECKED_BYTES:
                 return data, None, False
             if self._decode_simply:
                 return data, form_of(value, self._decode_simply(data), self.containers), False
@@ -206,8 +212,8 @@ class ValueCodec:
             form, needs_judging = self._checked_form(value, data, hints)
             return data, form, needs_judging
         except (TypeError, ValueError, RecursionError) as error:
-            is_key = not isinstance(error, ValueError) and any(map(_has_other_keys, types_in(self.info)))
-            raise TypeMismatch(f"{self.name}: {_OTHER_KEYS if is_key else error}") from None
+            is_key = not isinstance(error, ValueError) and any(map(_has_unsupported_keys, types_in(self.info)))
+            raise TypeMismatch(f"{self.name}: {_UNSUPPORTED_KEYS_MESSAGE if is_key else error}") from None
 
     def json_of(self, value: object) -> bytes:
         """The JSON of a value, without a check. Unlike `encode_unchecked`, it has the keys that are stored."""
@@ -218,7 +224,9 @@ class ValueCodec:
         return data
 
     def translated(self, data: Any, form: Form | None, *, as_input: bool = False) -> tuple[Any, Form | None]:
-        """Stored or sent JSON with the keys of `encode_unchecked`, and the form for it. Raises ValueError."""
+        """Convert stored or sent JSON to the keys that `encode_unchecked` uses. Returns that JSON and its form.
+
+        Raises ValueError."""
         if self._renaming is None or not self._renaming.applies_to(data):
             return data, form
         data, classes = self._renaming.read(data, form.classes if form else {}, as_input=as_input)
@@ -227,14 +235,15 @@ class ValueCodec:
         return data, form
 
     def judge(self, data: bytes, form: Form | None, originals: Originals) -> None:
-        """Run the hooks on a value that a method has built or changed. Raises TypeMismatch, or their own exception."""
+        """Run the hooks on a value that a method has built or changed. Raises TypeMismatch, or the exception of a
+        hook."""
         try:
             originals.check(complaints_about(self.decode(data, form)))
         except (TypeError, ValueError) as error:
             raise TypeMismatch(f"{self.name}: {error}") from None
 
     def decode(self, data: bytes | msgspec.Raw, form: Form | None = None) -> Any:
-        """Raises TypeMismatch."""
+        """The value with the JSON `data` and this form. Raises TypeMismatch."""
         try:
             if form is None and self._decode_simply:
                 return self._decode_simply(data)
@@ -243,7 +252,7 @@ class ValueCodec:
             if self._renaming and self._renaming.applies_to(data):
                 data, form = self.translated(data, form)
             read = self._validated(data, form)
-            if read is _UNDECIDED or (self.has_hooks and not _is_as_stored(read, data)):
+            if read is _NEEDS_REBUILDING or (self.has_hooks and not _is_as_stored(read, data)):
                 read = self._rebuilt(data, form)
             return restored(read, form)
         except Exception as error:  # A hook may raise anything, and a time zone may be missing.
@@ -260,20 +269,20 @@ class ValueCodec:
         else:
             read = self._validated(data, hints)
         form = None
-        if read is not _UNDECIDED and self._is_input:  # Hooks must not change an argument on its way.
+        if read is not _NEEDS_REBUILDING and self._is_input:  # Hooks must not change an argument on its way.
             form = form_of(value, read, self.containers)
-        elif read is not _UNDECIDED:
+        elif read is not _NEEDS_REBUILDING:
             try:
                 form = form_of(value, read, self.containers)
             except Altered:
-                read = _UNDECIDED
-        if read is _UNDECIDED:
+                read = _NEEDS_REBUILDING
+        if read is _NEEDS_REBUILDING:
             form = form_of(value, self._rebuilt(*self.translated(data, hints)), self.containers)
         if hints is not None:
             form = msgspec.structs.replace(form or hints, classes=hints.classes, derived=hints.derived)
-        if read is _UNDECIDED and self._is_input:
+        if read is _NEEDS_REBUILDING and self._is_input:
             form_of(value, self._decode_input(data, form), Containers.CONVERTED)
-        return form, read is _UNDECIDED and self.has_hooks
+        return form, read is _NEEDS_REBUILDING and self.has_hooks
 
     def _hints_for(self, value: Any) -> Form | None:
         """The part of a form that decoding needs: the classes of records in unions, and their derived attributes."""
@@ -285,27 +294,28 @@ class ValueCodec:
             if cls in self._labels:
                 classes[path] = self._labels[cls]
             if cls in self._deriving:
-                attributes = _packed(self._deriving[cls].derived_of(part))
+                attributes = _pack_derived(self._deriving[cls].derived_of(part))
                 if attributes:
                     derived[path] = attributes
         return Form(classes=classes, derived=derived) if classes or derived else None
 
     def _validated(self, data: bytes | msgspec.Raw, form: Form | None) -> Any:
-        """What msgspec and pydantic make of JSON, unless they refuse it or choose other classes."""
+        """Decode JSON with msgspec and pydantic. Returns `_NEEDS_REBUILDING` if they refuse it or choose other
+        classes."""
         if self._decode_at_once is None:
-            return _UNDECIDED
+            return _NEEDS_REBUILDING
         try:
             read = self._decode_at_once(data)
         except Exception:
             if not self.has_hooks and not (form and form.classes):
                 raise
-            return _UNDECIDED
-        return read if self.has_its_classes(read, form) else _UNDECIDED
+            return _NEEDS_REBUILDING
+        return read if self.has_its_classes(read, form) else _NEEDS_REBUILDING
 
     def _rebuilt(self, data: bytes | msgspec.Raw, form: Form | None, *, is_input: bool = False) -> Any:
         classes = form.classes if form else {}
         derived = form.derived if form and not self._is_input else {}
-        reading = Reading(classes, partial(_unpacked_derived, derived), is_input)
+        reading = Reading(classes, partial(_unpack_derived, derived), is_input)
         return self._rebuilder.read(msgspec.json.decode(data), "$", reading)
 
     def _decode_input(self, data: bytes | msgspec.Raw, form: Form | None) -> Any:
@@ -342,12 +352,14 @@ class ValueCodec:
 class PlainArguments:
     """A shortcut for methods that take only text, integers and booleans: one step for all arguments of a call.
 
-    It returns None for whatever is unusual or wrong, which is left to the codec of each parameter."""
+    Its methods return None for unusual or invalid arguments, which are then left to the codec of each parameter."""
 
     def __init__(self, types: dict[str, type]) -> None:
         self._names = tuple(types)
         self._types = list(types.values())
-        fields = [(f"at{place}", cls, msgspec.field(name=name)) for place, (name, cls) in enumerate(types.items())]
+        fields = [
+            (f"at{position}", cls, msgspec.field(name=name)) for position, (name, cls) in enumerate(types.items())
+        ]
         self._record: Any = msgspec.defstruct("Arguments", fields, forbid_unknown_fields=True)
         self._decode = msgspec.json.Decoder(self._record).decode
 
@@ -365,7 +377,7 @@ class PlainArguments:
             data = encode_unchecked(self._record(*args))
         except ValueError:
             return None
-        return data if len(data) < _SURELY_READ_BYTES else None
+        return data if len(data) < _UNCHECKED_BYTES else None
 
     def decode(self, data: bytes) -> dict[str, Any] | None:
         """The arguments by name, if `data` has all of them and nothing else."""
@@ -380,7 +392,8 @@ _SIMPLE: Final = {cls.__name__: ValueCodec("a simple value", cls) for cls in _SI
 
 
 def pack_simple(value: object) -> tuple[str, str] | None:
-    """A small value of a common type together with that type, for places that declare none. None for other values."""
+    """A small value of a common type together with that type, for values without a declared type. None for other
+    values."""
     with suppress(KeyError, TypeMismatch):
         codec = _SIMPLE[type(value).__name__]
         if type(value) is codec.annotation:
@@ -395,16 +408,18 @@ def unpack_simple(kind: str, packed: str) -> Any:
     return _SIMPLE[kind].unpack(packed.encode())
 
 
-def _packed(derived: Mapping[str, Any]) -> dict[str, tuple[str, str]]:
-    """The simple ones among the derived attributes of a record. A hook that raises later would not get to set them."""
+def _pack_derived(derived: Mapping[str, Any]) -> dict[str, tuple[str, str]]:
+    """Pack those derived attributes of a record that are simple values.
+
+    They are stored because a hook that raises when the record is read later would not set them again."""
     return {name: packed for name, value in derived.items() if (packed := pack_simple(value))}
 
 
-def _unpacked_derived(derived: dict[str, dict[str, tuple[str, str]]], path: str) -> dict[str, Any]:
+def _unpack_derived(derived: dict[str, dict[str, tuple[str, str]]], path: str) -> dict[str, Any]:
     return {name: unpack_simple(*packed) for name, packed in derived.get(path, {}).items()}
 
 
-def _has_other_keys(info: inspect.Type) -> bool:
+def _has_unsupported_keys(info: inspect.Type) -> bool:
     """Whether this is a dict with keys that a JSON object cannot have."""
     if not isinstance(info, inspect.DictType):
         return False

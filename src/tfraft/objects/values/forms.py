@@ -1,7 +1,9 @@
-"""What JSON does not say about a value: the time zone of a datetime, or that an array was a tuple.
+"""The *form* of a value is what its JSON does not say: the time zone of a datetime, or that an array was a tuple.
 
-A value is encoded, decoded again, and compared with the result, part by part. A difference that can be undone becomes
-a `Form`, which is kept beside the JSON. Any other raises `Altered`. Most values have no form.
+A value is encoded, decoded again, and compared with the result, part by part. A difference that can be undone becomes a
+`Form`, which is kept beside the JSON. Any other difference raises `Altered`. Most values have no form.
+
+Throughout this file, `value` is the original, and `read` is the result of decoding it.
 """
 
 from array import array
@@ -21,7 +23,7 @@ from tfraft.objects.values.kind import RecordKind
 from tfraft.objects.values.records import ATOMS, kind_of
 
 STAND_INS: Final = (MappingProxyType, ChainMap, UserDict, UserList, range, array)
-"""Like the views of a mapping, these are stored as their contents, and read back as the declared type."""
+"""Collections that are stored as their contents, and read back as the declared type, like the views of a mapping."""
 
 FEW: Final = 8
 """Up to this many parts, a loop is faster than checking all types at once."""
@@ -30,14 +32,16 @@ _CONTAINERS: Final[dict[str, Any]] = {
     for cls in (list, tuple, set, frozenset, deque, dict, OrderedDict, Counter, defaultdict, bytes, bytearray)
 }
 _FACTORIES: Final[dict[str, Any]] = _CONTAINERS | {cls.__name__: cls for cls in (int, float, str, bool, Decimal)}
+"""The factories of a `defaultdict` that can be stored, by name."""
 
 
 class Form(msgspec.Struct, omit_defaults=True):
-    """How a decoded value becomes the original one: its `parts` are restored, and then it is converted to `type`.
+    """How a decoded value becomes the original one: its `parts` are restored, and then the value is converted to
+    `type`. `detail` has further data for that conversion, such as the name of a time zone.
 
     Only the form of a whole value has `classes` and `derived`, which are needed to decode it. Both are keyed by the
-    path of a record in the JSON. They hold its label (see `records.labels_in`), and the attributes that its hooks have
-    derived."""
+    path of a record in the JSON. `classes` has the name of the record's class (see `records.labels_in`), and `derived`
+    has the attributes that its hooks have set."""
 
     type: str = ""
     detail: Any = None
@@ -62,7 +66,7 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
     """What `restored` needs to turn `read` into `value`; None if they are the same. Raises Altered."""
     if type(value) in ATOMS and type(read) in ATOMS and read == value:
         return None
-    if type(value) not in ATOMS and _is_plainly_same(value, read):
+    if type(value) not in ATOMS and _is_certainly_same(value, read):
         return None
     if isinstance(read, datetime | time) and type(value) is type(read):
         return _form_of_time(value, read)
@@ -91,7 +95,7 @@ def form_of(value: Any, read: Any, containers: Containers) -> Form | None:
     return Form(parts=parts) if parts else None
 
 
-def _is_plainly_same(value: Any, read: Any) -> bool:
+def _is_certainly_same(value: Any, read: Any) -> bool:
     """A shortcut for usual values other than atoms, which makes a call with many records four times as fast.
 
     False only means that `form_of` must make the full comparison."""
@@ -127,7 +131,7 @@ def _is_plainly_same(value: Any, read: Any) -> bool:
         if type(part) in ATOMS:
             is_same = type(other) in ATOMS and part == other
         else:
-            is_same = _is_plainly_same(part, other)
+            is_same = _is_certainly_same(part, other)
         if not is_same:
             return False
     return True
@@ -159,7 +163,8 @@ def container_form(value: Any, read: type, containers: Containers = Containers.K
 
 
 def _form_of_settings(value: Any, read: Any) -> Form | None:
-    """pydantic decodes a deque and a defaultdict as such, but without `maxlen`, and with a factory of its own."""
+    """The form for the `maxlen` of a deque, or the factory of a defaultdict. pydantic's decoding does not keep
+    these."""
     if type(read) is deque and (value.maxlen, read.maxlen) != (None, None):
         return container_form(value, object)
     if type(read) is defaultdict and value.default_factory is not read.default_factory:
@@ -183,10 +188,11 @@ def _default_text(factory: Any) -> str:
 
 
 def _form_of_order(value: Mapping[Any, Any], read: dict[Any, Any], containers: Containers) -> Form:
-    """msgspec encodes an OrderedDict in the order in which its keys were added, whatever has been moved since."""
-    places = {key: place for place, key in enumerate(read)}
-    as_added = form_of(dict(sorted(value.items(), key=lambda item: places[item[0]])), read, containers)
-    return Form("OrderedDict", [places[key] for key in value], as_added.parts if as_added else {})
+    """The form for the order of an OrderedDict. msgspec encodes its keys in insertion order, even if some were
+    moved."""
+    positions = {key: position for position, key in enumerate(read)}
+    as_added = form_of(dict(sorted(value.items(), key=lambda item: positions[item[0]])), read, containers)
+    return Form("OrderedDict", [positions[key] for key in value], as_added.parts if as_added else {})
 
 
 def _forms_of_items(value: Any, read: Any, containers: Containers) -> dict[str, Form]:
@@ -199,17 +205,17 @@ def _forms_of_items(value: Any, read: Any, containers: Containers) -> dict[str, 
     if not isinstance(value, kind) or len(value) != len(read):
         raise _altered(value, read)
     if kind is Set:  # Its order differs between processes.
-        twins = {member: member for member in read}
-        if not all(member in twins for member in value):
+        read_members = {member: member for member in read}
+        if not all(member in read_members for member in value):
             raise _altered(value, read)
-        ordered = [twins[member] for member in value]
+        ordered = [read_members[member] for member in value]
         return _forms_of_parts(list(value), ordered, map(repr, ordered), containers)
-    values = _flat(value) if kind is Mapping else list(value)
-    reads = _flat(read)
+    values = _flattened(value) if kind is Mapping else list(value)
+    reads = _flattened(read)
     return _forms_of_parts(values, reads, range(len(reads)), containers)
 
 
-def _flat(container: Any) -> list[Any]:
+def _flattened(container: Any) -> list[Any]:
     return list(chain.from_iterable(container.items()) if isinstance(container, Mapping) else container)
 
 
@@ -260,7 +266,8 @@ def _check_attributes(kind: RecordKind, value: Any, read: Any) -> None:
 
 
 def _is_rebuilt(value: Any, read: Any) -> bool:
-    """Whether an attribute that is not stored comes back. It may refer to its record, or be a lock without `__eq__`."""
+    """Whether decoding recreates an attribute that is not stored. The attribute may refer to its record, or be a lock
+    without `__eq__`."""
     equality: object = type(value).__eq__
     if type(value) is type(read) and equality is object.__eq__:
         return getattr(value, "__dict__", None) == getattr(read, "__dict__", None)
@@ -315,7 +322,7 @@ def restored(read: Any, form: Form | None) -> Any:
             return defaultdict(_FACTORIES.get(form.detail), read)
         case "OrderedDict", dict() if form.detail:
             items = list(read.items())
-            return OrderedDict(items[place] for place in form.detail)
+            return OrderedDict(items[position] for position in form.detail)
         case "deque", list() | tuple() | deque():
             return deque(read, form.detail)
         case name, _ if name in _CONTAINERS and isinstance(read, tuple(_CONTAINERS.values())):
@@ -335,7 +342,7 @@ def _with_parts(read: Any, parts: dict[str, Form]) -> Any:
         return type(read)(restored(member, parts.get(repr(member))) for member in read)
     if not isinstance(read, list | tuple | dict | deque):
         return read
-    items = [restored(item, parts.get(str(place))) for place, item in enumerate(_flat(read))]
+    items = [restored(item, parts.get(str(position))) for position, item in enumerate(_flattened(read))]
     if isinstance(read, dict):
         read.clear()  # It may be of another class, such as a Counter in a model.
         for key, item in zip(items[::2], items[1::2], strict=True):

@@ -1,11 +1,12 @@
 """The hooks of records: validators, constraints and `__post_init__`. They check new values, not stored ones.
 
-A plain object runs them once, but we rebuild a record whenever it is read. They run again then, for the attributes
-that they derive, but can neither refuse the record nor replace its stored values.
+In plain Python, hooks run once. But we rebuild a record whenever it is read, and run its hooks again, so that they set
+the attributes that they derive. In that run they can neither refuse the record nor replace its stored values.
 
 A value that a method has built or changed is *judged*: its hooks run, and each exception is a *complaint*. A complaint
-fails the call, unless it also applies to a value that the call has read. So a booking whose start has passed can get a
-note, or move to another field, but cannot get another start in the past.
+fails the call, unless it also applies to a value that the call has read. Suppose a validator requires that a booking
+starts in the future. After that time, a method can still add a note to the booking, or move it to another field, but
+cannot give it another start in the past.
 """
 
 from collections import deque
@@ -17,7 +18,7 @@ from typing import Any
 from tfraft.objects.values.records import kind_of, parts_in
 
 Complaints = dict[Hashable, Exception]
-"""What the hooks have raised, by a key that is the same for the same rule and the same refused value."""
+"""The exceptions of hooks. Two exceptions have the same key if the same rule has refused the same value."""
 
 
 @contextmanager
@@ -34,7 +35,7 @@ def kept_as_it_is(values: dict[str, Any]) -> Iterator[list[Any]]:
 
 
 def direct_parts_of(part: Any) -> list[Any]:
-    """What is in a record or a mutable collection; keys and names come before all values."""
+    """The direct contents of a record or a mutable collection. For records and dicts: all keys, then all values."""
     if kind := kind_of(part.__class__):
         part = kind.fields_of(part)
     if isinstance(part, dict):
@@ -43,7 +44,7 @@ def direct_parts_of(part: Any) -> list[Any]:
 
 
 def pairs_in(contents: list[Any]) -> Iterator[tuple[Any, Any]]:
-    """The items in the `direct_parts_of` a record or a mapping."""
+    """The (key, value) pairs in a result of `direct_parts_of` for a record or a mapping."""
     return zip(contents, contents[len(contents) // 2 :], strict=False)
 
 
@@ -74,31 +75,32 @@ def complaints_about(value: Any, *, is_input: bool = False) -> Complaints:
     complaints: Complaints = {}
     for kind, record in records:
         for refusal in kind.refusals_of(record, is_input=is_input):
-            key = refusal.name, _rule_of(refusal.cause), _if_single(refusal.value)
+            key = refusal.name, _rule_of(refusal.cause), _repr_if_scalar(refusal.value)
             complaints[key] = refusal.error
     return complaints
 
 
 def _rule_of(error: object) -> Hashable:
-    """Where an exception was raised. Its text would not do, since that may contain the time."""
+    """Identify a rule by where its exception was raised. The message would not do, because it may contain the current
+    time."""
     frames = walk_tb(getattr(error, "__traceback__", None))
     return type(error), *((frame.f_code, line) for frame, line in frames)
 
 
-def _if_single(value: Any) -> str:
+def _repr_if_scalar(value: Any) -> str:
     """The `repr` of a refused value. Empty for a record or a collection, which may have changed in unrelated parts."""
     return "" if isinstance(value, list | dict | set | tuple) or kind_of(value.__class__) else repr(value)
 
 
 class Originals:
-    """The values with hooks that one call has read. They are judged only if there are complaints to excuse."""
+    """The values with hooks that one call has read. Their hooks run only if a new value causes a complaint."""
 
     def __init__(self) -> None:
         self._readers: deque[Callable[[], Any]] = deque()
         self._excused: set[Hashable] = set()
 
     def add(self, read_again: Callable[[], Any]) -> None:
-        """Note a value, by a function that returns a new copy of it."""
+        """Record a value that was read. `read_again` returns a new copy of it."""
         self._readers.append(read_again)
 
     def clear(self) -> None:
@@ -107,7 +109,7 @@ class Originals:
         self._excused.clear()
 
     def check(self, complaints: Complaints) -> None:
-        """Raise a complaint that applies to none of the values."""
+        """Raise one of the `complaints`, unless each of them also applies to a value that was read."""
         # A migration stores values in the order in which it has read them, so each search goes on where the last ended.
         for _ in range(len(self._readers)):
             if self._excused.issuperset(complaints):

@@ -1,12 +1,12 @@
 """The keys of mappings and the members of sets. Keys that are equal in Python must find the same entry.
 
-The *name* of an entry is the JSON of its key, with decimals and times in one form. For most types, equal keys then have
-the same name. A number is looked for under each of its few names. Other keys, such as a dataclass with a `Decimal`, may
-have any number of names (see `fields/key_finder.py`).
+The *name* of an entry is the JSON of its key, with decimals and times normalized. For most types, equal keys then have
+the same name. A number has a few names (1, 1.0 and true), which are all tried. Other keys, such as a dataclass with a
+`Decimal`, may have any number of names (see `fields/key_finder.py`).
 
-A local time that a change of the clocks repeats or skips is *unclear*. In Python, it equals only the same reading of
-the clock in the same zone, whatever its `fold`. So it is named by its first fold, and a *mark* of white space after the
-JSON keeps it apart from other times at that moment.
+A local time that is repeated or skipped by a change to or from daylight saving time is *unclear*. In Python, it equals
+only the same reading of the clock in the same zone, whatever its `fold`. So its name is that of fold 0, followed by a
+*mark*: a checksum written in white space. The mark distinguishes it from other times at the same instant.
 """
 
 from collections.abc import Callable, Hashable, Iterator
@@ -25,7 +25,8 @@ from tfraft.objects.values.records import compared_names, declared_names, kind_o
 _MARK_DIGITS: Final = bytes.maketrans(b"01", b" \t")
 _RECORDS: Final = (inspect.DataclassType, inspect.StructType)
 _WITH_MANY_NAMES: Final = (inspect.AnyType, inspect.CustomType, inspect.FloatType, inspect.UnionType, inspect.TimeType)
-_WITH_ONE_FORM: Final = (inspect.DecimalType, inspect.DateTimeType, inspect.FrozenSetType)
+_NORMALIZED_TYPES: Final = (inspect.DecimalType, inspect.DateTimeType, inspect.FrozenSetType)
+"""`in_one_form` gives equal keys of these types the same name, unless they are inside a record."""
 
 
 class KeyCodec(ValueCodec):
@@ -34,14 +35,16 @@ class KeyCodec(ValueCodec):
     def __init__(self, name: str, annotation: Any) -> None:
         super().__init__(name, annotation)
         self.is_plain = self._plain_type is not None
+        """Whether the keys are declared as `str` or `int`."""
         self.is_text = isinstance(self.info, inspect.StrType)
         infos = list(types_in(self.info))
         records = [info.cls for info in infos if isinstance(info, _RECORDS)]
         self.has_records = bool(self.records) or any(isinstance(info, inspect.CustomType) for info in infos)
         self.has_union_of_records = self._decode_at_once is None
-        loose = (*_WITH_MANY_NAMES, *_WITH_ONE_FORM) if records else _WITH_MANY_NAMES
-        has_loose_type = any(isinstance(info, loose) for info in infos)
+        loose_types = (*_WITH_MANY_NAMES, *_NORMALIZED_TYPES) if records else _WITH_MANY_NAMES
+        has_loose_type = any(isinstance(info, loose_types) for info in infos)
         self.has_many_names = has_loose_type or any(compared_names(cls) != declared_names(cls) for cls in records)
+        """Whether equal keys can have different names."""
 
     def name_of(self, key: Any) -> bytes:
         """The name of the entry for this key. Raises TypeMismatch."""
@@ -77,7 +80,7 @@ class KeyCodec(ValueCodec):
 
 
 def parts_of(key: Any) -> Iterator[Any]:
-    """A key, and all that is in it and counts for its equality."""
+    """Yield a key, and recursively all of its parts that count for `==`."""
     yield key
     if names := declared_names(key.__class__):
         parts = [getattr(key, name) for name in compared_names(key.__class__) or names]
@@ -129,8 +132,9 @@ def _hashable(key: Any) -> Any:
 
 
 def in_one_form(key: Any, other: Callable[[Any], Any] = lambda key: key) -> Any:
-    """The form in which a key is named. `other` converts the parts that are not known here, and may turn a record
-    into a dict of its attributes."""
+    """Normalize a key, so that equal decimals, times and frozensets get the same JSON.
+
+    `other` converts parts of any other type, and may turn a record into a dict of its attributes."""
     match key:
         case Decimal():
             normalized = key.normalize(Context(prec=MAX_PREC)) or Decimal()  # -0 becomes 0.

@@ -1,4 +1,6 @@
-"""The interface to a class of records. `plain_classes`, `structs` and `models` implement it, each for its libraries.
+"""RecordKind: one interface to dataclasses, attrs classes, msgspec structs and pydantic models (all called *records*).
+
+`plain_classes.py`, `structs.py` and `models.py` implement it. For *hooks* and *judging*, see `hooks.py`.
 
 Attributes go by their names in Python. The `label` of an attribute is its name in whatever is stored or sent.
 """
@@ -16,7 +18,8 @@ EMPTY_FACTORIES: Final = (list, dict, set, tuple, frozenset)
 
 
 class Refusal(NamedTuple):
-    """A hook has raised `error`, because the rule or the attribute `name` has refused `value` with `cause`."""
+    """An `error` of a hook. `name` is the rule or attribute, `value` the refused value, and `cause` the original
+    exception."""
 
     error: Exception
     name: str
@@ -25,25 +28,28 @@ class Refusal(NamedTuple):
 
 
 class RecordKind:
-    """The records of the class `cls`, whose fields have these `names`."""
+    """Describes the record class `cls`, whose fields have these `names`."""
 
     is_frozen = False
     has_hooks = False
     """Whether code of the user, or a rule of the class, may refuse a record when it is decoded."""
     has_own_json = False
-    """Whether its library encodes and decodes a record with all that is in it, instead of msgspec."""
+    """Whether the class's own library encodes and decodes its records with all their contents, instead of msgspec."""
     is_root = False
-    """Whether its JSON is that of its only field."""
+    """Whether the JSON of a record is just the JSON of its only field, as for pydantic's `RootModel`."""
     is_array = False
+    """Whether the JSON of a record is an array instead of an object."""
     takes_others = False
-    """Whether it keeps attributes that it does not declare."""
+    """Whether a record keeps attributes that its class does not declare."""
     refuses_others = False
+    """Whether input with undeclared attributes is refused."""
     reads_input = False
     """Whether a hook gets the whole JSON, and so may use keys that are no attributes."""
     needs_defaults = False
-    """Whether `set_defaults` must follow each decoding, because msgspec does not understand them."""
+    """Whether `set_defaults` must follow each decoding, because msgspec does not understand the class's defaults."""
     tag_field: str | None = None
     tag: object = None
+    """For a tagged struct: the value under the key `tag_field` that identifies the class in a union."""
     unstored_names: Collection[str] = ()
     """The fields that JSON does not have."""
     assigned_names: Callable[[Any], set[str]] | None = None
@@ -105,7 +111,7 @@ class RecordKind:
         return has_hook or any(factory not in EMPTY_FACTORIES for factory in self.factories.values())
 
     def values_of(self, record: Any) -> Collection[Any] | None:
-        """The values of the fields, quickly; None if there is more to the record than these."""
+        """The values of the fields, by a fast path. None if the record has other attributes; use `fields_of` then."""
         if self._has_dict:
             own = record.__dict__
             return own.values() if tuple(own) == self.names else None
@@ -134,7 +140,7 @@ class RecordKind:
         return self.labelled(self.other_attributes_of(record) | unstored)
 
     def set_derived(self, record: Any, label: str, value: Any) -> None:
-        """Assign one of `derived_of`, unless the class no longer has a place for it."""
+        """Assign an attribute from a result of `derived_of`, unless the class can no longer have it."""
         name = self.name_for(label)
         if name and name in self.unstored_names:
             self.set_attribute(record, name, value)
@@ -142,14 +148,15 @@ class RecordKind:
             vars(record)[name] = value
 
     def set_attribute(self, record: Any, name: str, value: Any) -> None:
-        """Replace one of `fields_of`, also in a frozen record, and without validation."""
+        """Set the value of a field, also in a frozen record, and without validation."""
         object.__setattr__(record, name, value)
 
     def set_defaults(self, record: Any) -> None:
         """Make sure that the JSON of a decoded record has the fields that were missing."""
 
     def build(self, fields: dict[str, Any], *, is_input: bool) -> tuple[Any, bool]:
-        """A record, and whether its hooks have passed. They can refuse only input."""
+        """Create a record, and return it and whether its hooks have passed. Their exceptions propagate only for
+        input."""
         record = self._new()
         for name, value in fields.items():
             self.set_attribute(record, name, value)
@@ -159,12 +166,13 @@ class RecordKind:
         return object.__new__(self.cls)
 
     def hooks_of(self, record: Any) -> Iterator[tuple[Callable[[], object], str]]:
-        """What runs when a record has got its fields; each with the name of the field that it checks, if any."""
+        """The hooks to run after a record has got its fields, each with the name of the field that it checks, if
+        any."""
         if hasattr(record, "__post_init__"):
             yield record.__post_init__, ""
 
     def run_hooks(self, record: Any, *, may_raise: bool = False) -> bool:
-        """Run them all, and return whether none has raised."""
+        """Run all hooks of a record, and return whether none has raised."""
         have_passed = True
         for hook, _ in self.hooks_of(record):
             try:
@@ -179,7 +187,7 @@ class RecordKind:
         """Call this for all records in a value before `refusals_of` any of them."""
 
     def refusals_of(self, record: Any, *, is_input: bool) -> Iterator[Refusal]:
-        """The exceptions that the hooks raise for a record. They may change it."""
+        """The exceptions that the hooks raise for a record. The hooks may change the record."""
         for hook, name in self.hooks_of(record):
             try:
                 hook()

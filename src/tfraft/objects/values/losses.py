@@ -1,4 +1,4 @@
-"""Finds what JSON has lost or gained when it was decoded as the type of another version of the class."""
+"""Finds the attributes that are dropped or get defaults when JSON is decoded with another version of a class."""
 
 from collections import deque
 from collections.abc import Iterator
@@ -21,8 +21,8 @@ def differences(
 ) -> Iterator[Difference]:
     """The differences between parsed JSON, and the `value` as which it was decoded.
 
-    With `trusts_hooks`, models that have a validator for their whole input are taken to use all of it. `model` is the
-    nearest one around the value."""
+    With `trusts_hooks`, models that have a validator for their whole input are assumed to use all of that input.
+    `model` is the innermost pydantic model that contains the value."""
     kind = kind_of(value.__class__)
     model = kind if isinstance(kind, Model) else model
     uses_whole_input = trusts_hooks and kind is not None and kind.reads_input
@@ -55,7 +55,8 @@ def differences(
 
 
 def is_within(given: Any, again: Any) -> bool:
-    """Whether parsed JSON is the same after it was decoded and encoded `again`, except for further attributes."""
+    """Whether the parsed JSON `given` equals `again`, its decoded and re-encoded copy. `again` may have more
+    attributes."""
     if isinstance(given, dict) and isinstance(again, dict):
         return all(key in again and is_within(part, again[key]) for key, part in given.items())
     if isinstance(given, list) and isinstance(again, list) and len(given) <= len(again):

@@ -1,4 +1,4 @@
-"""What a class can say, with `Annotated`, about an attribute or a field that has replaced another one."""
+"""Markers for `Annotated` that tell whether a new attribute or field is a renamed one, and so keeps the old data."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -28,7 +28,7 @@ class NotRenamedFrom:
 
 
 def stored_name(name: str, metadata: Iterable[object]) -> str:
-    """The name in the data of an attribute or a field whose `Annotated` has this metadata."""
+    """The name under which an attribute or a field is stored, given its Python name and its `Annotated` metadata."""
     for marker in metadata:
         if isinstance(marker, StoredAs):
             return marker.name
@@ -36,7 +36,7 @@ def stored_name(name: str, metadata: Iterable[object]) -> str:
 
 
 def renamed_among(types: Mapping[str, Any]) -> dict[str, str]:
-    """The stored names of those attributes that have another one."""
+    """The stored name of each attribute in `types` that is `StoredAs` another name."""
     stored = {name: stored_name(name, unwrapped(annotation)[1]) for name, annotation in types.items()}
     return {name: other for name, other in stored.items() if other != name}
 

@@ -1,7 +1,7 @@
-"""The models of pydantic, and its `ValidationError`. Only this file uses pydantic, and only if the application has.
+"""Support for pydantic's models and `ValidationError`. Only this file uses pydantic, and only if the application does.
 
-Models are encoded and decoded by the names of their attributes, in all versions of pydantic. `renaming` translates JSON
-that has aliases instead.
+Models are encoded and decoded by the names of their attributes, in all versions of pydantic. `renaming.py` translates
+JSON that has aliases instead.
 """
 
 import inspect
@@ -26,16 +26,24 @@ OLDEST_PYDANTIC: Final = (2, 9)
 MAX_ERRORS: Final = 100
 
 _READS_NAMES_SINCE: Final = (2, 11)
+"""The first version of pydantic that can read attributes by name although they have aliases."""
 _WRAPS_NAMES_SINCE: Final = (2, 14)
 """Older versions of pydantic ignore the option to read by name within a wrap validator."""
-_INFO: Final = SimpleNamespace(context=None, config=None, mode="json", data=None, field_name=None)
-_TIMES: Final = {"FutureDatetime": datetime, "PastDatetime": datetime, "FutureDate": date, "PastDate": date}
-_OF_REPRESENTATION: Final = ("ser_", "val_", "use_enum_values", "coerce_numbers_to_str", "arbitrary_types_allowed")
-"""The options of a model that are no constraints."""
+_VALIDATION_INFO: Final = SimpleNamespace(context=None, config=None, mode="json", data=None, field_name=None)
+"""Stands in for the `ValidationInfo` that pydantic passes to validators."""
+_UNCONSTRAINED_TIME_TYPES: Final = {
+    "FutureDatetime": datetime,
+    "PastDatetime": datetime,
+    "FutureDate": date,
+    "PastDate": date,
+}
+_REPRESENTATION_OPTIONS: Final = ("ser_", "val_", "use_enum_values", "coerce_numbers_to_str", "arbitrary_types_allowed")
+"""Prefixes of the model options that affect how values are represented, and are not constraints."""
 
 
 class Aliases(NamedTuple):
-    """The key with which pydantic writes an attribute by alias, and the paths at which it looks for it."""
+    """`written` is the key under which pydantic writes an attribute by alias. `read` has the paths that it reads it
+    from."""
 
     written: str
     read: list[list[Any]]
@@ -70,7 +78,7 @@ def _version() -> tuple[int, ...]:
 
 
 class Model(RecordKind):
-    """A class of models."""
+    """The `RecordKind` of a pydantic model class."""
 
     has_hooks = True
     has_own_json = True
@@ -144,9 +152,9 @@ class Model(RecordKind):
         """Returns the JSON of a model, from which `from_json` builds it again. Takes `exclude_unset`."""
         options: dict[str, Any] = {"by_alias": False, "round_trip": True, "warnings": False}
         if self.cls.model_dump_json.__module__ == "pydantic.main":  # Without this wrapper, it takes half as long.
-            return partial(self.cls.__pydantic_serializer__.to_json, fallback=_without_view, **options)
+            return partial(self.cls.__pydantic_serializer__.to_json, fallback=_real_collection, **options)
         if _version() >= _READS_NAMES_SINCE:
-            options["fallback"] = _without_view
+            options["fallback"] = _real_collection
         return lambda model, **more: model.model_dump_json(**options, **more).encode()
 
     @cached_property
@@ -155,16 +163,16 @@ class Model(RecordKind):
         validate: Callable[..., Any] = self.cls.model_validate_json
         is_inherited = validate.__module__ == "pydantic.main"
         if not is_inherited and "by_name" in inspect.signature(validate).parameters:
-            return partial(validate, by_alias=self._forgets_names, by_name=True)
+            return partial(validate, by_alias=self._ignores_by_name, by_name=True)
         if self.aliases:
-            return self._reader_by_name(self.cls.__pydantic_validator__, self._schema(), self._forgets_names)
+            return self._reader_by_name(self.cls.__pydantic_validator__, self._schema(), self._ignores_by_name)
         return self.cls.__pydantic_validator__.validate_json if is_inherited else validate
 
     def _reader_by_name(self, validator: Any, schema: Any, by_alias: bool = False) -> Callable[[bytes], Any]:
         if _version() >= _READS_NAMES_SINCE:
             validate = validator.validate_json
             return lambda data: validate(data, by_alias=by_alias, by_name=True)
-        options = self._options(*_OF_REPRESENTATION, "hide_input_in_errors")
+        options = self._options(*_REPRESENTATION_OPTIONS, "hide_input_in_errors")
         validator = import_module("pydantic_core").SchemaValidator(_with_names_first(schema), options)
         return validator.validate_json  # type: ignore[no-any-return]
 
@@ -178,7 +186,8 @@ class Model(RecordKind):
 
     @cached_property
     def aliases(self) -> dict[type, dict[str, Aliases]]:
-        """The attributes with aliases, for each class in this one. Dataclasses and TypedDicts may inherit them."""
+        """The attributes with aliases, for this model and each class nested in it. Dataclasses and TypedDicts may
+        inherit them."""
         found: dict[type, dict[str, Aliases]] = {}
         for node, cls in _nodes_in(self._schema(), self.cls):
             for name, field in _own_fields(node).items():
@@ -211,10 +220,11 @@ class Model(RecordKind):
         if self.sends_aliases:
             return self.reads_input or self.cls.__pydantic_custom_init__
         has_constructor = self.cls.__pydantic_custom_init__ and not self.cls.model_config.get("validate_by_name")
-        return has_constructor or self._forgets_names
+        return has_constructor or self._ignores_by_name
 
     @property
-    def _forgets_names(self) -> bool:
+    def _ignores_by_name(self) -> bool:
+        """Whether this version of pydantic ignores `by_name` for part of this model, because of a wrap validator."""
         if not self.aliases or _version() >= _WRAPS_NAMES_SINCE:
             return False
         wraps = [node for node, _ in _nodes_in(self._schema(), self.cls) if node["type"] == "function-wrap"]
@@ -243,7 +253,9 @@ class Model(RecordKind):
 
     def _decoder(self, annotation: Any) -> Callable[[bytes], Any]:
         # Within a tuple, since pydantic takes no options for a type that may have its own.
-        adapter = import_module("pydantic").TypeAdapter(tuple[annotation], config=self._options(*_OF_REPRESENTATION))
+        adapter = import_module("pydantic").TypeAdapter(
+            tuple[annotation], config=self._options(*_REPRESENTATION_OPTIONS)
+        )
         validate = self._reader_by_name(adapter.validator, adapter.core_schema)
         return lambda data: validate(b"[%b]" % data)[0]
 
@@ -281,7 +293,7 @@ class Model(RecordKind):
             yield partial(_call_validator, function, *arguments), ""
 
     def converted(self, parsed: Any) -> Any:
-        """What the model validators of the mode "before" make of JSON, such as that of an older class."""
+        """Apply the model's "before" validators to parsed JSON, which may be from an older version of the class."""
         for _, function in reversed(self._validators("before")):
             with suppress(Exception):
                 parsed = _call_validator(function, parsed)
@@ -290,7 +302,8 @@ class Model(RecordKind):
     def prepare_judging(self, record: Any) -> None:
         """Mark the unset fields that must be validated as set.
 
-        pydantic does not validate a default, but it may have changed in place. A literal may be a discriminator."""
+        pydantic does not validate a default, but the default may have been changed in place. A literal may be a
+        discriminator."""
         for name in set(self.names) - record.model_fields_set:
             field = self.cls.model_fields[name]
             is_always_checked = field.is_required() or get_origin(field.annotation) is Literal
@@ -310,7 +323,7 @@ class Model(RecordKind):
                 yield Refusal(error, name="", cause=error, value=None)
 
 
-def _without_view(value: Any) -> Any:
+def _real_collection(value: Any) -> Any:
     """A real collection for the view of a stored one, which pydantic cannot encode. Raises TypeError for others."""
     if isinstance(value, MappingView):
         return list(value)  # type: ignore[call-overload]
@@ -320,7 +333,9 @@ def _without_view(value: Any) -> Any:
 
 
 def _call_validator(function: Callable[..., Any], *arguments: Any) -> Any:
-    return function(*arguments, _INFO) if _required_count(function) > len(arguments) else function(*arguments)
+    return (
+        function(*arguments, _VALIDATION_INFO) if _required_count(function) > len(arguments) else function(*arguments)
+    )
 
 
 @lru_cache(1024)
@@ -341,7 +356,9 @@ def _unconstrained(annotation: Any, outer: tuple[Any, ...] = ()) -> Any:
 
 def _without_time_limit(annotation: Any) -> Any:
     is_of_pydantic = getattr(annotation, "__module__", None) == "pydantic.types"
-    return _TIMES.get(getattr(annotation, "__name__", ""), annotation) if is_of_pydantic else annotation
+    return (
+        _UNCONSTRAINED_TIME_TYPES.get(getattr(annotation, "__name__", ""), annotation) if is_of_pydantic else annotation
+    )
 
 
 # --- Core schemas ---
@@ -399,7 +416,7 @@ Value = tuple[tuple[str, str] | None, Any]
 
 
 class Detail(msgspec.Struct):
-    """One of `errors()`. It `is_known` if its type is one of pydantic's own."""
+    """One item of `ValidationError.errors()`. `is_known` says whether `type` is one of pydantic's own error types."""
 
     type: str
     loc: list[str | int]
@@ -410,7 +427,7 @@ class Detail(msgspec.Struct):
 
 
 class Invalid(msgspec.Struct):
-    """A `ValidationError`."""
+    """A `ValidationError`, in a form that can be sent as JSON."""
 
     title: str
     details: list[Detail]
@@ -442,7 +459,7 @@ def recreate_invalid(invalid: Invalid, recreated: Callable[[Value], Any]) -> Exc
         # The message of some errors depends on whether the input was JSON.
         lines = {}
         for mode in ("python", "json"):
-            lines[mode] = [_line(core, detail, mode, recreated) for detail in invalid.details]
+            lines[mode] = [_line_error(core, detail, mode, recreated) for detail in invalid.details]
         mode = min(lines, key=lambda mode: _count_custom_errors(lines[mode]))
         create: Callable[..., Exception] = core.ValidationError.from_exception_data
         return create(invalid.title, lines[mode], mode, invalid.hides_input)
@@ -453,8 +470,10 @@ def _count_custom_errors(lines: list[dict[str, Any]]) -> int:
     return len([line for line in lines if not isinstance(line["type"], str)])
 
 
-def _line(core: Any, detail: Detail, mode: str, recreated: Callable[[Value], Any]) -> dict[str, Any]:
-    """An error of pydantic's own type if that has the same message, and otherwise a custom one."""
+def _line_error(core: Any, detail: Detail, mode: str, recreated: Callable[[Value], Any]) -> dict[str, Any]:
+    """One item for `ValidationError.from_exception_data`.
+
+    It has pydantic's own error type if that gives the same message, and otherwise a custom type."""
     context = None if detail.ctx is None else {name: recreated(value) for name, value in detail.ctx.items()}
     line = {"loc": tuple(detail.loc), "input": recreated(detail.input)}
     known = line | {"type": detail.type}

@@ -54,7 +54,7 @@ def _parts_of(container: Any) -> Collection[Any]:
 
 
 def paths_in(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """A value and all that is in it, except atoms, each with its path."""
+    """Yield a value and its nested parts, except atoms, each with its path."""
     yield path, value
     kind = kind_of(value.__class__)
     labelled_parts = kind.labelled(kind.fields_of(value)).items() if kind else enumerate(_parts_of(value))
@@ -64,7 +64,7 @@ def paths_in(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
 
 
 def contents_of(value: Any) -> list[Any]:
-    """What is directly in a mutable object, for a later comparison. Mutable parts count by their identity.
+    """A snapshot of the direct contents of a mutable object, for a later comparison. Mutable parts count by identity.
 
     The result also refers to these parts, so that their ids cannot be reused."""
     if kind := kind_of(value.__class__):

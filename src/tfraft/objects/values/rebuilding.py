@@ -1,11 +1,11 @@
 """Decodes JSON part by part, where msgspec and pydantic would not return what was stored.
 
-That is so if a hook refuses or changes a record (see `hooks.py`), or if a union has several records. A type is compiled
-into a function for each of its parts, and those without records are left to the two libraries. This is several times
-slower, so `codec` tries them first.
+That happens if a hook refuses or changes a record (see `hooks.py`), or if a union has several records. A type is
+compiled into a function for each of its parts, and the parts without records are left to the two libraries. This is
+several times slower, so `codec.py` tries the libraries first.
 
-The form of a value has the class of each record in a union. JSON without one, as from a Redis client, gets the member
-that fits it best, and is refused if there are several.
+The form of a value (see `forms.py`) has the class of each record in a union. JSON without a form, as from a Redis
+client, is decoded as the member that fits best, and is refused if several fit equally well.
 """
 
 from collections import OrderedDict, defaultdict, deque
@@ -35,7 +35,7 @@ class Rebuilder:
         self.read = self._compile(annotation, None)
 
     def _compile(self, annotation: Any, model: Model | None) -> Read:
-        """`model` is the nearest model around this part, if there is one."""
+        """Build the reader for a type. `model` is the innermost pydantic model that contains it, if any."""
         inner, metadata = unwrapped(annotation)
         if _is_plain(inner, model):
             return self._plain(annotation, model)
@@ -93,9 +93,9 @@ class Rebuilder:
         def read(parsed: Any, path: str, reading: Reading) -> Any:
             found = read_outline(parsed, path, reading)
             items = []
-            for place, part in enumerate(parsed.values() if is_mapping else parsed):
-                read_item = readers[place if is_fixed else 0]
-                items.append(read_item(part, f"{path}[{place}]", reading))
+            for position, part in enumerate(parsed.values() if is_mapping else parsed):
+                read_item = readers[position if is_fixed else 0]
+                items.append(read_item(part, f"{path}[{position}]", reading))
             if is_mapping:
                 return make(zip(found, items, strict=True))  # The outline has decoded the keys.
             return make(items)
@@ -147,7 +147,7 @@ def _maker_of(cls: type, item: Any) -> Callable[[Any], Any]:
 
 
 def _read_named(cls: Any, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
-    """A TypedDict or a named tuple."""
+    """Decode a TypedDict or a named tuple."""
     if is_typed_dict(cls):
         given = _expect(dict, parsed, path)
         if missing := cls.__required_keys__ - given.keys():
@@ -156,8 +156,8 @@ def _read_named(cls: Any, readers: dict[str, Read], parsed: Any, path: str, read
         given = dict(zip(readers, _expect(list, parsed, path), strict=False))
         if len(parsed) > len(readers):
             raise ValueError(f"Expected `array` of at most length {len(readers)} - at `{path}`")
-    known = [(place, name) for place, name in enumerate(given) if name in readers]
-    return cls(**{name: readers[name](given[name], f"{path}[{place}]", reading) for place, name in known})
+    known = [(position, name) for position, name in enumerate(given) if name in readers]
+    return cls(**{name: readers[name](given[name], f"{path}[{position}]", reading) for position, name in known})
 
 
 def _expect(kind: type, parsed: Any, path: str) -> Any:
@@ -174,7 +174,7 @@ def _missing(name: str, path: str) -> ValueError:
 
 
 def _read_labelled(cls: type, read_record: Read, parsed: Any, path: str, reading: Reading) -> Any:
-    """A record may have been in a union when it was stored."""
+    """Decode a record, after checking its class against the form: it may have been in a union when it was stored."""
     name = reading.classes.get(path, [cls.__name__])[0]
     if not has_name(cls, name):
         raise ValueError(f"Expected `{cls.__name__}`, got `{name}` - at `{path}`")
@@ -237,7 +237,8 @@ def _distance_of(kind: RecordKind, parsed: Any) -> int:
 
 
 def distance(kind: RecordKind | None, other_keys: set[str], *, is_complete: bool) -> int:
-    """0 if an object has exactly the attributes of a class, 1 if it has some of them, and 2 if it has others."""
+    """How badly a JSON object fits a class: 0 if it has exactly its attributes, 1 if only some, 2 if it has unknown
+    ones."""
     if kind and kind.is_root:
         return 1
     tag_field = kind.tag_field if kind else None

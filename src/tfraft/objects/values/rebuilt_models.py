@@ -1,7 +1,8 @@
 """Rebuilds a stored model of pydantic whose validators refuse it, change it, or choose another member of a union.
 
-Each field is decoded as its type alone. That is not enough if it has a representation of its own, such as Base64. So a
-field that would be encoded differently is decoded once more, with the validators that convert its input.
+Each field is decoded by its type alone, without validators. That is not enough if the field has a representation of its
+own, such as Base64. So a field that would be encoded differently is decoded once more, with the validators that convert
+its input.
 """
 
 from collections.abc import Callable, Iterator
@@ -30,8 +31,8 @@ class Reading:
         """Whether the records in a value have the classes with which they were stored."""
         if not self.classes:
             return True
-        for place, part in parts_in(value, path):
-            label = self.classes.get(place)
+        for part_path, part in parts_in(value, path):
+            label = self.classes.get(part_path)
             if label is not None and label[0] != type(part).__name__:
                 return False
         return True
@@ -43,7 +44,7 @@ class Reading:
 
 
 Read = Callable[[Any, str, Reading], Any]
-"""Returns the value for parsed JSON and its place. Raises ValueError."""
+"""Returns the value for parsed JSON and its path. Raises ValueError."""
 
 
 def read_model(kind: Model, readers: dict[str, Read], parsed: Any, path: str, reading: Reading) -> Any:
@@ -57,16 +58,16 @@ def read_model(kind: Model, readers: dict[str, Read], parsed: Any, path: str, re
         is_as_declared = isinstance(parsed, dict) and parsed.keys() == set(kind.names)
         stored = _by_name(kind, parsed if is_as_declared or kind.is_root else kind.converted(parsed))
         try:
-            return _Rebuilt(kind, readers, stored, path, reading).model(None, set())
+            return _ModelBuilder(kind, readers, stored, path, reading).model(None, set())
         except LookupError:
             raise refusal from None
     names = kind.fields_of(validated)
     stored = {name: part for name, part in _by_name(kind, parsed).items() if name in names}
-    same = _same_names(kind, validated, stored)
+    same = _unchanged_names(kind, validated, stored)
     if len(same) == len(stored) and reading.fits(validated, path):
         return validated
     try:
-        return _Rebuilt(kind, readers, stored, path, reading).model(validated, same)
+        return _ModelBuilder(kind, readers, stored, path, reading).model(validated, same)
     except LookupError as error:
         raise ValueError(str(error.__cause__ or error)) from None
 
@@ -77,8 +78,10 @@ def _by_name(kind: Model, parsed: Any) -> dict[str, Any]:
     return parsed if isinstance(parsed, dict) else {}
 
 
-def _same_names(kind: Model, model: Any, stored: dict[str, Any], agree: Callable[[Any, Any], bool] = eq) -> set[str]:
-    """The attributes of a model that are encoded as they are stored."""
+def _unchanged_names(
+    kind: Model, model: Any, stored: dict[str, Any], agree: Callable[[Any, Any], bool] = eq
+) -> set[str]:
+    """The attributes of `model` whose JSON agrees with the `stored` JSON."""
     try:
         again = _by_name(kind, msgspec.json.decode(kind.as_json(model)))
     except Exception:  # A serializer of the user has got a value that it does not expect.
@@ -98,8 +101,8 @@ def _is_similar(stored: Any, again: Any) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class _Rebuilt:
-    """One model with the `stored` JSON for each attribute."""
+class _ModelBuilder:
+    """Rebuilds one model. `stored` has the parsed JSON of each attribute."""
 
     kind: Model
     readers: dict[str, Read]
@@ -126,7 +129,7 @@ class _Rebuilt:
         if fields and not self.stored:
             raise LookupError
         model = self.kind.construct(fields, self.stored)
-        for name in candidates.keys() - _same_names(self.kind, model, self.stored, _is_similar):
+        for name in candidates.keys() - _unchanged_names(self.kind, model, self.stored, _is_similar):
             if not self._choose(model, name, candidates[name]) and validated is None:
                 raise LookupError(name)
         kept = {name: value for name, value in self.kind.fields_of(model).items() if name in self.stored}
@@ -138,7 +141,7 @@ class _Rebuilt:
         return model
 
     def _candidates(self, name: str, validated: Any, is_same: bool) -> Iterator[Any]:
-        """The values that a field may have, the likeliest first. Raises LookupError at their end."""
+        """The values that a field may have, the likeliest first. Raises LookupError after the last one."""
         parsed = self.stored[name]
         path = f"{self.path}.{self.kind.label(name)}"
         cause = None
@@ -167,7 +170,7 @@ class _Rebuilt:
         with suppress(LookupError):
             for value in others:
                 self.kind.set_attribute(model, name, value)
-                if name in _same_names(self.kind, model, self.stored, _is_similar):
+                if name in _unchanged_names(self.kind, model, self.stored, _is_similar):
                     return True
         self.kind.set_attribute(model, name, first)
         return False

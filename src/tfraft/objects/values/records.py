@@ -80,7 +80,7 @@ def kinds_in(annotation: Any, *, enters_records: bool = True) -> list[RecordKind
 
 
 def labels_in(annotation: Any) -> dict[type, list[str]]:
-    """The labels of the records in a type whose class cannot be told from their place, since that has a union.
+    """The labels of the records in a type whose class cannot be derived from the type, because they are in a union.
 
     A label is a list with the name of the class."""
     labels: dict[type, list[str]] = {}
@@ -93,12 +93,12 @@ def labels_in(annotation: Any) -> dict[type, list[str]]:
 
 
 def has_name(cls: Any, name: str) -> bool:
-    """Whether a label means this class. A migration may need the old class beside the new one."""
+    """Whether the stored class name `name` refers to `cls`. A migration can define the former class as `Old<name>`."""
     return cls.__name__ in (name, f"Old{name}")
 
 
 def parts_in(value: Any, path: str = "$") -> Iterator[tuple[str, Any]]:
-    """A value and all that is in it, except atoms and keys, each with its place in the JSON."""
+    """Yield a value and its nested parts, except atoms and keys, each with its path in the JSON."""
     yield path, value
     if kind := kind_of(value.__class__):
         for label, part in kind.labelled(kind.fields_of(value)).items():
@@ -110,6 +110,6 @@ def parts_in(value: Any, path: str = "$") -> Iterator[tuple[str, Any]]:
         items = value.values() if isinstance(value, Mapping) else value
         if issubclass(type(value), dict):
             items = dict.values(value)  # type: ignore[arg-type]  # msgspec ignores the order of an OrderedDict.
-        for place, part in enumerate(items):
+        for position, part in enumerate(items):
             if type(part) not in ATOMS:
-                yield from parts_in(part, f"{path}[{place}]")
+                yield from parts_in(part, f"{path}[{position}]")

@@ -1,4 +1,4 @@
-"""Translates the keys in JSON, for types with renamed attributes or with aliases. Other types never get here.
+"""Translates the keys in JSON, for types with renamed attributes or with aliases. Other types do not use this file.
 
 An attribute has up to four keys:
 
@@ -7,8 +7,8 @@ An attribute has up to four keys:
     alias       what release 0.3.0 has stored and sent within a model, if pydantic was older than 2.11
     expected    the alias for input to a model that cannot read it by name
 
-JSON is taken apart only where its type has such attributes, and all other bytes stay as they are. In a union, the form
-says which member's keys apply. Without a form, it is the member that fits best, as in `rebuilding`.
+JSON is parsed only where its type has such attributes, and all other bytes stay as they are. In a union, the form says
+which member's keys apply. Without a form, it is the member that fits best, as in `rebuilding.py`.
 """
 
 import re
@@ -33,6 +33,8 @@ _split: Final = msgspec.json.Decoder(dict[str, msgspec.Raw] | list[msgspec.Raw])
 
 
 class _Keys(NamedTuple):
+    """The keys of one attribute; see the top of this file."""
+
     python: str
     stored: str
     alias: str
@@ -43,7 +45,8 @@ class _Keys(NamedTuple):
 
 @lru_cache(1024)
 def _keys_of(cls: type, model: Model | None) -> dict[str, _Keys]:
-    """For each attribute of a record or a TypedDict. `model` is the nearest one around it, or its own."""
+    """The keys of each attribute of a record or a TypedDict. `model` is the innermost model that is or contains
+    `cls`."""
     kind = kind_of(cls)
     types = attribute_types(cls)
     renamed = renamed_among(types)
@@ -91,23 +94,25 @@ def _models_with_aliases(annotation: Any) -> list[Model]:
     return [kind for kind in kinds_in(annotation) if isinstance(kind, Model) and kind.aliases]
 
 
-class _Place:
-    """What may be at one place in JSON: any of these `types`. `known` has all places, since types may be recursive."""
+class _TypeNode:
+    """A position in the tree of a type, and the `types` that JSON may have there.
 
-    def __init__(self, types: list[Any], model: Model | None, known: "list[_Place]") -> None:
+    `known` has all nodes so far, so that a recursive type reuses them."""
+
+    def __init__(self, types: list[Any], model: Model | None, known: "list[_TypeNode]") -> None:
         self.types = types
         self.model = model
         self._known = known
-        self._items: dict[int, _Place] = {}
+        self._items: dict[int, _TypeNode] = {}
         self.has_renamed = any(map(_has_renamed, types))
         self.has_other_keys = self.has_renamed or bool(model and model.aliases) or any(map(_models_with_aliases, types))
 
-    def inner(self, annotations: list[Any], model: Model | None) -> "_Place":
+    def inner(self, annotations: list[Any], model: Model | None) -> "_TypeNode":
         types = [unwrapped(member)[0] for annotation in annotations for member in members_of(annotation)]
-        for place in self._known:
-            if place.types == types and place.model is model:
-                return place
-        self._known.append(_Place(types, model, self._known))
+        for node in self._known:
+            if node.types == types and node.model is model:
+                return node
+        self._known.append(_TypeNode(types, model, self._known))
         return self._known[-1]
 
     @cached_property
@@ -119,13 +124,13 @@ class _Place:
         ]
 
     @cached_property
-    def values(self) -> "_Place":
+    def values(self) -> "_TypeNode":
         """The values of mappings."""
         return self.inner(
             [get_args(annotation)[-1] for annotation in self.types if _is_generic(annotation, Mapping)], self.model
         )
 
-    def item(self, index: int) -> "_Place":
+    def item(self, index: int) -> "_TypeNode":
         """An item of an array."""
         index = min(index, self._longest_tuple)
         if index not in self._items:
@@ -156,20 +161,21 @@ def _items_at(annotation: Any, index: int) -> Collection[Any]:
 
 
 class _Member:
-    """A record or a TypedDict at a place."""
+    """A record or a TypedDict among the types of a `_TypeNode`."""
 
-    def __init__(self, annotation: Any, place: _Place) -> None:
+    def __init__(self, annotation: Any, node: _TypeNode) -> None:
         self.annotation = annotation
         self.cls = class_of(annotation)
         self.kind = kind_in(annotation)
-        self.model = self.kind if isinstance(self.kind, Model) else place.model
+        self.model = self.kind if isinstance(self.kind, Model) else node.model
         self.keys = _keys_of(self.cls, self.model)
         self.by_python_key = {keys.python: name for name, keys in self.keys.items()}
         types = attribute_types(annotation)
-        self.places = {name: place.inner([types.get(name, Any)], self.model) for name in self.keys}
+        self.nodes = {name: node.inner([types.get(name, Any)], self.model) for name in self.keys}
         self.recode: Callable[[bytes], bytes] | None = None
 
     def has_outline_of(self, parsed: Any) -> bool:
+        """Whether parsed JSON has the right container (array or object) and tag for this member."""
         kind = self.kind
         if kind and kind.is_root:
             return True
@@ -188,7 +194,7 @@ class Renaming:
         self.labelled = labelled
         self.recoders = recoders
         self.is_input = is_input
-        self._root = _Place([], None, []).inner([annotation], None)
+        self._root = _TypeNode([], None, []).inner([annotation], None)
         models = _models_with_aliases(annotation)
         self._sends_aliases = is_input and any(model.sends_aliases for model in models)
         self.changes_output = self._root.has_renamed or self._sends_aliases
@@ -205,17 +211,20 @@ class Renaming:
         return _has_renamed(annotation) or bool(_models_with_aliases(annotation))
 
     def written(self, data: bytes, classes: Classes) -> bytes:
-        """The JSON to store or send, for that of the libraries."""
-        walk = _Walk(self, classes, is_reading=False, as_input=False)
+        """Convert JSON from the keys that the libraries write to the keys that are stored or sent."""
+        translation = _Translation(self, classes, is_reading=False, as_input=False)
         style = "alias" if self._sends_aliases else "stored"
-        return msgspec.json.encode(walk.translated(msgspec.Raw(data), self._root, "$", style))
+        return msgspec.json.encode(translation.translated(msgspec.Raw(data), self._root, "$", style))
 
     def read(self, data: Any, classes: Classes, *, as_input: bool) -> tuple[Any, Classes]:
-        """The JSON for the libraries, and the classes of its records, which its keys may no longer tell apart.
+        """Convert stored or sent JSON to the keys that the libraries read.
 
-        `as_input` says that it goes to validators as it is. Raises ValueError."""
-        walk = _Walk(self, dict(classes), is_reading=True, as_input=as_input)
-        return msgspec.json.encode(walk.translated(msgspec.Raw(data), self._root, "$", "python")), walk.classes
+        Also returns the classes of its records, because the new keys may no longer distinguish them. `as_input` means
+        that the result goes to validators unchanged. Raises ValueError."""
+        translation = _Translation(self, dict(classes), is_reading=True, as_input=as_input)
+        return msgspec.json.encode(
+            translation.translated(msgspec.Raw(data), self._root, "$", "python")
+        ), translation.classes
 
 
 def old_aliases_in(annotation: Any) -> dict[str, str]:
@@ -237,7 +246,7 @@ def _aliases_in(model: Model) -> Iterator[str]:
             yield from {aliases.written, *(path[0] for path in aliases.read)} - {name}
 
 
-class _Walk:
+class _Translation:
     """One translation of some JSON. In its methods, `style` names the field of `_Keys` whose keys are written."""
 
     def __init__(self, renaming: Renaming, classes: Classes, *, is_reading: bool, as_input: bool) -> None:
@@ -246,30 +255,30 @@ class _Walk:
         self._is_reading = is_reading
         self._as_input = as_input
 
-    def translated(self, data: msgspec.Raw, place: _Place, path: str, style: str) -> Any:
-        if not place.has_other_keys or not bytes(data).lstrip().startswith((b"{", b"[")):
+    def translated(self, data: msgspec.Raw, node: _TypeNode, path: str, style: str) -> Any:
+        if not node.has_other_keys or not bytes(data).lstrip().startswith((b"{", b"[")):
             return data
         parsed = _split(data)
-        if member := self._member_for(parsed, place, path):
-            return self._of_member(parsed, member, path, style)
+        if member := self._member_for(parsed, node, path):
+            return self._translate_member(parsed, member, path, style)
         if isinstance(parsed, list):
             return [
-                self.translated(part, place.item(position), f"{path}[{position}]", style)
+                self.translated(part, node.item(position), f"{path}[{position}]", style)
                 for position, part in enumerate(parsed)
             ]
         items = enumerate(parsed.items())
         return {
-            key: self.translated(part, place.values, f"{path}[{position}]", style) for position, (key, part) in items
+            key: self.translated(part, node.values, f"{path}[{position}]", style) for position, (key, part) in items
         }
 
-    def _of_member(self, parsed: Any, member: _Member, path: str, style: str) -> Any:
+    def _translate_member(self, parsed: Any, member: _Member, path: str, style: str) -> Any:
         kind = member.kind
         if self._as_input and _expects_aliases(kind):
             style = "expected"
 
         def attribute(name: str, part: msgspec.Raw, index: int) -> Any:
             inner = f"{path}.{kind.label(name)}" if kind else f"{path}[{index}]"
-            return self.translated(part, member.places[name], inner, style)
+            return self.translated(part, member.nodes[name], inner, style)
 
         if kind and kind.is_root:
             return attribute("root", msgspec.Raw(msgspec.json.encode(parsed)), 0)
@@ -300,14 +309,14 @@ class _Walk:
             return names_by_key(member.cls, member.model, parsed)
         return {key: name for key, name in member.by_python_key.items() if key in parsed}
 
-    def _member_for(self, parsed: Any, place: _Place, path: str) -> _Member | None:
-        members = [member for member in place.members if member.has_outline_of(parsed)]
+    def _member_for(self, parsed: Any, node: _TypeNode, path: str) -> _Member | None:
+        members = [member for member in node.members if member.has_outline_of(parsed)]
         if path in self.classes:
             return next((member for member in members if has_name(member.cls, self.classes[path][0])), None)
         if not self._is_reading:
             members = [member for member in members if member.cls not in self._renaming.labelled]
-        inner_place = place.values if isinstance(parsed, dict) else place.item(0)
-        has_others = bool(inner_place.types)  # The JSON may also be a plain mapping or array.
+        inner_node = node.values if isinstance(parsed, dict) else node.item(0)
+        has_others = bool(inner_node.types)  # The JSON may also be a plain mapping or array.
         if not members:
             return None
         if len(members) == 1 and not has_others:
@@ -319,11 +328,11 @@ class _Walk:
             ranks.pop()
         for rank in ranks:
             found = self._accepting(parsed, rank, path)
-            if len(found) > 1 and place.model is None:
+            if len(found) > 1 and node.model is None:
                 raise ambiguous([member.cls for member in found], path, is_input=self._renaming.is_input)
             if found:
                 best = found[0]
-                if best.kind and place.has_renamed and self._is_reading:
+                if best.kind and node.has_renamed and self._is_reading:
                     self.classes[path] = [best.cls.__name__]
                 return best
         return None if has_others else next(member for rank in ranks for member in rank)
@@ -342,7 +351,7 @@ class _Walk:
         for member in members:
             with suppress(Exception):
                 member.recode = member.recode or self._renaming.recoders(member.annotation)
-                stored = parsed if self._is_reading else self._of_member(parsed, member, path, "stored")
+                stored = parsed if self._is_reading else self._translate_member(parsed, member, path, "stored")
                 data = msgspec.json.encode(stored)
                 is_exact = msgspec.json.decode(member.recode(data)) == msgspec.json.decode(data)
                 if is_exact:
@@ -353,7 +362,7 @@ class _Walk:
 
 
 def _found_at(paths: list[list[Any]], parsed: dict[str, msgspec.Raw]) -> Iterator[msgspec.Raw]:
-    """The parts of an object at those of the paths that lead below its own keys."""
+    """The values in `parsed` at those alias paths that have more than one step."""
     for first, *steps in paths:
         with suppress(LookupError, TypeError, ValueError):
             part = parsed[first]

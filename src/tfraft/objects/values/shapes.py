@@ -7,11 +7,11 @@ stand for another member, and pydantic reads "007" as 7. The *shape* of a type l
     wish.price:int      a kind of value
     wish.status=2       a member of an enum, or a literal
     wish|Booked         a record in a union, which also has paths of its own
-    wish#Wish           the name of a record, which counts only when its place becomes a union
+    wish#Wish           the name of a record, which counts only when its type becomes a union
     wish.price!cost     the attribute is `NotRenamedFrom("cost")`
 
-Each path has a list of what the JSON means there, if it does not say so itself: the names of a member whose value is
-not text, the position in a named tuple, or the key in a struct. `deploys/comparison.py` compares two shapes.
+Each path has a list of *meanings*, for what the JSON does not show: the names of an enum member whose value is not
+text, the position in a named tuple, or the key in a struct. `deploys/comparison.py` compares two shapes.
 """
 
 import hashlib
@@ -30,7 +30,7 @@ Shape = dict[str, list[str]]
 MAX_PATHS: Final = 10_000
 """Records that refer to each other can have millions of paths. The longest ones are left out."""
 
-_KINDS: Final = {
+_VALUE_KINDS: Final = {
     "NoneType",
     "bool",
     "int",
@@ -52,7 +52,7 @@ _KINDS: Final = {
 def shape_of(root: str, annotation: Any) -> Shape:
     """The shape of a type, whose paths start with `root`."""
     shape: Shape = {}
-    for path, part, outer in _places_in(root, annotation):
+    for path, part, outer in _walk_type(root, annotation):
         for suffix, meanings in _entries_of(part, outer):
             shape[path + suffix] = sorted({*shape.get(path + suffix, ()), *meanings})
         if len(shape) >= MAX_PATHS:
@@ -62,14 +62,14 @@ def shape_of(root: str, annotation: Any) -> Shape:
 
 def declaration_at(root: str, annotation: Any, path: str) -> tuple[str, Any]:
     """The name in Python and the type of the attribute with this path in a shape. The root has no name."""
-    wrapped, outer = next((part, outer) for found, part, outer in _places_in(root, annotation) if found == path)
+    wrapped, outer = next((part, outer) for found, part, outer in _walk_type(root, annotation) if found == path)
     label = path.rpartition(".")[2]
     renamed = renamed_among(attribute_types(outer[-1])) if outer else {"": label}
     name = next((name for name, other in renamed.items() if other == label), label)
     return name, unwrapped(wrapped)[0]
 
 
-def _places_in(root: str, annotation: Any) -> Iterator[tuple[str, Any, tuple[Any, ...]]]:
+def _walk_type(root: str, annotation: Any) -> Iterator[tuple[str, Any, tuple[Any, ...]]]:
     """A type and those in it, the outermost first. Each comes with its path, and the types around it."""
     remaining: deque[tuple[str, Any, tuple[Any, ...]]] = deque([(root, annotation, ())])
     while remaining:
@@ -96,7 +96,7 @@ def root_of(path: str) -> str:
 
 
 def is_outer_kind(path: str) -> bool:
-    """Whether this is a kind of value that is in no record."""
+    """Whether `path` is a kind of value (such as `count:int`) that is not inside a record."""
     return re.match(r"[^.=|]*:", path) is not None
 
 
@@ -111,11 +111,11 @@ def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, lis
     cls = class_of(annotation)
     if isinstance(cls, EnumType):
         members: Mapping[str, Any] = cls.__members__
-        yield from (_choice(member.value, name) for name, member in members.items())
+        yield from (_enum_entry(member.value, name) for name, member in members.items())
     elif cls is Literal:
         for value in get_args(annotation):
             if isinstance(value, Enum):
-                yield _choice(value.value, value.name)
+                yield _enum_entry(value.value, value.name)
             else:
                 yield f"={value!r}", []
     elif is_union(annotation):
@@ -124,7 +124,7 @@ def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, lis
         yield from _entries_of_record(cls, attributes)
     elif cls is bytes and any(kind.has_own_json for kind in map(kind_in, outer) if kind):
         yield ":bytes in a model", []  # pydantic does not use Base64.
-    elif getattr(cls, "__name__", "") in _KINDS:
+    elif getattr(cls, "__name__", "") in _VALUE_KINDS:
         yield f":{cls.__name__}", []
     elif cls in (tuple, deque, Collection, Sequence, MutableSequence):
         yield ":list", []
@@ -135,10 +135,10 @@ def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, lis
 def _entries_of_record(cls: Any, attributes: dict[str, Any]) -> Iterator[tuple[str, list[str]]]:
     kind = kind_in(cls)
     renamed = renamed_among(attributes)
-    for place, name in enumerate(attributes):
+    for position, name in enumerate(attributes):
         meanings = kind.meanings_of(name) if kind else []
         if is_named_tuple(cls):
-            meanings = [f"position {place}"]
+            meanings = [f"position {position}"]
         yield f".{renamed.get(name, name)}", meanings
     if kind:
         yield f"#{cls.__name__}", []
@@ -146,7 +146,7 @@ def _entries_of_record(cls: Any, attributes: dict[str, Any]) -> Iterator[tuple[s
         yield ".*", []
 
 
-def _choice(value: Any, name: str) -> tuple[str, list[str]]:
+def _enum_entry(value: Any, name: str) -> tuple[str, list[str]]:
     """The entry for a member of an enum. A text value explains itself, so the name of that member may change."""
     meanings = [] if isinstance(value, str) else [name]
     return f"={value!r}", meanings
@@ -161,7 +161,7 @@ def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
     if isinstance(cls, type) and issubclass(cls, Mapping) and len(args) == 2:
         return [("[key]", args[0]), ("", args[1])]
     if cls is tuple and ... not in args:
-        return [(f"[{place}]", part) for place, part in enumerate(args)]
+        return [(f"[{position}]", part) for position, part in enumerate(args)]
     types = attribute_types(annotation)
     renamed = renamed_among(types)
     attributes = [(f".{renamed.get(name, name)}", part) for name, part in types.items()]
@@ -169,7 +169,7 @@ def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
 
 
 def _records_among(union: Any) -> list[tuple[str, Any]]:
-    """If a union has several records, each also has a path of its own."""
+    """The path suffix and the type of each record in a union; empty unless the union has several records."""
     members = [unwrapped(member)[0] for member in members_of(union)]
     records = [member for member in members if kind_in(member)]
     if len(records) <= 1:

@@ -1,4 +1,6 @@
-"""Takes annotations apart. msgspec's inspection refuses unions of records, and does not look into models."""
+"""Helpers that inspect type annotations. We cannot use msgspec's inspection: it refuses unions of records, and does not
+look into models.
+"""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -42,7 +44,7 @@ def is_union(annotation: Any) -> bool:
 
 
 def unwrapped(annotation: Any) -> tuple[Any, list[Any]]:
-    """The type behind aliases, `NewType` and `Annotated`, and the metadata of the latter."""
+    """The type behind aliases, `NewType` and `Annotated`, and the metadata of the `Annotated` layers."""
     metadata: list[Any] = []
     while True:
         cls = class_of(annotation)
@@ -50,7 +52,7 @@ def unwrapped(annotation: Any) -> tuple[Any, list[Any]]:
             annotation, *more = get_args(annotation)
             metadata += more
         elif type(cls).__name__ == "TypeAliasType":
-            annotation = _filled(cls.__value__, dict(zip(cls.__type_params__, get_args(annotation), strict=False)))
+            annotation = _substitute(cls.__value__, dict(zip(cls.__type_params__, get_args(annotation), strict=False)))
         elif isinstance(annotation, TypeVar):
             annotation = annotation.__bound__ or Any
         elif hasattr(annotation, "__supertype__"):
@@ -72,7 +74,7 @@ def declared_types(annotation: Any, names: Iterable[str] | None = None) -> dict[
     with suppress(NameError, TypeError):
         hints = _hints_of(class_of(annotation))
         arguments = _arguments_of(annotation)
-        return {name: _filled(hints.get(name, Any), arguments) for name in (hints if names is None else names)}
+        return {name: _substitute(hints.get(name, Any), arguments) for name in (hints if names is None else names)}
     return {}
 
 
@@ -85,11 +87,11 @@ def _arguments_of(annotation: Any) -> dict[Any, Any]:
     """The value of each type variable of a generic class and of its bases."""
     cls = class_of(annotation)
     own = dict(zip(getattr(cls, "__parameters__", ()), get_args(annotation), strict=False))
-    bases = [_filled(base, own) for base in getattr(cls, "__orig_bases__", ()) if get_origin(base) is not Generic]
+    bases = [_substitute(base, own) for base in getattr(cls, "__orig_bases__", ()) if get_origin(base) is not Generic]
     return {variable: value for base in bases for variable, value in _arguments_of(base).items()} | own
 
 
-def _filled(annotation: Any, arguments: dict[Any, Any]) -> Any:
+def _substitute(annotation: Any, arguments: dict[Any, Any]) -> Any:
     """The annotation with its type variables replaced by these `arguments`."""
     if isinstance(annotation, TypeVar):
         return arguments.get(annotation, annotation)

@@ -26,8 +26,8 @@ def test_some_fenced_writes_are_refused_and_no_rule_is_broken(monkeypatch):
 
 
 def test_client_that_gives_the_lock_to_every_contender_is_detected(monkeypatch):
-    note_owner = Contender._note_owner
-    monkeypatch.setattr(Contender, "_note_owner", lambda contender, owner: note_owner(contender, contender.token))
+    note_owner = Contender._update_ownership
+    monkeypatch.setattr(Contender, "_update_ownership", lambda contender, owner: note_owner(contender, contender.token))
     assert broken_rule(18, 3.0) == ONE_HOLDER
 
 
