@@ -50,7 +50,7 @@ from tfraft.node.deadline_timer import DeadlineTimer
 from tfraft.node.effect_handler import EffectHandler
 from tfraft.node.lag import Lag
 from tfraft.node.log_time import LogTime
-from tfraft.node.opening import ListeningServer, close, open_state
+from tfraft.node.opening import ListeningServer, close, closed_on_error, open_state
 from tfraft.node.own_machine import OwnMachine
 from tfraft.node.peers import Peers
 from tfraft.node.repair_monitor import RepairMonitor
@@ -233,9 +233,8 @@ class RaftNode:
         arguments.check_settings(config, settings)
         arguments.check_options(rng, observe, repair, loop, equipment, metrics)
         sessions = arguments.sessions_for(machine, has_snapshots=snapshots is not None)
-        loop = loop or asyncio.get_running_loop()
         listener = ListeningServer(server)
-        try:
+        async with closed_on_error(listener, state, snapshots):
             initial = await listener.bootstrap(server_id) if leader else configuration
             opened = await open_state(state, snapshots, sessions, initial, repair=repair)
             node = cls(
@@ -246,7 +245,7 @@ class RaftNode:
                 machine=sessions,
                 config=config or RaftConfig(),
                 rng=rng or Random(SystemRandom().getrandbits(64)),
-                loop=loop,
+                loop=loop or asyncio.get_running_loop(),
                 observe=observe,
                 settings=settings,
                 snapshots=snapshots,
@@ -256,10 +255,6 @@ class RaftNode:
             )
             node._server = server
             await listener.attach(node, node.raft.state)
-        except BaseException:
-            close(state, snapshots)
-            await listener.close()
-            raise
         node.start(opened.damage)
         node.service.start()
         return node

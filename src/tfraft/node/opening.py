@@ -1,6 +1,8 @@
 """Loads the initial state of a node from disk, or creates the first state of a new cluster."""
 
 import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Final
 
@@ -196,6 +198,19 @@ async def save_initial_state(state: StateManager, initial: Configuration | None)
     if error is not None:
         raise error
     return Saved(base=base)
+
+
+@asynccontextmanager
+async def closed_on_error(
+    listener: ListeningServer, state: StateManager, snapshots: SnapshotStore | None
+) -> AsyncIterator[None]:
+    """Close the port and the files of a new node if the block fails or is cancelled."""
+    try:
+        yield
+    except BaseException:
+        close(state, snapshots)
+        await listener.close()
+        raise
 
 
 def close(state: StateManager, snapshots: SnapshotStore | None) -> None:
