@@ -16,11 +16,11 @@ from tests.support.recorder import DEADLINE_S, run
 from tests.support.server_processes import CALM, Site
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.cli.commands.user import edit_users
 from tfraft.errors import Unavailable
 from tfraft.security.login import Login
 from tfraft.security.passwords import hash_password
 from tfraft.security.rank import Rank
-from tfraft.server.user_file import edit_users
 
 pytestmark = pytest.mark.process
 

@@ -1,11 +1,16 @@
-"""The rule for a server that gets more work than it can do."""
+"""The rules for a server that gets more work than it can do, or commands that make its other clients wait."""
 
 from collections.abc import Iterator
+from typing import Final
 
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
-from tfraft.doctor.formatting import duration
+from tfraft.doctor.formatting import duration, join_names
 from tfraft.node.reporting.status import NodeStatus
+
+NOTICEABLE_S: Final = 0.25
+"""Commands that take at least this long are reported."""
+MAX_NAMED: Final = 5
 
 
 def overloaded(facts: Facts) -> Iterator[Diagnosis]:
@@ -39,3 +44,27 @@ def is_overloaded(status: NodeStatus) -> bool:
 
 def _values(status: NodeStatus, metric: str) -> list[float]:
     return [value for name, _, value in status.metrics if name == metric]
+
+
+def slow_commands(facts: Facts) -> Iterator[Diagnosis]:
+    """The slow log of a server has a command for which other clients had to wait noticeably."""
+    found = [
+        (duration_s, labels["command"], server)
+        for server, status in facts.cluster.statuses.items()
+        for metric, labels, duration_s in status.metrics
+        if metric == "slow_command_seconds" and duration_s >= NOTICEABLE_S
+    ]
+    longest: dict[str, str] = {}
+    for duration_s, name, server in sorted(found, reverse=True):
+        longest.setdefault(name, f"{name} took {duration(duration_s)} on {server}")
+    if found:
+        servers = sorted({server for _, _, server in found})
+        yield Diagnosis(
+            "slow-commands",
+            Severity.NOTE,
+            "Slow commands have made other clients wait.",
+            f"{'; '.join(list(longest.values())[:MAX_NAMED])}. A server executes one command at a time.",
+            f"SLOWLOG GET at {join_names(servers)} shows them, and SLOWLOG RESET clears this note. Read and change "
+            "large values in parts, for example with ZSCAN or LIMIT.",
+            tuple(servers),
+        )

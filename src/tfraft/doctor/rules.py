@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from tfraft.doctor.catching_up import lagging, never_catches_up, no_member, repairing
-from tfraft.doctor.certificates import expiring_certificates
 from tfraft.doctor.connections import cut_off, slow_answers
 from tfraft.doctor.data_directories import damaged_data, data_remarks, removed_server
 from tfraft.doctor.diagnosis import Diagnosis, Severity
@@ -21,10 +20,9 @@ from tfraft.doctor.mismatches import (
     two_clusters,
 )
 from tfraft.doctor.objects import deploy_blocked
-from tfraft.doctor.overload import overloaded
+from tfraft.doctor.overload import overloaded, slow_commands
 from tfraft.doctor.quorum import down, nobody_answers, too_few_voters
-from tfraft.doctor.setup import wrong_setup
-from tfraft.doctor.slow_commands import slow_commands
+from tfraft.doctor.setup import expiring_certificates, wrong_setup
 from tfraft.doctor.versions import held_back, too_old, versions
 
 Rule = Callable[[Facts], Iterable[Diagnosis]]

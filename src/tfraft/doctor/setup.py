@@ -1,13 +1,29 @@
-"""The rule for the files and settings that the servers have loaded."""
+"""The rules for the files, settings and certificates that the servers have loaded."""
 
 from collections.abc import Iterator
+from typing import Final
 
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
+from tfraft.doctor.formatting import duration, join_names
 from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
 
 _CRITICAL = ("two-clusters", "certificate-refused")
 """The kinds of setup problems that are critical. All others are warnings."""
+WARN_BEFORE_S: Final = 30 * 86400
+"""A server starts to log a warning at the same time."""
+_TEXTS: Final = {
+    "server": (
+        "The certificate of {}",
+        "Create new certificates, for example with tf-raft cert, and replace their files. No restart is needed.",
+    ),
+    "authority": (
+        "The certificate authority of {}",
+        "Add a new authority to tls_ca on all servers and clients. Then replace the certificates, and remove the old "
+        "authority. If only an intermediate authority expires, new certificates are enough. No restart is needed.",
+    ),
+}
+"""The subject and the remedy of the diagnosis, by the label `certificate` of the metric."""
 
 
 def wrong_setup(facts: Facts) -> Iterator[Diagnosis]:
@@ -23,3 +39,26 @@ def wrong_setup(facts: Facts) -> Iterator[Diagnosis]:
             problem.remedy,
             tuple(servers),
         )
+
+
+def expiring_certificates(facts: Facts) -> Iterator[Diagnosis]:
+    """The certificate of a server, or that of its authority, expires soon by the clock of that server."""
+    for kind, (subject, remedy) in _TEXTS.items():
+        left_s = {
+            server: expiry_s - status.clock_s
+            for server, status in facts.cluster.statuses.items()
+            for metric, labels, expiry_s in status.metrics
+            if metric == "certificate_expiry_timestamp_seconds" and labels["certificate"] == kind
+        }
+        servers = tuple(server for server in left_s if left_s[server] < WARN_BEFORE_S)
+        if servers:
+            first_s = min(left_s.values())
+            when = f"expires in {duration(first_s)}" if first_s > 0 else "has expired"
+            yield Diagnosis(
+                "certificate-expires",
+                Severity.WARNING if first_s > 0 else Severity.CRITICAL,
+                f"{subject.format(join_names(servers))} {when}.",
+                "Open connections outlast a certificate, but neither servers nor clients can open new ones.",
+                remedy,
+                servers,
+            )

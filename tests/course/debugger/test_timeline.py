@@ -20,12 +20,11 @@ from tests.course.final.nodes import (
 from tests.course.final.test_snapshots import WITH_SNAPSHOTS
 from tfraft.course.check import advice_lines
 from tfraft.course.debugger.changes import ValueRow, rows_of
-from tfraft.course.debugger.folds import folds_of
 from tfraft.course.debugger.requests import OwnMove, SavedMove
 from tfraft.course.debugger.saved_moves import make_again, make_first, read_moves
 from tfraft.course.debugger.targets import DebugTarget, name_of
 from tfraft.course.debugger.timeline import RunTimeline
-from tfraft.course.debugger.views import TimelineView
+from tfraft.course.debugger.views import TimelineView, folds_of
 from tfraft.course.final.advice import mistake_of
 from tfraft.course.final.failures import NodeRun, RunFailure
 from tfraft.course.final.program import FileProgram

@@ -1,19 +1,22 @@
 """The command `user`: manages the file of users that `tf-raft serve --users` reads."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Final
 
 import typer
 
+from tfraft.adapters.state.files import Files, reason_of, replace_file, resolve_links
 from tfraft.cli.options import AsJson
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.cli.passwords import new_password
 from tfraft.errors import SettingError
 from tfraft.security.passwords import hash_password, matches
 from tfraft.security.rank import ROLES
-from tfraft.security.users import User, checked_name, read_users
-from tfraft.server.user_file import edit_users, users_in
+from tfraft.security.users import User, checked_name, read_users, write_users
+from tfraft.system.files import changing
 
 _USERS: Final = "users.toml"
 
@@ -135,3 +138,25 @@ def _with_one_password(all_users: dict[str, User], name: str, file: str) -> User
     if user.new_password_hash is not None:
         raise SettingError(f"{name} already has two passwords   (tf-raft user remove-password {name})")
     return user
+
+
+def users_in(path: Path) -> dict[str, User]:
+    """The users in the file at `path`, by name; none if there is no such file. Raises `SettingError`."""
+    if path.exists() and not path.is_file():  # Writing would replace a device, and reading a pipe would block.
+        raise SettingError(f"{path} is not a regular file, which users need   (--users users.toml)")
+    return read_users(path) if path.exists() else {}
+
+
+@contextmanager
+def edit_users(path: Path) -> Iterator[dict[str, User]]:
+    """Like `users_in`, but changes that the block makes are written at its end; if it raises, the file stays as it was.
+
+    Other changes wait meanwhile."""
+    try:
+        target = resolve_links(path)
+        with changing(target):
+            users = users_in(path)
+            yield users
+            replace_file(Files(), target, write_users(users.values()))
+    except OSError as error:
+        raise SettingError(f"{path} cannot be written: {reason_of(error)}") from None

@@ -3,9 +3,8 @@
 targets     the node and the scenes to debug, and the names of scenes
 tape        records the calls of a node, and repeats them
 timeline    one run as a list of events; goes back to any event, and continues from there with the student's moves
-views       formats an event for the page, or as text
+views       formats an event for the page, or as text, and folds the events that only repeat earlier ones
 saved_moves describes the student's moves in words, to repeat them after a rerun or from a file
-folds       finds the events that only repeat earlier ones
 changes     formats a value as rows, and marks the changes
 requests    the requests of the page and the terminal
 worker      answers these requests in a separate process, because a student's code may end it

@@ -1,14 +1,13 @@
 """Formats the events of a timeline: as documents for the page, and as lines for the terminal."""
 
 import re
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from itertools import combinations, product
 from typing import Any, Final
 
 import msgspec
 
 from tfraft.course.debugger.changes import rows_of, text_of_json
-from tfraft.course.debugger.folds import folds_of
 from tfraft.course.debugger.timeline import RunEvent, RunTimeline, ServerAfterEvent
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.picture import MessageLabels, message_text, show
@@ -39,6 +38,7 @@ _PARAMETERS: Final = {
 _ENTRY: Final = re.compile(r"\bentry (\d{1,9})\b")
 _NUMBER: Final = re.compile(r"(?<![a-z\d])\d+")
 """A number, unless it is part of a name such as s1 or c2."""
+_MIN_FOLD_EVENTS: Final = 10
 
 
 class TimelineView:
@@ -371,3 +371,22 @@ def _steps_of(event: RunEvent) -> Iterator[Step]:
         if state.role == "down":
             server.role = state.role
         yield StepMaker().step(0, "Look", server, text="", section="", message=None)
+
+
+def folds_of(forms: Iterable[Hashable | None]) -> list[tuple[int, int]]:
+    """The first and last numbers of each long series of events whose forms have all occurred before.
+
+    A form is a summary of an event without its numbers. An event without a form, such as a fault, is never folded,
+    and after it all forms count as new."""
+    series: list[list[int]] = [[]]
+    seen: set[Hashable] = set()
+    for number, form in enumerate(forms, 1):
+        if form is not None and form in seen:
+            series[-1].append(number)
+            continue
+        series.append([])
+        if form is None:
+            seen.clear()
+        else:
+            seen.add(form)
+    return [(numbers[0], numbers[-1]) for numbers in series if len(numbers) >= _MIN_FOLD_EVENTS]

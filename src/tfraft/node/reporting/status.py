@@ -1,8 +1,8 @@
 """The status of a node, and the events that explain what it did and why."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from dataclasses import field
+from dataclasses import field, replace
 from enum import StrEnum
 
 from tfraft.core.configuration import ServerId
@@ -289,3 +289,28 @@ def log_entry(index: int, entry: Entry) -> LogEntry:
             return LogEntry(index, entry.term, name, command.command, command.client_id, command.sequence_num)
     data = b"cluster version " + entry.data if entry.kind is EntryKind.VERSION else entry.data
     return LogEntry(index, entry.term, KIND_NAMES[entry.kind], data)
+
+
+class ServerReports:
+    """The sources of the fields of `NodeStatus` that come from the server program around the node (`tfraft.server`).
+
+    For a node that runs without that program, the fields stay empty."""
+
+    def __init__(self, started_at: float) -> None:
+        self._started_at = started_at
+        self.setup_checks: list[Callable[[], Iterable[SetupProblem]]] = []
+        self.shared_settings: Callable[[], dict[str, str]] = dict
+        self.why_not_ready: Callable[[], str] = lambda: ""
+        self.unreached_at: dict[ServerId, float] = {}
+        """For each voter to which the last attempt to connect has failed: when that attempt began."""
+
+    def added_to(self, status: NodeStatus, now: float) -> NodeStatus:
+        """The status with these fields."""
+        return replace(
+            status,
+            setup_problems=[problem for check in self.setup_checks for problem in check()],
+            shared_settings=self.shared_settings(),
+            why_not_ready=self.why_not_ready(),
+            unreached_s={server: now - at for server, at in self.unreached_at.items()},
+            uptime_s=now - self._started_at,
+        )
