@@ -5,10 +5,12 @@ This applies to all runs with a mix (see `mix.py`). The stricter `service_checke
 
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto
+from math import inf
 from typing import Final, assert_never
 
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
+from tfraft.node.service.backlog import LONG_WAIT_S
 from tfraft.node.settings import NodeSettings
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
@@ -53,6 +55,8 @@ class Excuses:
         self._leader = leader
         self._is_on = False
         self._last_unhealthy_at = 0.0
+        self._last_overloaded_at = -inf
+        """When the leader last had a long backlog in a run whose clients evict each other's sessions."""
         self._committed = 0
         """The commit index at the previous check."""
 
@@ -88,7 +92,9 @@ class Excuses:
         """Raise Violation if a request that ends now has stalled for no reason. It may block for `wait_s` by design."""
         took_s = self._loop.now - sent_at
         slowest_rate = self._plan.clock_rates[0]
-        if took_s > STALL_S + wait_s / slowest_rate:
+        # Clients whose sessions are evicted send their writes again and again, and all others queue behind them.
+        has_queued_behind_evicted_clients = self._last_overloaded_at > sent_at
+        if took_s > STALL_S + wait_s / slowest_rate and not has_queued_behind_evicted_clients:
             self.check(Setback.NO_ANSWER, sent_at, f"{what} takes {took_s:.3f} s")
 
     def _explains(self, setback: Setback, sent_at: float) -> bool:
@@ -117,6 +123,8 @@ class Excuses:
             self.record_trouble()
         if (leader := self._leader()) is not None:
             self._committed = leader.raft.commit_index
+            if self.evicts_sessions and leader.service.drafts.backlog.wait_s >= LONG_WAIT_S:
+                self._last_overloaded_at = self._loop.now
         self._loop.call_later(CHECK_EVERY_S, self._watch)
 
     def _is_healthy(self) -> bool:
