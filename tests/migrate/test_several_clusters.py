@@ -41,8 +41,8 @@ def test_no_copy_is_made_of_a_cluster_that_may_be_the_wrong_one(on_both, command
     assert not Path("copy").exists()
 
 
-def test_status_warns(on_both):
-    assert on_both("status") == 0
+def test_status_warns_and_fails(on_both):
+    assert on_both("status") == 5
     assert "warning: the addresses lead to several clusters" in on_both.err
 
 

@@ -83,7 +83,13 @@ def overfill(client):
 
 def leave_free(balloon, size_mib):
     """Fill the disk, except for this many MiB. It is never fuller: the server would remember that for a while."""
-    balloon.write_bytes(bytes(shutil.disk_usage(balloon.parent).free - size_mib * MIB))
+    disk = shutil.disk_usage(balloon.parent)
+    with balloon.open("wb", buffering=0) as file:
+        for _ in range(disk.total // MIB):  # In steps, since the server may be writing a snapshot meanwhile.
+            excess = shutil.disk_usage(balloon.parent).free - size_mib * MIB
+            if excess <= 0:
+                break
+            file.write(bytes(min(excess, MIB)))
 
 
 # --- Memory ---

@@ -23,7 +23,7 @@ def test_text(text):
 
 
 def shell(folder, command):
-    environ = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"}
+    environ = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT)}
     done = subprocess.run(["sh", "-c", command], cwd=folder, env=environ, capture_output=True, text=True, timeout=120)
     return done.returncode, done.stdout.splitlines()
 
