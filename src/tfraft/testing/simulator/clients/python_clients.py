@@ -15,6 +15,7 @@ from random import Random
 from typing import Any, Final, TypeVar, cast
 
 from tfraft.client.asynchronous import AsyncClient
+from tfraft.client.request import QueuedResult
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.core.configuration import ServerId
@@ -223,20 +224,27 @@ class PythonClient(ABC):
         self._check_cause(what, result, sent_at, timeout_s)
         return await self._retry_while_unknown(what, result, sent_at)
 
-    async def _retry_while_unknown(self, what: object, result: object, first_sent_at: float) -> Any:
+    async def _retry_while_unknown(
+        self, what: object, result: object, first_sent_at: float, commands: Sequence[QueuedResult[Any]] = ()
+    ) -> Any:
         for _ in range(MAX_RETRIES):
             if not (isinstance(result, OutcomeUnknown) and result.can_retry):
                 break
             await asyncio.sleep(about(self._draw, RETRY_AFTER_S))
-            result = await self._retry(what, result, first_sent_at)
+            result = await self._retry(what, result, first_sent_at, commands)
         return result
 
-    async def _retry(self, what: object, error: TfRaftError, first_sent_at: float) -> Any:
-        """Retry once. A retry has the default timeout, so a short timeout of the first attempt is no excuse for it."""
+    async def _retry(
+        self, what: object, error: TfRaftError, first_sent_at: float, commands: Sequence[QueuedResult[Any]] = ()
+    ) -> Any:
+        """Retry once. A retry has the default timeout, so a short timeout of the first attempt is no excuse for it.
+
+        If `error` is that of a pipeline, `commands` are its commands."""
+        earlier_outcomes = [command.outcome for command in commands]
         what = f"the retry of {what}"
         sent_at = self._world.loop.now
         result = await self._attempt(what, error.retry(TIMEOUT_S))
-        if first_sent_at > self._replaced_at:
+        if first_sent_at > self._replaced_at and not _repeats_earlier_refusals(commands, earlier_outcomes):
             self._check_cause(what, result, sent_at, TIMEOUT_S)
         return result
 
@@ -267,6 +275,18 @@ class PythonClient(ABC):
             self._world.writes.check_acknowledged([token])
         elif not isinstance(result, OutcomeUnknown):
             self._world.writes.record_refused(token)
+
+
+def _repeats_earlier_refusals(commands: Sequence[QueuedResult[Any]], earlier_outcomes: list[Any]) -> bool:
+    """Whether a retried pipeline has failed only for commands that were refused before the retry.
+
+    Such a command cannot be sent again once a later one may have been executed. Its refusal was checked already."""
+    failures = [
+        (command.outcome, earlier)
+        for command, earlier in zip(commands, earlier_outcomes, strict=True)
+        if _causes_of(command.outcome, has_timed_out=True)
+    ]
+    return bool(failures) and all(_is_late(error) and str(error) == str(earlier) for error, earlier in failures)
 
 
 def _is_late(result: object) -> bool:

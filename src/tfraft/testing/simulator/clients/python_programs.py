@@ -187,7 +187,7 @@ class PythonPrograms(PythonClient):
             result = await self._attempt("a pipeline", sending, ROUND_TRIP_S * len(steps))
             for step, command in zip(steps, queued, strict=True):
                 self._check_cause(f"{step.words} in a pipeline", command.outcome, sent_at, timeout_s)
-            await self._retry_while_unknown("a pipeline", result, sent_at)
+            await self._retry_while_unknown("a pipeline", result, sent_at, queued)
             for step, command in zip(steps, queued, strict=True):
                 if not is_retried_whole and isinstance(command.outcome, TfRaftError) and command.outcome.can_retry:
                     await self._retry(step.words, command.outcome, sent_at)
