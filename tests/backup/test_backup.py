@@ -13,7 +13,7 @@ import pytest
 from tests.support.cluster_lab import run
 from tests.support.hosted import CLUSTER, Hosted
 from tests.support.recorder import DEADLINE_S
-from tests.support.systems import needs_unix
+from tests.support.systems import TAKES_SECONDS, needs_unix
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.adapters.state.backup_file import Backup, BackupReader, file_bytes
 from tfraft.adapters.state.backup_places import BackupPlace, LocalFile, LocalSink, place_of
@@ -31,6 +31,8 @@ from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile
 from tfraft.store import codec
+
+pytestmark = TAKES_SECONDS
 
 
 async def backup_with(hosted: Hosted, place: BackupPlace, **values: str) -> Backup:

@@ -10,6 +10,7 @@ import pytest
 from tests.support.cluster_lab import run, until
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S
+from tests.support.systems import TAKES_SECONDS
 from tfraft import (
     CommandError,
     LeaseLost,
@@ -27,6 +28,8 @@ from tfraft.client.locking import lock_queue
 from tfraft.node.service import lock_waits
 from tfraft.node.service.shortage import Shortage
 from tfraft.node.settings import NodeSettings
+
+pytestmark = TAKES_SECONDS
 
 LONG_S = 3600
 """With this time to live, a test ends before the first renewal."""

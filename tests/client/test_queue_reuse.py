@@ -10,9 +10,12 @@ import redis.asyncio
 
 from tests.client.lab import ReadableLeader, blocking_client, with_client
 from tests.support.cluster_lab import run
+from tests.support.systems import TAKES_SECONDS
 from tfraft import AsyncClient, CommandError, MemoryCluster, OutcomeUnknown, WatchedKeyChanged
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
+
+pytestmark = TAKES_SECONDS
 
 SETTINGS = CallSettings(60.0)
 WRONG, CHANGED = (CommandError, redis.ResponseError), (WatchedKeyChanged, redis.WatchError)

@@ -11,12 +11,15 @@ import pytest
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.recorder import eventually
+from tests.support.systems import TAKES_SECONDS
 from tfraft import aconnect, connect
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
 from tfraft.core.requests import AddServer, Consistency, RemoveServer
 from tfraft.errors import CommandError, OutcomeUnknown, SettingError, Unavailable, WatchedKeyChanged
 from tfraft.system.node_loop import NodeLoop
+
+pytestmark = TAKES_SECONDS
 
 AsyncUse = Callable[[AsyncClient, Hosted], Coroutine[Any, Any, None]]
 

@@ -12,12 +12,15 @@ import pytest
 
 from tests.dashboard.browser import Browser
 from tests.support.cluster_lab import QuickCluster, leader_of, others, run, until
+from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters.cluster import ClusterInfo
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import IN_PROCESS
 from tfraft.dashboard.guard import TOKEN_HEADER
 from tfraft.dashboard.page_server import Dashboard
 from tfraft.errors import SettingError
+
+pytestmark = TAKES_SECONDS
 
 
 @asynccontextmanager

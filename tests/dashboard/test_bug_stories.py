@@ -7,9 +7,12 @@ import pytest
 
 from tests.docs.lessons import LESSONS
 from tests.support.project import ROOT
+from tests.support.systems import TAKES_SECONDS
 from tfraft.testing.simulator.violation import Violation
 from website.tab.bug_stories import STORIES, trace_of_story
 from website.tab.stage import UntrueError
+
+pytestmark = TAKES_SECONDS
 
 
 def test_each_lesson_has_a_story():

@@ -7,7 +7,10 @@ import pytest
 
 from tests.dashboard.browser import Browser
 from tests.support.cluster_lab import QuickCluster, run
+from tests.support.systems import TAKES_SECONDS
 from tfraft.dashboard.page_server import Dashboard
+
+pytestmark = TAKES_SECONDS
 
 
 @asynccontextmanager

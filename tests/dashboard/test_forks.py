@@ -10,10 +10,13 @@ import pytest
 from tests.dashboard.browser import Browser
 from tests.dashboard.test_api import CALM
 from tests.support.cluster_lab import QuickCluster, caught_up, leader_of, run, until
+from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.dashboard import forks
 from tfraft.dashboard.guard import TOKEN_HEADER
 from tfraft.dashboard.page_server import Dashboard
+
+pytestmark = TAKES_SECONDS
 
 
 @asynccontextmanager

@@ -6,6 +6,7 @@ from collections import Counter
 import pytest
 
 from tests.support.overload_lab import SET, duration_of, in_lab, look, now, number_in, outcome_of, work
+from tests.support.systems import TAKES_SECONDS
 from tfraft.client.encoded_command import encode
 from tfraft.client.locking.contender import Contender
 from tfraft.client.sending.leader_search import SlidingDeadline
@@ -16,6 +17,8 @@ from tfraft.core.requests import ClientRequest
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine
 from tfraft.server.health.cluster_status import ClusterStatus
+
+pytestmark = TAKES_SECONDS
 
 
 def start_calls(client, words, count):

@@ -12,9 +12,12 @@ from pydantic.alias_generators import to_camel
 
 from tests.objects.holder import Holder, echoing
 from tests.objects.recorded_models import VALUES, Camel, as_field, codecs_for, field_for, recording_of
+from tests.support.systems import TAKES_SECONDS
 from tfraft import SettingError, TypeMismatch
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec
 from tfraft.objects.values.losses import differences
+
+pytestmark = TAKES_SECONDS
 
 RECORDINGS = {
     file.stem: json.loads(file.read_text(encoding="utf-8"))

@@ -9,7 +9,10 @@ import pytest
 
 from tests.objects.generated_classes import SHELVES, first_version, next_version
 from tests.objects.hosts import Hosts
+from tests.support.systems import TAKES_SECONDS
 from tfraft import Refused, ResultUnknown, TypeMismatch
+
+pytestmark = TAKES_SECONDS
 
 UNKNOWN = "any value of a factory"
 

@@ -16,11 +16,14 @@ from typing_extensions import TypedDict
 
 from tests.objects.holder import Holder, echoing
 from tests.objects.recorded_models import hashes_of
+from tests.support.systems import TAKES_SECONDS
 from tfraft import CommandError, SettingError, TypeMismatch
 from tfraft.objects.values.codec import ValueCodec
 from tfraft.objects.values.keys import KeyCodec
 from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
 from tfraft.objects.values.shapes import shape_of
+
+pytestmark = TAKES_SECONDS
 
 CREDITS = StoredAs("credits")
 

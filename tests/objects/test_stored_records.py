@@ -18,7 +18,10 @@ import pytest
 from typing_extensions import TypedDict
 
 from tests.objects.holder import Holder, echoing
+from tests.support.systems import TAKES_SECONDS
 from tfraft import Replicated, TypeMismatch, command
+
+pytestmark = TAKES_SECONDS
 
 T = TypeVar("T")
 today = [0]

@@ -12,7 +12,10 @@ import pydantic
 import pytest
 
 from tests.objects.holder import Holder, echoing
+from tests.support.systems import TAKES_SECONDS
 from tfraft import SettingError, TypeMismatch
+
+pytestmark = TAKES_SECONDS
 
 NINE = datetime(2026, 3, 28, 9, tzinfo=ZoneInfo("Europe/Berlin"))
 

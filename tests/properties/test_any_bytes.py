@@ -5,6 +5,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.fuzz.readers import READERS
+from tests.support.systems import TAKES_SECONDS
+
+pytestmark = TAKES_SECONDS
 
 WORDS = [
     b"null",

@@ -6,12 +6,15 @@ import re
 
 import pytest
 
+from tests.support.systems import TAKES_SECONDS
 from tfraft.store import Store, codec, scanning
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.store.snapshots import snapshot, snapshot_pieces
 from tfraft.store.snapshots.fingerprint import Fingerprint
 from tfraft.store.transactions import replies_in
 from tfraft.store.types import chunked_value, chunks, member_index, moments, score_table, sorted_set_value
+
+pytestmark = TAKES_SECONDS
 
 WRITES = """
 SET <string> <number>|SET <string> <member> PX <time>|SET <string> <member> IFEQ <member> GET|SET <any> <member> NX

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.systems import TAKES_SECONDS
 from tfraft.adapters.network.wire import entries as wire_entries
 from tfraft.adapters.network.wire.entries import unpack_configuration
 from tfraft.adapters.network.wire.messages import (
@@ -38,6 +39,8 @@ from tfraft.core.messages import (
     RequestVoteReply,
     TimeoutNow,
 )
+
+pytestmark = TAKES_SECONDS
 
 numbers = st.integers(0, 2**64 - 1)
 times = st.floats(allow_nan=False, allow_infinity=False).map(lambda time_s: time_s + 0.0)

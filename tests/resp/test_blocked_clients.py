@@ -7,10 +7,13 @@ import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
+from tests.support.systems import TAKES_SECONDS
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp import blocking_command
 from tfraft.resp.limits import RespLimits
 from tfraft.store import codec, replies
+
+pytestmark = TAKES_SECONDS
 
 ITEM = b"*2\r\n$1\r\nq\r\n$1\r\n%b\r\n"
 """The reply to BLPOP q for an item with one character."""

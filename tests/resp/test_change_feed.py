@@ -8,10 +8,13 @@ import pytest
 from tests.resp.resp_lab import Client, request, requests
 from tests.resp.test_tracking import ALL_KEYS, invalid
 from tests.support.cluster_lab import caught_up, leader_of, make, others, run, until
+from tests.support.systems import TAKES_SECONDS
 from tfraft.node.settings import NodeSettings
 from tfraft.resp.notifications import normal_classes
 from tfraft.resp.pubsub import push
 from tfraft.store.replies import bulk
+
+pytestmark = TAKES_SECONDS
 
 READ_K = "return redis.call('GET', 'k')"
 LIBRARY = f"""#!lua name=reads

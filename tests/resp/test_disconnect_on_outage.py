@@ -9,12 +9,15 @@ import pytest
 from tests.resp.gateway_lab import follower
 from tests.resp.resp_lab import Client, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually, run
+from tests.support.systems import TAKES_SECONDS
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.service.shortage import NO_MEMORY
 from tfraft.resp import ticket_reports
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.server import RespServer
 from tfraft.store import codec
+
+pytestmark = TAKES_SECONDS
 
 LIMITS = RespLimits(disconnect_on_outage=True)
 NO_ROOM = Answer(AnswerStatus.OVERLOADED, reason="the disk of a has no room for more data and the next snapshot")

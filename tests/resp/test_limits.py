@@ -7,13 +7,15 @@ import pytest
 
 from tests.resp.resp_lab import Client, Lab, lab, on_both_loops, request, requests
 from tests.support.recorder import eventually
-from tests.support.systems import needs_linux
+from tests.support.systems import TAKES_SECONDS, needs_linux
 from tfraft.core.requests import ClientRequest
 from tfraft.errors import SettingError
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, RespLimits
 from tfraft.resp.server import RespServer
 from tfraft.store import codec
 from tfraft.store.transactions import apart
+
+pytestmark = TAKES_SECONDS
 
 SET_BIG = codec.encode([b"SET", b"big", b"x" * 1_000_000])
 

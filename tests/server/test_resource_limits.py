@@ -13,6 +13,7 @@ from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.node_lab import Lab
 from tests.support.recorder import eventually
+from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.messages import AppendEntriesReply
@@ -26,6 +27,8 @@ from tfraft.node.service.shortage import NO_MEMORY
 from tfraft.server import resource_limits
 from tfraft.server.resource_limits import cgroup_limit_bytes, resources_of
 from tfraft.store import codec
+
+pytestmark = TAKES_SECONDS
 
 SET, DEL = [b"SET", b"a", b"1"], [b"DEL", b"a"]
 TOO_MUCH = 2**59

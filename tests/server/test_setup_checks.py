@@ -16,7 +16,7 @@ from tests.support.certificates import DAYS, HERE, authority, long_ago, of_clien
 from tests.support.project import ROOT
 from tests.support.recorder import DEADLINE_S, run
 from tests.support.servers import server
-from tests.support.systems import needs_unix
+from tests.support.systems import TAKES_SECONDS, needs_unix
 from tfraft.adapters.network.access import trust_watch
 from tfraft.adapters.network.sockets import listen
 from tfraft.adapters.state.worker import BoundedCall
@@ -32,6 +32,8 @@ from tfraft.server.health.settings_file import SettingsFile, SettingsFileCheck
 from tfraft.server.health.setup_checks import SHARED_REDIS_SETTINGS, SHARED_SETTINGS, SetupChecks
 from tfraft.server.moved_members import MovedMembers
 from tfraft.server.server_directory import ServerDirectory
+
+pytestmark = TAKES_SECONDS
 
 MEMBERS = {"n1": "127.0.0.1:7001", "n2": "127.0.0.1:7002"}
 

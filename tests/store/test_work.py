@@ -5,8 +5,11 @@ from collections.abc import Callable
 
 import pytest
 
+from tests.support.systems import TAKES_SECONDS
 from tfraft.store import Store, codec
 from tfraft.store.registry import COMMANDS
+
+pytestmark = TAKES_SECONDS
 
 KEYS = 100_000
 MOST_CALLS = 5_000

@@ -12,6 +12,9 @@ SYSTEM = getattr(sys, "imitated_system", {"darwin": "macOS", "win32": "Windows"}
 IS_WINDOWS = sys.platform == "win32"
 IS_WINE = IS_WINDOWS and hasattr(ctypes.WinDLL("ntdll"), "wine_get_version")
 
+TAKES_SECONDS = [] if IS_WINDOWS else [pytest.mark.ci]
+"""The `pytestmark` of a file that would be in `make test` but for its time. Windows has no later tier, and keeps it."""
+
 
 def needs_linux(why):
     """A marker for a test that uses something that only Linux has."""

@@ -15,7 +15,7 @@ from grpc import StatusCode
 from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, raw_connection, run, serving
 from tests.support.people import cheap, password_of, users, users_file
 from tests.support.recorder import DEADLINE_S, Recorder, vote
-from tests.support.systems import needs_linux, not_under_wine
+from tests.support.systems import TAKES_SECONDS, needs_linux, not_under_wine
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
@@ -44,6 +44,8 @@ from tfraft.security import users as users_module
 from tfraft.security.login import Login
 from tfraft.security.permissions import MINIMUM_RANKS, call_of, minimum_rank, why_forbidden
 from tfraft.security.rank import Rank
+
+pytestmark = TAKES_SECONDS
 
 READ, WRITE = ClientQuery(b"q"), ClientRequest(b"w")
 ROLES = {"rita": Rank.READ, "will": Rank.WRITE, "ada": Rank.ADMIN}

@@ -30,7 +30,7 @@ from tests.adapters.network.tcp_lab import (
     serving,
 )
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, vote
-from tests.support.systems import needs_linux, needs_unix
+from tests.support.systems import TAKES_SECONDS, needs_linux, needs_unix
 from tfraft.adapters.network import sockets
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp import link, requester
@@ -41,6 +41,8 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientReques
 from tfraft.ports import partial_reads_of
 from tfraft.server.moved_members import MovedMembers
 from tfraft.system.files import open_descriptors
+
+pytestmark = TAKES_SECONDS
 
 
 def port_of(address: str) -> int:

@@ -20,6 +20,7 @@ from tests.adapters.network.tcp_lab import (
     serving,
 )
 from tests.support.recorder import Recorder, eventually, vote
+from tests.support.systems import TAKES_SECONDS
 from tfraft.adapters.network import outbox, sockets
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.peer import connector as grpc_connector
@@ -35,6 +36,8 @@ from tfraft.adapters.network.wire.messages import decode
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.core.messages import AppendEntries
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, ClientQuery, ClientRequest
+
+pytestmark = TAKES_SECONDS
 
 MET = FrameKind.WELCOME, b""
 

@@ -18,6 +18,7 @@ from tests.adapters.network.tcp_lab import (
     serving,
 )
 from tests.support.recorder import Recorder, vote
+from tests.support.systems import TAKES_SECONDS
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.server import Identification, identify
 from tfraft.adapters.network.tcp import sessions
@@ -35,6 +36,8 @@ from tfraft.adapters.network.tcp.server import TcpServer, connect
 from tfraft.adapters.network.wire.messages import encode
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.ports import PeerConnection
+
+pytestmark = TAKES_SECONDS
 
 MET = FrameKind.WELCOME, b""
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"

@@ -14,6 +14,7 @@ from grpc import StatusCode, aio
 from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, raw_connection, run
 from tests.support.certificates import DAYS, HERE, authority, long_ago, of_client, of_server, write
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, vote
+from tests.support.systems import TAKES_SECONDS
 from tfraft.adapters.network.access import tls_listener
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.guard import Guard
@@ -23,6 +24,8 @@ from tfraft.adapters.network.tcp import server as tcp
 from tfraft.core.requests import Answer, ClientQuery
 from tfraft.ports import PeerFactory
 from tfraft.security.tls import Tls
+
+pytestmark = TAKES_SECONDS
 
 ASKED = ClientQuery(b"")
 SHORT_S = 1.0

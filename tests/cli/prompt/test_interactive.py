@@ -13,11 +13,13 @@ from prompt_toolkit.output import DummyOutput
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
 from tests.support.recorder import eventually
-from tests.support.systems import needs_unix
+from tests.support.systems import TAKES_SECONDS, needs_unix
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.prompt.interactive import Prompt
 from tfraft.cli.signals import Signals
 from tfraft.node.reporting.status import EventKind
+
+pytestmark = TAKES_SECONDS
 
 CTRL_C, CTRL_D, UP, ENTER, TAB = "\x03", "\x04", "\x1b[A", "\r", "\t"
 Play = Callable[[PipeInput, Shell], Awaitable[None]]

@@ -18,6 +18,7 @@ from tests.support.cluster_lab import (
     until,
 )
 from tests.support.recorder import run_virtually
+from tests.support.systems import TAKES_SECONDS
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.local import managed_cluster
@@ -25,6 +26,8 @@ from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.requests import AnswerStatus
 from tfraft.errors import CorruptState, SettingError, Unavailable
 from tfraft.node.reporting.status import Event, EventKind
+
+pytestmark = TAKES_SECONDS
 
 Verb = Callable[[MemoryCluster], Coroutine[Any, Any, object]]
 

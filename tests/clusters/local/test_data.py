@@ -7,11 +7,14 @@ from pathlib import Path
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, caught_up, make, run
+from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.requests import AnswerStatus
 from tfraft.errors import CorruptState, DataError, DataLocked, SettingError
+
+pytestmark = TAKES_SECONDS
 
 
 def lose_state(data: Path, server_id: str) -> None:

@@ -8,11 +8,14 @@ from pathlib import Path
 import pytest
 
 from tests.support.cluster_lab import QuickCluster, caught_up, leader_after, leader_of, others, run, until
+from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.fork import Fork
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import IN_PROCESS
 from tfraft.errors import OutcomeUnknown, SettingError
+
+pytestmark = TAKES_SECONDS
 
 
 def cluster_with_history(nodes: int = 3) -> MemoryCluster:

@@ -8,12 +8,15 @@ import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, leader_after, leader_of, others, run, until
 from tests.support.recorder import run_virtually
+from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters.cluster import Cluster, NodeState
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.clusters.local.slow_motion import ScaledClock, ScaledLoop
 from tfraft.core.config import IN_PROCESS
 from tfraft.errors import LockNotAcquired, SettingError
+
+pytestmark = TAKES_SECONDS
 
 
 def make(kind: str) -> MemoryCluster | TcpCluster:

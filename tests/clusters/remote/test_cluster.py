@@ -5,6 +5,7 @@ import pytest
 from tests.support.cluster_lab import run, until
 from tests.support.hosted import Hosted
 from tests.support.recorder import eventually
+from tests.support.systems import TAKES_SECONDS
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.remote.cluster import RemoteCluster
@@ -14,6 +15,8 @@ from tfraft.node.reporting.status import Event, EventKind
 from tfraft.server.health.survey import Survey
 from tfraft.server.joining.join import find_cluster
 from tfraft.trace.step import Network
+
+pytestmark = TAKES_SECONDS
 
 
 async def until_leader(cluster: RemoteCluster, name: str) -> None:

@@ -9,6 +9,7 @@ import pytest
 from tests.support.cluster_lab import run
 from tests.support.hosted import CLUSTER, Hosted
 from tests.support.recorder import DEADLINE_S, eventually
+from tests.support.systems import TAKES_SECONDS
 from tfraft import Refused, Unavailable, aconnect
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.tcp import requester
@@ -24,6 +25,8 @@ from tfraft.clusters.remote.succession import (
     successor_among,
 )
 from tfraft.core.configuration import Configuration
+
+pytestmark = TAKES_SECONDS
 
 OLD, NEW, THIRD, STRANGER = CLUSTER, related_id(CLUSTER, "1" * 32), related_id(CLUSTER, "2" * 32), "d" * 32
 

@@ -18,6 +18,7 @@ from tests.course.final.nodes import (
     edited,
 )
 from tests.course.final.test_snapshots import WITH_SNAPSHOTS
+from tests.support.systems import TAKES_SECONDS
 from tfraft.course.check import advice_lines
 from tfraft.course.debugger.changes import ValueRow, rows_of
 from tfraft.course.debugger.requests import OwnMove, SavedMove
@@ -49,6 +50,8 @@ from tfraft.course.final.symptoms import (
 )
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
 from tfraft.errors import SettingError
+
+pytestmark = TAKES_SECONDS
 
 ACTIONS = ("deliver", "drop", "duplicate", "fire", "crash", "restart", "isolate", "heal", "request", "repeat", "wait")
 ENUM_TIMERS = "import enum\nSTATE = {}\nTimer = enum.Enum('Timer', 'BEAT')\n" + ANSWER.replace(

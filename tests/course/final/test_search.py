@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.course.final.nodes import ANSWER, edited, failures_in
+from tests.support.systems import TAKES_SECONDS
 from tfraft.cli.main import main
 from tfraft.course.debugger.targets import DebugTarget
 from tfraft.course.final.program import FileProgram
@@ -13,6 +14,8 @@ from tfraft.course.final.search.histories import HISTORIES
 from tfraft.course.final.search.plan import MAY_HAVE_MOVED, FailureSearch
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS, check_step
 from tfraft.errors import SettingError
+
+pytestmark = TAKES_SECONDS
 
 WITH_SNAPSHOTS = Path(__file__).with_name("node_with_snapshots.py").read_text()
 NEW_TERM = '        me.current_term, me.role, me.voted_for = term, "follower", None\n'

@@ -6,11 +6,14 @@ from collections.abc import Callable
 import pytest
 
 from tests.support.recorder import eventually
+from tests.support.systems import TAKES_SECONDS
 from tests.testing.load.fake_redis import DROP, SILENCE, FakeRedis, closed_port
 from tfraft.errors import CommandError, Unavailable
 from tfraft.testing.load.plan import LoadPlan
 from tfraft.testing.load.progress import NoProgress
 from tfraft.testing.load.run import LoadResult, StopRequests, run_load
+
+pytestmark = TAKES_SECONDS
 
 
 def load(plan: LoadPlan, until: Callable[[], bool] = lambda: False, *, interrupting: int = 1) -> LoadResult:

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from tests.support.systems import TAKES_SECONDS
 from tfraft.node.lag import Lag, _LateAnswers
 from tfraft.node.stale_reads import StaleReads
 from tfraft.resp.gateway.leader_queue import LeaderQueue
@@ -16,6 +17,8 @@ from tfraft.testing.simulator.plan import FaultKind, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
+
+pytestmark = TAKES_SECONDS
 
 
 def broken_rule(monkeypatch, drill):
