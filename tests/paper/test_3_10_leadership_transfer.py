@@ -22,6 +22,7 @@ from tests.support.servers import (
     receive,
     refusal,
     refused,
+    results_after_a_round,
     role,
     save_done,
     server,
@@ -149,7 +150,7 @@ def test_the_target_must_be_another_voter(target: str, answer: Settled) -> None:
     """§3.10: the target is another server of the cluster."""
     raft = followed_leader()
     raft.transfer_leadership(TransferLeadership(target), "t")
-    assert raft.take_effects() == effects(settled=[answer])
+    assert results_after_a_round(raft) == [answer]
 
 
 def test_a_single_server_cannot_transfer_its_leadership() -> None:

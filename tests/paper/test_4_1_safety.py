@@ -1,5 +1,6 @@
 """§4.1: the safety of single-server membership changes."""
 
+from dataclasses import replace
 from itertools import combinations
 
 import pytest
@@ -22,6 +23,7 @@ from tests.support.servers import (
     refusal,
     refused,
     rejected,
+    results_after_a_round,
     role,
     save_done,
     server,
@@ -273,16 +275,32 @@ def test_a_change_that_is_not_in_the_log_is_refused_when_its_leader_is_deposed()
     assert role(raft) is Role.FOLLOWER
 
 
-def test_adding_a_member_again_succeeds_immediately() -> None:
+def test_adding_a_member_again_succeeds() -> None:
     """§6.3: this may be a retried request."""
     raft = followed_leader(voters={"a": "one", "b": "two", "c": ""})
     raft.change_membership(AddServer("b", "two"), "again")
     raft.change_membership(AddServer("b", "three"), "elsewhere")
-    answers = [(settled.token, settled.answer.status.name, settled.answer.reason) for settled in settle(raft).settled]
+    answers = [(end.token, end.answer.status.name, end.answer.reason) for end in results_after_a_round(raft)]
     assert answers == [
-        ("again", "OK", "b is already a member"),
         ("elsewhere", "REFUSED", "b is already a member, at two"),
+        ("again", "OK", "b is already a member"),
     ]
+
+
+def test_a_replaced_leader_does_not_confirm_a_change_from_its_old_configuration():
+    """§6.4: the new leader may have removed the server meanwhile."""
+    raft = followed_leader()
+    raft.change_membership(AddServer("b"), "again")
+    assert settle(raft).settled == []
+    assert receive(raft, refusal("b", 2)).settled == [not_leader("again")]
+
+
+def test_redundant_changes_count_towards_the_limit_of_waiting_reads():
+    """§6.4: they wait for the same round of heartbeats."""
+    raft = followed_leader(config=replace(CONFIG, max_waiting=1))
+    raft.change_membership(AddServer("b"), "first")
+    raft.change_membership(AddServer("b"), "second")
+    assert [(end.token, end.answer.status.name) for end in settle(raft).settled] == [("second", "OVERLOADED")]
 
 
 def test_adding_a_server_again_before_its_configuration_is_committed_is_refused() -> None:
@@ -309,9 +327,9 @@ def test_the_initial_configuration_is_in_force_before_the_first_entry() -> None:
 
 
 def answer_to(raft: Raft, request: MembershipChange) -> str:
-    """The immediate answer of a leader to this request; an empty string if the change has begun."""
+    """The answer of a leader to a request that needs no log entry."""
     raft.change_membership(request, "change")
-    return "".join(f"{end.answer.status.name}: {end.answer.reason}" for end in settle(raft).settled)
+    return "".join(f"{end.answer.status.name}: {end.answer.reason}" for end in results_after_a_round(raft))
 
 
 CHANGED = "the configuration has changed: the latest one is at index 0"

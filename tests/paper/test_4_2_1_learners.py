@@ -13,6 +13,7 @@ from tests.support.servers import (
     joined,
     receive,
     refused,
+    results_after_a_round,
     role,
     server,
     settle,
@@ -120,11 +121,11 @@ def test_adding_a_voter_as_a_learner_is_refused() -> None:
     assert raft.take_effects().settled == [refused("add", "b is already a member, at ", "a")]
 
 
-def test_adding_a_learner_again_succeeds_immediately() -> None:
+def test_adding_a_learner_again_succeeds() -> None:
     """§6.2: this may be a retry after a lost answer."""
     raft = followed_leader(voters=WITH_LEARNER)
     raft.change_membership(AddServer("d", learner=True), "add")
-    assert raft.take_effects().settled == [done("add", "d is already a learner")]
+    assert results_after_a_round(raft) == [done("add", "d is already a learner")]
 
 
 def test_a_learner_receives_committed_entries_and_answers_reads() -> None:

@@ -18,6 +18,7 @@ from tests.support.servers import (
     refusal,
     refused,
     rejected,
+    results_after_a_round,
     role,
     save_done,
     server,
@@ -201,7 +202,7 @@ def test_a_change_to_the_current_voters_succeeds_and_one_to_no_voters_is_refused
     """§4.3: any other set of voters is allowed."""
     raft = followed_leader()
     raft.change_membership(to(voters), "t")
-    assert raft.take_effects() == effects(settled=[answer])
+    assert results_after_a_round(raft) == [answer]
 
 
 def test_a_change_to_servers_without_a_live_quorum_is_refused() -> None:

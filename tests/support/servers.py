@@ -193,6 +193,13 @@ def settle(raft: Raft) -> Effects:
     return first
 
 
+def results_after_a_round(raft):
+    """The results of this turn, and of the next one, before which all other voters answer the leader."""
+    results = settle(raft).settled
+    acknowledgements = [acknowledge(raft, voter) for voter in raft.state.others]
+    return results + receive(raft, *acknowledgements).settled
+
+
 def receive(raft: Raft, *messages: Message, at: float | None = None) -> Effects:
     """Process these messages at the same time, and return the effects of the turn."""
     for message in messages:

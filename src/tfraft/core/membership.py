@@ -39,7 +39,7 @@ def change_membership(raft: RaftState, request: MembershipChange, token: Token) 
         # Refuse even if the current configuration already contains the requested change: it may still be rolled back.
         raft.settle(token, AnswerStatus.REFUSED, reason)
     elif done := already_done_reason(raft.configuration, request):
-        raft.settle(token, AnswerStatus.OK, done)
+        raft.settle_as_done(token, done)
     elif reason := invalid_request_reason(raft, request):
         raft.settle(token, AnswerStatus.REFUSED, reason)
     else:

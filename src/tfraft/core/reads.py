@@ -13,7 +13,7 @@ from tfraft.core.effects import Token
 from tfraft.core.messages import ReadIndex, ReadIndexReply
 from tfraft.core.requests import AnswerStatus, Consistency, Witness
 from tfraft.core.roles import become_follower
-from tfraft.core.state import PendingReadIndex, RaftState, ReadRound, RemoteRead, Role
+from tfraft.core.state import AlreadyDone, PendingReadIndex, RaftState, ReadRound, RemoteRead, Role
 
 
 def query(raft: RaftState, token: Token, now: float, consistency: Consistency, max_staleness_s: float) -> None:
@@ -118,11 +118,15 @@ def close_rounds(raft: RaftState) -> None:
 
 def confirm(raft: RaftState, read_round: ReadRound) -> None:
     """Confirm the reads of a round. For reads on other servers, send the read index to those servers."""
+    ours = []
     for token in read_round.tokens:
         if isinstance(token, RemoteRead):
             reply = ReadIndexReply(raft.current_term, raft.server_id, token.number, read_round.read_index)
             raft.messages.append((token.server_id, reply))
-    ours = [token for token in read_round.tokens if not isinstance(token, RemoteRead)]
+        elif isinstance(token, AlreadyDone):
+            raft.settle(token.token, AnswerStatus.OK, token.reason)
+        else:
+            ours.append(token)
     if ours:
         raft.confirmed.append(ReadRound(read_round.number, read_round.read_index, ours))
 

@@ -8,7 +8,7 @@ from tfraft.core.entry import EntryKind
 from tfraft.core.messages import PreVote, RequestVote
 from tfraft.core.progress import Progress
 from tfraft.core.requests import AnswerStatus
-from tfraft.core.state import CatchUp, RaftState, RemoteRead, Role
+from tfraft.core.state import AlreadyDone, CatchUp, RaftState, RemoteRead, Role
 
 LEAVING_TIMEOUTS = 10
 """Removed servers are notified of their removal for at most this many election timeouts."""
@@ -91,8 +91,9 @@ def leave_leadership(raft: RaftState) -> None:
     raft.delayed_proposals = []
     raft.delayed_bytes = 0
     for token in waiting:
-        # Other servers repeat their requests to the next leader.
-        if not isinstance(token, RemoteRead):
+        if isinstance(token, AlreadyDone):
+            raft.settle(token.token, AnswerStatus.NOT_LEADER)
+        elif not isinstance(token, RemoteRead):  # Other servers repeat their requests to the next leader.
             raft.settle(token, AnswerStatus.NOT_LEADER)
     raft.settle(raft.joint_token, AnswerStatus.TIMEOUT, "the next leader continues the change")
     raft.joint_token = None

@@ -45,6 +45,14 @@ class RemoteRead:
     number: int
 
 
+@record
+class AlreadyDone:
+    """The token for a request that needs no change, such as adding a member. `token` is the caller's own."""
+
+    token: Token
+    reason: str
+
+
 @dataclass(slots=True)
 class PendingReadIndex:
     """Local reads that wait for the leader's reply to ReadIndex `number`."""
@@ -420,6 +428,15 @@ class RaftState:
         self.saving_through = base.index
         self.dirty_from = 0
         self.dirty_base = base
+
+    def settle_as_done(self, token: Token, reason: str) -> None:
+        """On a leader: answer OK to a request that needs no change, once a majority confirms that we still lead.
+
+        This is a read of our state (§6.4). A leader that was replaced without noticing would answer from an old one."""
+        if len(self.reads_waiting) >= self.config.max_waiting:
+            self.settle(token, AnswerStatus.OVERLOADED, f"{len(self.reads_waiting)} reads are already waiting")
+        else:
+            self.reads_waiting.append(AlreadyDone(token, reason))
 
     def settle(self, token: Token, status: AnswerStatus, reason: str = "") -> None:
         """Return the result of a request. The leader hint is the known leader, or the target of a transfer (§3.10).

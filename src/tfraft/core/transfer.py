@@ -16,7 +16,7 @@ def transfer_leadership(raft: RaftState, request: TransferLeadership, token: Tok
     elif raft.transfer is not None:
         raft.settle(token, AnswerStatus.REFUSED, f"leadership is already being transferred to {raft.transfer.target}")
     elif target == raft.server_id:
-        raft.settle(token, AnswerStatus.OK, f"{target} is already the leader")
+        raft.settle_as_done(token, f"{target} is already the leader")
     elif target not in raft.others:
         reason = f"{target} is not a voter" if target else "there is no other voter"
         raft.settle(token, AnswerStatus.REFUSED, reason)

@@ -151,6 +151,7 @@ def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(9300218, id="overload that draws no fault"),
         pytest.param(9410171, id="snapshot after a pipeline was cut"),
         pytest.param(9410249, id="pipeline at a server that is cut off"),
+        pytest.param(219, id="replaced leader whose old configuration fulfils a request"),
         pytest.param(9720368, id="retried pipeline that reports a refusal of its first attempt"),
     ],
 )
