@@ -38,6 +38,7 @@ RELEASES = (
     Release("d5fd09ed", "0.2.0", 4),
     Release("d258b337", "0.3.0", 4),
     Release("9c916b74", "0.3.0", 5),
+    Release("4df40857", "0.4.0", 6),
 )
 """Each has two files here, named after its commit: see `keep.py` and `interface.py`."""
 
