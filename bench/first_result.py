@@ -27,10 +27,10 @@ def command(page: Page) -> None:
 
 
 def experiment(page: Page) -> None:
-    """The first experiment of the introduction has its result."""
+    """The first experiment of the introduction has reached its first stop."""
     for label in ("Next ›", "Send the order ›"):
         page.get_by_role("button", name=label, exact=True).click()
-    page.locator("#guide .result p").wait_for()
+    page.locator("#subtitles .stop p").wait_for()
 
 
 def check(page: Page) -> None:
@@ -45,7 +45,7 @@ def main(folder: str) -> None:
     Thread(target=server.serve_forever, daemon=True).start()
     with server, sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=which("chromium"), args=list(QUIET))
-        for address, result in (("", command), ("#introduction", experiment), ("learn/", check)):
+        for address, result in (("#cluster", command), ("#introduction", experiment), ("learn/", check)):
             with browser.new_page() as page:
                 page.set_default_timeout(PATIENCE_MS)
                 began = time.monotonic()

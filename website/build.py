@@ -1,6 +1,6 @@
 """Builds the whole site: `python -m website.build FOLDER` needs npm and pip, and their registries.
 
-index.html   the live cluster, with the introduction and the lessons; `live/` has its files, and the same page
+index.html   the introduction, the lessons and the live cluster; `live/` has its files, and the same page
 museum/      the gallery of bugs
 learn/       the course
 website/     the first page of the manual, whose other pages have the paths that they have in the repository

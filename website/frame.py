@@ -5,8 +5,9 @@ from typing import Final
 PARTS: Final = {
     "Introduction": "#introduction",
     "Lessons": "#lessons",
-    "Museum": "museum/index.html",
     "Course": "learn/index.html",
+    "Cluster": "#cluster",
+    "Museum": "museum/index.html",
     "Manual": "website/index.html",
 }
 """The links of the navigation bar, from the root of the site. Those with only a fragment open beside the cluster."""
@@ -25,7 +26,7 @@ def navigation(root: str, current: str = "", *, has_cluster: bool = False) -> st
     On a page that has the cluster, the introduction and the lessons open without loading Python again."""
     start = "" if has_cluster else f"{root}index.html"
     icon = f'<img src="{root}live/icon.svg" alt="" width="22" height="22">'
-    links = [f'<a href="{start or "#"}" class="home" aria-label="tf-raft: live cluster">{icon}<span>tf-raft</span></a>']
+    links = [f'<a href="{start}#introduction" class="home">{icon}<span>tf-raft</span></a>']
     for name, address in PARTS.items():
         mark = ' aria-current="page"' if name == current else ""
         links.append(f'<a href="{start if address.startswith("#") else root}{address}"{mark}>{name}</a>')

@@ -3,11 +3,13 @@
 In each of these pages, everything after the line `MARK` is generated. The text above it is written by hand.
 """
 
+import json
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
+from website.excerpts import EXCERPTS, lessons
 from website.from_cli import commands
 from website.from_openapi import http_api
 from website.from_python import public_names
@@ -38,3 +40,4 @@ def current(page: str) -> str:
 if __name__ == "__main__":
     for name in GENERATED:
         (ROOT / name).write_text(current(name), encoding="utf-8")
+    EXCERPTS.write_text(json.dumps(list(lessons()), indent=2) + "\n", encoding="utf-8")

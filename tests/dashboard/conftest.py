@@ -13,6 +13,7 @@ from threading import Thread
 import pytest
 
 from tests.dashboard.chromium import CHROMIUM
+from tests.dashboard.lesson_server import started_tf_raft
 from tests.support.made_once import made_once
 from tests.support.project import ROOT
 from website.build import SiteFiles
@@ -49,6 +50,15 @@ def tracebacks():
     logger.removeHandler(handler)
     if handler.texts:
         pytest.fail("\n".join(handler.texts), pytrace=False)
+
+
+@pytest.fixture(scope="module")
+def lessons_url(tmp_path_factory):
+    """The URL of the lessons of `tf-raft start`. The data of its own cluster must stay as they were."""
+    with started_tf_raft(tmp_path_factory.mktemp("lessons")) as started:
+        assert started.enter("SET a mine") == "OK"
+        yield started.lessons_url
+        assert (started.enter("GET a"), started.enter("DBSIZE")) == ("mine", "1")
 
 
 @pytest.fixture(scope="session")

@@ -21,12 +21,12 @@ async def faults_at_each_width(page):
 @of_the_built_site
 def test_dashboard_has_no_serious_fault(site):
     async def story():
-        async with browsing(f"{site}/", "accessible", site=site) as page:
+        async with browsing(f"{site}/#cluster", "accessible", site=site) as page:
             await expect(page.get_by_role("button", name="Kill")).to_be_enabled(timeout=START_MS)
             await page.get_by_role("button", name="Kill").click()
             await expect(page.locator(".node[data-role=down]")).to_be_visible(timeout=ANSWER_MS)
             faults = await faults_at_each_width(page)
-            for button in ("Stories", "Help and keys", "Operate"):
+            for button in ("More controls", "Stories", "Help and keys", "Operate"):
                 await page.get_by_role("button", name=button).click()
                 faults += await serious_faults(page)
                 await page.keyboard.press("Escape")

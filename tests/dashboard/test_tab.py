@@ -14,7 +14,9 @@ ANSWER_MS = 60_000
 SIZES = (1440, 1024, 390)
 
 
-@pytest.mark.parametrize(("address", "ready"), [("", "This is a real Raft cluster"), ("learn/", "Python is ready")])
+@pytest.mark.parametrize(
+    ("address", "ready"), [("#cluster", "This is a real Raft cluster"), ("learn/", "Python is ready")]
+)
 def test_first_visit_loads_less_than_20_mb(site, site_folder, address, ready):
     """Counts the files as they are, for a web server that compresses nothing."""
 
@@ -31,10 +33,14 @@ def test_first_visit_loads_less_than_20_mb(site, site_folder, address, ready):
     run(story(), limit_s=LIMIT_S)
 
 
-def test_cluster_in_a_tab_elects_a_new_leader(site):
+@pytest.mark.parametrize("server", ["lessons_url", "site"])
+def test_cluster_in_a_tab_elects_a_new_leader(request, server):
+    site = request.getfixturevalue(server)
+
     async def story():
-        async with browsing(f"{site}/", "tab") as page:
-            await expect(page.locator("#caption")).to_contain_text("three servers start")
+        async with browsing(f"{site}/#cluster", "tab", site=site) as page:
+            if server == "site":
+                await expect(page.locator("#caption")).to_contain_text("three servers start")
             leader = page.locator(".node[data-role=leader]")
             await expect(page.get_by_label("Nodes of a new cluster")).to_be_visible(timeout=START_MS)
             await expect(leader).to_have_count(1, timeout=ANSWER_MS)
@@ -58,6 +64,7 @@ def test_cluster_in_a_tab_elects_a_new_leader(site):
                 assert await page.evaluate("document.documentElement.scrollWidth") <= width
                 await take_picture(page, f"tab-{width}")
 
+            await page.get_by_role("button", name="More controls").click()
             async with page.context.expect_page() as opened:
                 await page.get_by_role("button", name="fork here").click()
             fork = await opened.value

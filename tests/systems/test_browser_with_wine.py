@@ -10,6 +10,8 @@ from playwright.async_api import expect
 
 from tests.course.final.nodes import SAFETY_MISTAKES, edited
 from tests.dashboard.chromium import CHROMIUM, browsing, run
+from tests.dashboard.lesson_server import started_tf_raft
+from tests.dashboard.test_tab_lessons import take_lesson
 from tfraft.course.syllabus import NODE
 
 WINDOWS_PYTHON = os.environ.get("WINDOWS_PYTHON")
@@ -60,7 +62,7 @@ def test_dashboard_writes_a_key_and_reads_it_after_killing_the_leader(tmp_path, 
             await expect(page.locator(".requests")).to_contain_text("OK")
 
             await leader.click()
-            await page.get_by_role("button", name="Kill").click()
+            await page.get_by_role("button", name="Kill", exact=True).click()
             await expect(page.locator(".node[data-role=down]")).to_be_visible()
             await expect(leader).to_be_visible()
             await page.get_by_label("Command").fill("GET name")
@@ -68,6 +70,11 @@ def test_dashboard_writes_a_key_and_reads_it_after_killing_the_leader(tmp_path, 
             await expect(page.locator(".requests li", has_text="GET name")).to_contain_text("Zoë")
 
     run(story(), LIMIT_S)
+
+
+def test_lesson_can_be_completed(tmp_path):
+    with started_tf_raft(tmp_path, ("wine", WINDOWS_PYTHON)) as started:
+        take_lesson(started.lessons_url, 3)
 
 
 def test_debugger_shows_a_mistake_and_reruns_the_repaired_node(tmp_path):

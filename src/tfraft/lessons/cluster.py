@@ -1,11 +1,10 @@
-"""A cluster in a browser's tab: the page's requests come as calls, and the dashboard answers them as it does over HTTP.
+"""The cluster of a lesson: the page's requests come as calls, and the dashboard answers them as it does over HTTP.
 
-Runs in a Web Worker, in Python compiled to WebAssembly. `worker.js` calls `start` for each new cluster, and `answer`
-for each request.
+The worker of a tab calls `start` for each new cluster, and `answer` for each request.
 """
 
 import asyncio
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -47,7 +46,8 @@ def basic_raft() -> Iterator[None]:
 
     They do without two more rules that safety does not need: a leader steps down if it cannot reach a majority (§6.2),
     and a server that has a leader ignores candidates (§4.2.3)."""
-    steps_down, has_leader_contact = replication.must_step_down, election.has_leader_contact
+    steps_down = replication.must_step_down
+    has_leader_contact = election.has_leader_contact
 
     def steps_down_unless_basic(raft: RaftState) -> bool:
         return raft.config.pre_vote and steps_down(raft)
@@ -55,11 +55,13 @@ def basic_raft() -> Iterator[None]:
     def hears_leader_unless_basic(raft: RaftState) -> bool:
         return raft.config.pre_vote and has_leader_contact(raft)
 
-    replication.must_step_down, election.has_leader_contact = steps_down_unless_basic, hears_leader_unless_basic
+    replication.must_step_down = steps_down_unless_basic
+    election.has_leader_contact = hears_leader_unless_basic
     try:
         yield
     finally:
-        replication.must_step_down, election.has_leader_contact = steps_down, has_leader_contact
+        replication.must_step_down = steps_down
+        election.has_leader_contact = has_leader_contact
 
 
 class TabCluster(MemoryCluster):
@@ -87,7 +89,7 @@ class TabCluster(MemoryCluster):
         basic Raft, that leader stays, and each attempt would add an entry to its log."""
         if self._is_basic:
             return await super().execute(args, ATTEMPTS * ATTEMPT_S, *more, **named)
-        attempt = partial(super().execute, args, timeout_s, *more, **named)
+        attempt: Callable[[], Awaitable[bytes]] = partial(super().execute, args, timeout_s, *more, **named)
         for _ in range(ATTEMPTS - 1):
             try:
                 return await attempt()
@@ -122,7 +124,8 @@ class TabCluster(MemoryCluster):
                 self._on_data(server, status.last_applied, data_of(self.machine_of(server)))
 
     def _in_background(self, work: Coroutine[Any, Any, None]) -> None:
-        self._tasks.add(task := asyncio.ensure_future(work))
+        task = asyncio.ensure_future(work)
+        self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
 
@@ -130,17 +133,21 @@ def data_of(store: StateMachine) -> list[str]:
     """The first keys of a store with their values, such as `a = 1`. Other values than strings appear as their type."""
 
     def ask(*words: bytes) -> Any:
-        return parse(store.query(codec.encode(words)))
+        return parse(store.query(codec.encode(list(words))))
 
     def shown(data: bytes) -> str:
         text = data[: 4 * SHOWN_CHARACTERS].decode(errors="replace")
         return text if len(text) <= SHOWN_CHARACTERS else f"{text[: SHOWN_CHARACTERS - 1]}…"
 
-    keys, lines = sorted(ask(b"KEYS", b"*")), []
+    keys = sorted(ask(b"KEYS", b"*"))
+    lines = []
     for key in keys[:SHOWN_KEYS]:
         kind = ask(b"TYPE", key).text
-        lines.append(f"{shown(key)} = {shown(ask(b'GET', key)) if kind == 'string' else f'({kind})'}")
-    return lines + ([f"and {len(keys) - SHOWN_KEYS} more"] if len(keys) > SHOWN_KEYS else [])
+        value = shown(ask(b"GET", key)) if kind == "string" else f"({kind})"
+        lines.append(f"{shown(key)} = {value}")
+    if len(keys) > SHOWN_KEYS:
+        lines.append(f"and {len(keys) - SHOWN_KEYS} more")
+    return lines
 
 
 _RULES: Final = ExitStack()

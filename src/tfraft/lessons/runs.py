@@ -1,6 +1,6 @@
-"""Computes simulated runs in a browser's tab: the bugs of the museum, and random seeds.
+"""Computes simulated runs for the page: the bugs of the museum, and random seeds.
 
-`worker.js` calls `trace_of` for the files `bugs/NAME.jsonl` and `seeds/NUMBER.jsonl?minutes=M`, which exist only there.
+The worker calls `trace_of` for the files `bugs/NAME.jsonl` and `seeds/NUMBER.jsonl?minutes=M`, which exist only there.
 """
 
 import re
@@ -61,14 +61,17 @@ def _minutes(text: str) -> float:
 
 def trace_of_bug(name: str) -> str:
     """The trace of the script of a bug. Raises SettingError if there is no such bug."""
-    exhibit, file = exhibit_named(name), StringIO()
+    exhibit = exhibit_named(name)
+    file = StringIO()
     with exhibit.activated():
         exhibit.script.play([], Trace(file, "museum", exhibit.name))
     return file.getvalue()
 
 
 def _seed(seed: int, minutes: float, report: Callable[[float], object]) -> str:
-    duration_s, file, reported = 60 * minutes, StringIO(), 0.0
+    duration_s = 60 * minutes
+    file = StringIO()
+    reported = 0.0
 
     def tell(time: float) -> None:
         nonlocal reported

@@ -9,8 +9,10 @@ import os
 import re
 import shlex
 import shutil
+import sys
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from tfraft.system.platforms import IS_WINDOWS
@@ -146,3 +148,14 @@ def _is_in_powershell() -> bool:
             if name == "cmd.exe" and "/c" not in map(str.lower, parent.cmdline()):
                 return False
     return False
+
+
+def activation_command() -> str:
+    """The command that gives a new terminal the programs of this virtual environment; empty without one."""
+    if IS_WINDOWS:
+        script = Path(sys.prefix, "Scripts", "activate.bat")
+        command = f'cmd /k call "{script}"'  # This also works in PowerShell, which may refuse Activate.ps1.
+    else:
+        script = Path(sys.prefix, "bin", "activate")
+        command = f". {quoted(str(script))}"
+    return command if script.exists() else ""

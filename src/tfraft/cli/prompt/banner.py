@@ -49,6 +49,11 @@ def dashboard_lines(url: str) -> list[str]:
     return [f"dashboard  {url}"] if url else []
 
 
+def lessons_lines(url: str) -> list[str]:
+    """The line with the address of the lessons; empty if they are not served."""
+    return [f"lessons    {url}   (new to Raft? start here)"] if url else []
+
+
 def redis_lines(members: Sequence[Member]) -> list[str]:
     """`redis      redis-cli -p 7379   (7380, 7381 for n2, n3)`; empty if there are no ports for Redis clients."""
     ports = {member.server_id: member.redis.rpartition(":")[2] for member in members if member.redis}

@@ -4,6 +4,7 @@
  */
 
 import { linkIn } from "../server/run_links.js";
+import { newWorker } from "./connection.js";
 import { Progress } from "./progress.js";
 
 const RUN = /^(?:bugs|seeds)\/.*\.jsonl/;
@@ -46,8 +47,13 @@ async function compute(path) {
     worker?.terminate();
     worker = null;
   }
-  const progress = (current = new Progress("The simulator is computing this run in your browser."));
-  worker ??= new Worker(new URL("worker.js", import.meta.url), { type: "module" });
+  const progress = (current = new Progress("The simulator is computing this run."));
+  if (!worker) {
+    worker = newWorker();
+    worker.addEventListener("message", ({ data }) => {
+      if (data.ended) worker = null;
+    });
+  }
   const response = await answerOf(worker, path, progress);
   progress.end();
   current = null;
@@ -60,7 +66,8 @@ function answerOf(worker, path, progress) {
     const take = (/** @type {MessageEvent} */ { data }) => {
       progress.showLoading(data);
       if (data.computed) progress.show(`${Math.round(100 * data.computed)} % done.`, data.computed);
-      const { trace, refused, failed } = data;
+      const { trace, refused } = data;
+      const failed = data.failed ?? data.ended;
       const text = trace ?? refused ?? failed;
       if (text === undefined) return;
       worker.removeEventListener("message", take);

@@ -13,7 +13,7 @@ export const INTRODUCTION = {
 
 So the shop uses three computers, and each one stores all orders. This is called **replication**. But now the three have to agree on which orders there are, and in what sequence.
 
-**Raft** is an algorithm that reaches this agreement even while computers fail. You are about to break three real servers that run in this tab. Take your time: they are paused while you read.`,
+**Raft** is an algorithm that reaches this agreement even while computers fail. You are about to break three real servers, which were started just for this page. Take your time: they are paused while you read.`,
     },
     ({ leader, followers: [fast, slow] }) => ({
       text: `The picture shows the three **servers**, and the box beside each shows its data. **${leader}**, the one with the star, is the **leader**: all changes go through it. The other two are **followers**.
@@ -40,7 +40,7 @@ A customer orders a cake, so the shop's program, the **client**, sends \`SET ord
       result: `Two of three were enough for the OK: ${leader} did not wait for ${slow}. Then it told the followers that the order is final, and all three boxes now show it. The shop can lose any one server without losing the order.`,
     }),
     ({ leader, term }) => ({
-      text: `The leader keeps sending **heartbeats**, the small dots. The ring around each follower is a timer, and every heartbeat resets it.
+      text: `The leader keeps sending **heartbeats**, the small hearts. The ring around each follower is a timer, and every heartbeat resets it.
 
 Now ${leader} crashes without warning.`,
       question: "What will the other two servers do?",

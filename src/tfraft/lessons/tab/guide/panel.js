@@ -1,16 +1,19 @@
-/** The panel beside the cluster. It shows what the address asks for: `#introduction`, `#lessons`, `#lesson=3`, or the
- * description of a `#bug`.
+/** The panel beside the cluster. It shows what the address asks for: `#introduction`, `#lessons`, `#lesson=3`,
+ * `#course`, or the description of a `#bug`. With `#cluster`, it is hidden.
  *
  * @import {Scene} from "../../view/scene.js"
  */
 
 import { app } from "../../app.js";
+import { contentOf } from "../../server/api.js";
 import { linkIn } from "../../server/run_links.js";
 import { byId, change, make, write } from "../../view/dom.js";
 import { bugs } from "../runs.js";
+import { isClusterChosen } from "../tab.js";
 import { announce } from "./announcer.js";
 import { BASICS } from "./basics.js";
 import { ClientView } from "./client.js";
+import { courseInstructions } from "./course.js";
 import { EXTENSIONS } from "./extensions.js";
 import { INTRODUCTION } from "./introduction.js";
 import { restart } from "./lab.js";
@@ -18,14 +21,16 @@ import { LessonView } from "./lesson_view.js";
 import { ServerDataView } from "./server_data.js";
 
 const LESSONS = [...BASICS, ...EXTENSIONS];
-/** From `lessons.py`; `code` is HTML. @type {{title: string, sections: string, code: string}[]} */
+/** From website/excerpts.py; `code` is HTML. @type {{title: string, sections: string, code: string}[]} */
 const TUTORIAL = await (await fetch(new URL("lessons.json", import.meta.url))).json();
+
+const FIRST_VIEW = isClusterChosen ? "#cluster" : contentOf("tfraft-opens-on");
 
 /** The address of a link in the navigation bar. @param {string} name */
 const addressOf = (name) => siteLinks().find((link) => link.textContent === name)?.href ?? "";
 const siteLinks = () => /** @type {HTMLAnchorElement[]} */ ([...byId("site").children]);
 
-/** An element with HTML that the build of the site has written. @param {string} html */
+/** An element with HTML that our build has written. @param {string} html */
 const withHtml = (html) => Object.assign(make("div", { class: "text" }), { innerHTML: html });
 
 /** A part of the page, like those in view/. */
@@ -51,7 +56,7 @@ class Guide {
   }
 
   #open() {
-    const { hash } = location;
+    const hash = location.hash || FIRST_VIEW;
     const number = Number(/^#lesson=(\d+)$/.exec(hash)?.[1] ?? 0);
     const before = this.#lesson;
     before?.close();
@@ -66,6 +71,7 @@ class Guide {
     if (hash === "#introduction") this.#introduce();
     else if (LESSONS[number - 1]) this.#teach(number);
     else if (hash.startsWith("#lesson")) this.#list();
+    else if (hash === "#course") this.#fill("Course", "Write your own Raft", "", courseInstructions());
     else this.#fill("", "", "");
     // A lesson leaves its cluster broken, and with time standing still.
     if (before && !this.#lesson) void restart();
@@ -75,8 +81,8 @@ class Guide {
     const ending = make(
       "p",
       {},
-      "You can also ",
-      make("a", { href: "#" }, "experiment with a cluster"),
+      "Next come twelve short lessons, and then a course in which you write your own Raft. You can also ",
+      make("a", { href: "#cluster" }, "experiment with a cluster"),
       " on your own.",
     );
     this.#lesson = new LessonView({ ...INTRODUCTION, isBasic: true }, ending, {
@@ -89,7 +95,11 @@ class Guide {
   /** @param {number} number */
   #teach(number) {
     const { title, sections, code } = TUTORIAL[number - 1];
-    const ending = make("details", {}, make("summary", {}, "The lines of tf-raft that do this"), withHtml(code));
+    const excerpt = make("details", {}, make("summary", {}, "The lines of tf-raft that do this"), withHtml(code));
+    const next = LESSONS[number]
+      ? `lesson ${number + 1}, “${TUTORIAL[number].title}”`
+      : "the course, in which you write Raft";
+    const ending = make("div", {}, excerpt, make("p", { class: "hint" }, `Next: ${next}.`));
     const onwards = LESSONS[number]
       ? { label: "Next lesson", address: `#lesson=${number + 1}` }
       : { label: "Write your own Raft", address: addressOf("Course") };
@@ -102,7 +112,14 @@ class Guide {
       make("li", {}, make("a", { href: `#lesson=${row + 1}` }, TUTORIAL[row].title), summary),
     );
     const about = "Each takes five minutes: you predict, watch a real cluster, and see a bug break the rule.";
-    this.#fill("Lessons", "Twelve lessons", about, make("ol", { class: "lessons" }, ...items));
+    const next = make(
+      "p",
+      {},
+      "After the lessons, ",
+      make("a", { href: addressOf("Course") }, "write your own Raft"),
+      ".",
+    );
+    this.#fill("Lessons", "Twelve lessons", about, make("ol", { class: "lessons" }, ...items), next);
   }
 
   /** @param {string} name */
@@ -127,7 +144,7 @@ class Guide {
     announce(title, this.#panel.querySelector(".text") ?? subtitle);
     change(this.#panel, "hidden", !part);
     change(document.body, "data-guide", part.toLowerCase() || null);
-    for (const link of siteLinks()) change(link, "aria-current", link.textContent === part && "page");
+    for (const link of siteLinks()) change(link, "aria-current", link.textContent === (part || "Cluster") && "page");
     write(this.#heading, part === "Museum" ? "Simulated run" : "Live cluster");
     document.title = `${title || "A live Raft cluster"} · tf-raft`;
   }

@@ -1,6 +1,6 @@
 """What the lessons beside the cluster take from docs/tutorial: titles, sections, and the lines of code.
 
-The tests of the tutorial keep these lines equal to the source. The experiments for the page are in `guide/`.
+The tests of the tutorial keep these lines equal to the source.
 """
 
 import re
@@ -11,8 +11,11 @@ from typing import Final
 
 from markdown_it import MarkdownIt
 
-_IN_WHEEL: Final = Path(__file__).parent / "tutorial"
-TUTORIAL: Final = _IN_WHEEL if _IN_WHEEL.is_dir() else Path(__file__).parents[3] / "docs" / "tutorial"
+from tfraft.lessons.page import TAB
+
+TUTORIAL: Final = Path(__file__).parents[1] / "docs" / "tutorial"
+EXCERPTS: Final = TAB / "guide" / "lessons.json"
+"""`make reference` writes this file, because the installed package has no tutorial."""
 _CODE: Final = re.compile(r"(?<=```python\n).*?(?=```)", re.DOTALL)
 
 

@@ -1,0 +1,68 @@
+"""The routes below /learn/: the page of the lessons, and the messages between each tab and its worker.
+
+`tab/connection.js` is the other side. Nothing here has access to the cluster of the dashboard.
+"""
+
+import secrets
+from contextlib import suppress
+from typing import Final
+
+from starlette.applications import Starlette
+from starlette.requests import ClientDisconnect, Request
+from starlette.responses import HTMLResponse, Response, StreamingResponse
+from starlette.routing import Mount, Route
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+from tfraft.dashboard.guard import HttpGuard
+from tfraft.dashboard.page_files import PageFiles, without_caching
+from tfraft.dashboard.responses import json_response
+from tfraft.lessons.page import TAB, lessons_page, meta
+from tfraft.lessons.worker_pool import WorkerPool
+from tfraft.system.shell import activation_command
+
+NAVIGATION: Final = """<nav id="site" aria-label="Site">
+    <a href="#introduction">Introduction</a>
+    <a href="#lessons">Lessons</a>
+    <a href="#course">Course</a>
+    <a href="../">Your cluster</a>
+  </nav>"""
+
+
+def lessons_app(workers: WorkerPool) -> ASGIApp:
+    """The application, behind a guard with a token of its own."""
+    token = secrets.token_urlsafe(32)
+    page = lessons_page(
+        meta("tfraft-worker-token", token),
+        meta("tfraft-opens-on", "#introduction"),
+        meta("tfraft-activation", activation_command()),
+        '<link rel="stylesheet" href="tab/frame.css">',
+    )
+    page = page.replace("<header", f"{NAVIGATION}\n  <header", 1)
+
+    async def pass_messages(request: Request) -> Response:
+        with suppress(ClientDisconnect):
+            workers.write(request.path_params["name"], await request.body())
+        return Response(status_code=204)
+
+    routes = [
+        Route("/", lambda request: HTMLResponse(page)),
+        Route("/workers/{name}", WorkerEndpoint(workers), methods=["POST"]),
+        Route("/workers/{name}/messages", pass_messages, methods=["POST"]),
+        Route("/bugs/index.json", lambda request: json_response({})),  # Only the site describes the museum's bugs.
+        Mount("/tab", PageFiles("no-cache", TAB)),
+        Mount("/", PageFiles("no-cache")),
+    ]
+    guarded = HttpGuard(Starlette(routes=routes), token, hosts=())
+    return without_caching(guarded)
+
+
+class WorkerEndpoint:
+    """Starts a worker, and responds with its output. The worker ends when the tab closes the connection."""
+
+    def __init__(self, workers: WorkerPool) -> None:
+        self._workers = workers
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        async with self._workers.running(scope["path_params"]["name"]) as worker:
+            response = StreamingResponse(worker.output(), media_type="application/jsonl")
+            await response(scope, receive, send)

@@ -1,0 +1,79 @@
+/** Connects the page to a worker process of `tf-raft start`: see `app.py`.
+ *
+ * The site replaces this file by website/tab/connection.js, whose workers run in the browser.
+ */
+
+import { contentOf } from "../server/api.js";
+
+/** Whether the worker computes the stories of bugs. Otherwise they are files. */
+export const COMPUTES_STORIES = true;
+
+const NO_ANSWER = "tf-raft does not answer. If it has quit, first start it again in your terminal.";
+
+/** @returns {Worker} */
+export const newWorker = () => /** @type {any} */ (new RemoteWorker());
+
+/** A worker process, with what the page uses of a `Worker`. */
+class RemoteWorker extends EventTarget {
+  #address = new URL(`../workers/${crypto.getRandomValues(new Uint32Array(2)).join("")}`, import.meta.url).href;
+  #connection = new AbortController();
+  #unsent = "";
+  /** The latest request. Each waits for the one before, so that messages keep their order. @type {Promise<unknown>} */
+  #sent;
+
+  constructor() {
+    super();
+    // A tab that is opened in the background gets no frames, and needs no process yet.
+    const started = new Promise(requestAnimationFrame).then(() => this.#post(this.#address));
+    this.#sent = started;
+    started.then((response) => this.#read(response)).catch(() => this.#deliver({ ended: NO_ANSWER }));
+    // A browser may keep a page for its Back button.
+    addEventListener("pagehide", () => this.terminate());
+    addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
+  }
+
+  /** @param {object} message */
+  postMessage(message) {
+    this.#unsent += `${JSON.stringify(message)}\n`;
+    this.#sent = this.#sent.then(() => this.#flush()).catch(() => this.#deliver({ ended: NO_ANSWER }));
+  }
+
+  terminate() {
+    this.#connection.abort();
+  }
+
+  async #flush() {
+    const lines = this.#unsent;
+    this.#unsent = "";
+    if (lines) await this.#post(`${this.#address}/messages`, lines);
+  }
+
+  /** @param {string} address @param {string} [body] */
+  async #post(address, body) {
+    const headers = { "X-Tfraft-Token": contentOf("tfraft-worker-token") };
+    const response = await fetch(address, { method: "POST", headers, body, signal: this.#connection.signal });
+    if (!response.ok) throw new Error(response.statusText);
+    return response;
+  }
+
+  /** @param {Response} response */
+  async #read(response) {
+    const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
+    let incomplete = "";
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      const lines = (incomplete + value).split("\n");
+      incomplete = lines.pop() ?? "";
+      for (const line of lines) this.#deliver(JSON.parse(line));
+    }
+  }
+
+  /** @param {any} data */
+  #deliver(data) {
+    if (this.#connection.signal.aborted) return;
+    if (data.ended) this.terminate();
+    if (data.part === "body") data.value = Uint8Array.from(data.value, (one) => String(one).charCodeAt(0));
+    this.dispatchEvent(new MessageEvent("message", { data }));
+  }
+}
