@@ -10,7 +10,7 @@ from sphinx.application import Sphinx
 from website.frame import navigation, stylesheet
 
 TREE: Final = {
-    "Learn": "README tutorial/index prompt dashboard learn node-protocol teaching site systems",
+    "Learn": "README lessons learn node-protocol tutorial/index prompt dashboard teaching site systems",
     "Build": "client outcomes watch locks objects fields changing-a-class embedded library redis queues commands",
     "Run": "operations deploy replace security limits overload backup move upgrades",
     "Reference": "reference/index CHANGELOG",
