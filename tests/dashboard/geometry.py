@@ -46,6 +46,12 @@ _FAULTS = """async () => {
                 faults.push(`no arrow to ${id}: ${title.textContent}`);
         }
     }
+    const labels = cards.length ? all(".message:not(.heartbeat) text") : [];
+    for (const [row, label] of labels.entries()) {
+        if (label.textContent.length < 2) faults.push(`no label: ${label.parentNode.textContent}`);
+        for (const other of labels.slice(row + 1))
+            if (overlap(box(label), box(other))) faults.push(`"${other.textContent}" covers "${label.textContent}"`);
+    }
     return faults;
 }"""
 

@@ -57,15 +57,16 @@ export class RequestRate {
  * @param {Moment | undefined} before  The moment before this one.
  * @param {TrackedMessage | undefined} message  The message that arrives with this event.
  * @param {MaxDelay} maxDelay
+ * @param {number} [heldS]  See `History.heldS`.
  * @returns {number}
  */
-export function displayTimeOf(event, before, message, maxDelay) {
+export function displayTimeOf(event, before, message, maxDelay, heldS = 0) {
   if (!before) return event.t;
   const passed = Math.max(0, event.t - before.event.t);
   // Simultaneous events are still displayed one after the other, so that each is a step.
-  const next = Math.max(event.t, before.at + passed * CATCH_UP_SHARE, before.at + 1e-6);
+  const next = Math.max(event.t + heldS, before.at + passed * CATCH_UP_SHARE, before.at + 1e-6);
   if (!message || message.routine) return next;
-  const behind = before.at - before.event.t;
+  const behind = before.at - before.event.t - heldS;
   const allowed = OF_ELECTIONS.has(message.kind) ? maxDelay.election : maxDelay.write;
   const transit = message.own ? TRANSIT_S.AppendEntries : (TRANSIT_S[message.kind] ?? 0);
   return behind < allowed ? Math.max(next, message.sent.at + transit) : next;

@@ -20,6 +20,8 @@ export class History {
   moments = [];
   /** The state after the last event. */
   latest = NOTHING;
+  /** The seconds for which a lesson has held its cluster while the picture went on. Display times include them. */
+  heldS = 0;
   tracker = new MessageTracker();
   marks = new TimelineMarks();
   notableEvents = new NotableEvents();
@@ -53,7 +55,7 @@ export class History {
     const maxDelay =
       this.#requestRate.isHigh && this.maxDelay !== RECORDED ? { ...this.maxDelay, write: 0 } : this.maxDelay;
     /** @type {Moment} */
-    const moment = { event, at: displayTimeOf(event, this.moments[this.moments.length - 1], arriving, maxDelay) };
+    const moment = { event, at: displayTimeOf(event, this.moments.at(-1), arriving, maxDelay, this.heldS) };
     const tracked = this.tracker.take(moment, this.latest);
     moment.isHeartbeat =
       Boolean(tracked?.routine) && !event.log && Object.keys(event.state ?? {}).every((name) => name === "timeout_at");

@@ -99,7 +99,7 @@ const LOOKED_AT = 1000;
 /**
  * A message in transit, and the part of its way that it has covered.
  *
- * @typedef {{message: TrackedMessage, part: number}} InTransit
+ * @typedef {{message: TrackedMessage, part: number, willArrive: boolean}} InTransit
  */
 
 /**
@@ -109,19 +109,23 @@ const LOOKED_AT = 1000;
  * @param {TrackedMessage[]} messages
  * @param {number} at
  * @param {number} rate
+ * @param {(message: Message) => number} [delayOf]  The seconds for which a slow network holds a message back.
  * @returns {InTransit[]}
  */
-export function inTransitAt(messages, at, rate) {
+export function inTransitAt(messages, at, rate, delayOf = () => 0) {
   const seen = new Set();
   const sentBy = countUpTo(messages, at, (message) => message.sent.at);
   return messages.slice(Math.max(0, sentBy - LOOKED_AT), sentBy).flatMap((message) => {
     const sent = message.sent.at;
     // Show the first message per link in each interval of time, so that a visible message stays until it arrives.
-    const place = `${message.from} ${message.to} ${message.kind} ${Math.floor(sent / (apart(message) * rate))}`;
+    const interval = Math.floor(sent / (apart(message) * rate));
+    const place = `${message.from} ${message.to} ${message.kind} ${message.routine} ${interval}`;
     if (seen.has(place)) return [];
     seen.add(place);
-    const lasts = Math.max((message.arrived?.at ?? sent + LOST_AFTER_S) - sent, MIN_TRANSIT_S * rate);
-    return at < sent + lasts ? [{ message, part: (at - sent) / lasts }] : [];
+    const delay = message.arrived || message.dropped ? 0 : delayOf(message);
+    const willArrive = Boolean(message.arrived) || delay > 0;
+    const lasts = Math.max((message.arrived?.at ?? sent + (delay || LOST_AFTER_S)) - sent, MIN_TRANSIT_S * rate);
+    return at < sent + lasts ? [{ message, part: (at - sent) / lasts, willArrive }] : [];
   });
 }
 

@@ -30,7 +30,7 @@ export class Player {
    */
   pass(seconds, history, present) {
     if (this.live) {
-      this.at = Math.max(history.begins, present - DELAY_S);
+      this.at = Math.max(history.begins, present + history.heldS - DELAY_S);
     } else if (this.playing) {
       const end = Math.min(this.until ?? Infinity, history.ends);
       this.at = Math.min(this.at + seconds * this.rate, end);

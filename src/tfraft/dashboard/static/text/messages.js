@@ -7,18 +7,25 @@ import { entriesIn } from "../model/messages.js";
 
 /** @type {Record<string, (fields: Record<string, any>, message: Message) => string>} */
 const SHORT = {
-  PreVote: () => "would you?",
-  PreVoteReply: (fields) => (fields.vote_granted ? "yes" : "no"),
+  PreVote: () => "pre-vote?",
+  PreVoteReply: (fields) => (fields.vote_granted ? "I would" : "no"),
   RequestVote: () => "vote?",
-  RequestVoteReply: (fields) => (fields.vote_granted ? "vote" : "no"),
-  AppendEntries: (_, message) => (entriesIn(message) ? `+${entriesIn(message)}` : ""),
-  AppendEntriesReply: (fields) => (fields.success === false ? "no" : "stored"),
+  RequestVoteReply: (fields) => (fields.vote_granted ? "yes" : "no"),
+  AppendEntries: (fields, message) => nameOfEntries((fields.prev_log_index ?? 0) + 1, entriesIn(message)),
+  AppendEntriesReply: (fields) => (fields.success === false ? "no" : "ok"),
   InstallSnapshot: () => "snapshot",
   InstallSnapshotReply: () => "got it",
   TimeoutNow: () => "take over",
   ReadIndex: () => "read at?",
-  ReadIndexReply: (fields) => `at ${fields.read_index ?? "?"}`,
+  ReadIndexReply: (fields) => `read at ${fields.read_index ?? "?"}`,
+  Busy: () => "busy",
 };
+
+/** @param {number} first @param {number} count */
+function nameOfEntries(first, count) {
+  if (!count) return "";
+  return count === 1 ? `entry ${first}` : `entries ${first}–${first + count - 1}`;
+}
 
 /** @type {Record<string, string>} Signs for requests; answers have others. */
 const SIGNS = {

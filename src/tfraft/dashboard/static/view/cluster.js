@@ -53,7 +53,7 @@ export class ClusterView {
       change(this.#svg, "viewBox", `0 0 ${width} ${height}`);
     }
     this.links.show(scene, this.ring);
-    this.messages.show(scene, this.ring);
+    this.messages.show(scene, this.ring, this.spare !== null);
     this.nodes.show(scene, this.ring);
     const { title } = scene.history.header;
     write(this.#title, title === "tf-raft" || scene.status?.kind === "fork" ? "" : title);
@@ -66,8 +66,8 @@ export class ClusterView {
    *
    * @param {Scene} scene
    */
-  #showRemark({ present, player, t, world }) {
-    const behind = present ? player.at - t : 0;
+  #showRemark({ present, player, t, world, history }) {
+    const behind = present ? player.at - history.heldS - t : 0;
     const isSampled = t - world.sampled_at < SAMPLED_FOR_S;
     change(this.#remark, "hidden", !isSampled && behind < SLOW_FROM_S);
     write(

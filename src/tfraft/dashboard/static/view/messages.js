@@ -1,17 +1,30 @@
 /** The messages in transit between nodes. Important ones have a label, heartbeats are dots. An arrowhead points
  * to the receiver, so that a paused picture shows the direction, too.
  *
+ * In a lesson, labels are never shortened to a sign, and avoid each other. Heartbeats are hearts there.
+ *
  * @import {InTransit} from "../model/messages.js"
- * @import {TrackedMessage} from "../model/types.js"
+ * @import {Message, TrackedMessage} from "../model/types.js"
  * @import {Scene} from "./scene.js"
  * @import {Ring} from "./ring.js"
  */
 
-import { inTransitAt } from "../model/messages.js";
+import { inTransitAt, isHeartbeat } from "../model/messages.js";
+import { areLinked } from "../model/quorum.js";
 import { hueOf } from "../text/format.js";
 import { isRefusal, labelOf, describeMessage, signOf } from "../text/messages.js";
 import { arrange, change, draw, write } from "./dom.js";
 import { TIP, onTheWay } from "./ring.js";
+
+/** @typedef {{x: number, y: number, width: number, height: number}} Box  `x` and `y` are its middle. */
+
+/** The second character keeps phones from drawing an emoji. */
+const HEART = "♥\uFE0E";
+const FONT_PX = { usual: 11, large: 14 };
+/** The radius of the nodes from which a lesson has large labels. */
+const LARGE_FROM = 36;
+/** The distances by which a label may leave its place, as parts of its way, the smallest first. */
+const SHIFTS = Array.from({ length: 50 }, (_, step) => [step / 50, -step / 50]).flat();
 
 /** Draws and moves one SVG group for each message. */
 export class MessageView {
@@ -24,23 +37,43 @@ export class MessageView {
     this.layer = layer;
   }
 
-  /** @param {Scene} scene @param {Ring} ring */
-  show(scene, ring) {
+  /** @param {Scene} scene @param {Ring} ring @param {boolean} isLesson */
+  show(scene, ring, isLesson) {
     const inTransit = inTransitAt(
       scene.history.tracker.messages,
       scene.player.at,
       scene.player.live ? 1 : scene.player.rate,
+      (message) => delayOf(message, scene),
     );
     this.hasTraffic = inTransit.some(({ message }) => !message.routine);
     const known = inTransit.filter(({ message }) => ring.places[message.from] && ring.places[message.to]);
+    const fontPx = isLesson && ring.radius >= LARGE_FROM ? FONT_PX.large : FONT_PX.usual;
+    change(this.layer, "font-size", fontPx);
+    const frame = { ring, isLesson, fontPx, isStill: this.#still.matches, taken: [] };
     arrange(
       this.layer,
-      known,
+      isLesson ? withoutClutter(known) : known,
       ({ message }) => message,
       ({ message }) => created(message, scene),
-      (group, inTransit) => move(group, inTransit, ring, this.#still.matches),
+      (group, inTransit) => move(group, inTransit, frame),
     );
   }
+}
+
+/** The seconds for which a slow node delays a message; 0 if it cannot arrive. @param {Message} message @param {Scene} scene */
+function delayOf({ from, to }, { network, world }) {
+  if (!areLinked(network, from, to) || world.nodes[to]?.role === "down") return 0;
+  return ((network.delays_ms?.[from] ?? 0) + (network.delays_ms?.[to] ?? 0)) / 1000;
+}
+
+/** Leave out repeated labels, and the heartbeats on links with a label. Labels are on top. @param {InTransit[]} all */
+function withoutClutter(all) {
+  const linkOf = (/** @type {InTransit} */ { message }) => [message.from, message.to].sort().join(" ");
+  const labelled = all.filter(({ message }) => !message.routine);
+  const busyLinks = new Set(labelled.map(linkOf));
+  const looks = labelled.map(({ message }) => `${message.from} ${message.to} ${message.term} ${labelOf(message)}`);
+  const distinct = labelled.filter((_, row) => looks.indexOf(looks[row]) === row);
+  return [...all.filter((one) => !busyLinks.has(linkOf(one))), ...distinct];
 }
 
 /** @param {TrackedMessage} message @param {Scene} scene */
@@ -59,20 +92,37 @@ function created(message, { select }) {
     draw("title", {}, describeMessage(message)),
     draw("path", { d: tip }),
     draw("rect"),
-    draw("text", { y: 4 }),
+    draw("text", { y: "0.35em" }),
   );
 }
 
-/** @param {SVGGElement} group @param {InTransit} inTransit @param {Ring} ring @param {boolean} still */
-function move(group, { message, part }, { places, radius, captions }, still) {
+/**
+ * @param {SVGGElement} group
+ * @param {InTransit} inTransit
+ * @param {{ring: Ring, isLesson: boolean, fontPx: number, isStill: boolean, taken: Box[]}} frame
+ *   `taken` collects the labels of this picture.
+ */
+function move(group, { message, part, willArrive }, { ring, isLesson, fontPx, isStill, taken }) {
   const [, tip, body, text] = group.children;
-  const isLost = !message.arrived && part > 0.6;
-  const covered = still ? 0.5 : message.arrived ? part : part / 2;
-  const placeOf = (/** @type {string} */ words) =>
-    onTheWay(places[message.from], places[message.to], radius, covered, sizeOf(words, message));
+  const isLost = !willArrive && part > 0.6;
+  const covered = isStill ? 0.5 : willArrive ? part : part / 2;
+  const boxOf = (/** @type {string} */ words, shift = 0) => {
+    const size = sizeOf(words, message, fontPx);
+    const shifted = Math.min(Math.max(covered + shift, 0), 1);
+    return { ...size, ...onTheWay(ring.places[message.from], ring.places[message.to], ring.radius, shifted, size) };
+  };
   const [label, sign] = isLost && !message.routine ? ["lost", "✕"] : [labelOf(message), signOf(message)];
-  const words = captions && placeOf(label).fits ? label : sign;
-  const [{ x, y, angle, front }, { width, height }] = [placeOf(words), sizeOf(words, message)];
+  let words = ring.captions && boxOf(label).fits ? label : sign;
+  if (isLesson) words = isHeartbeat(message) ? HEART : labelOf(message);
+  let box = boxOf(words);
+  if (isLesson && !message.routine) {
+    const shift = SHIFTS.find((one) => isClear(boxOf(words, one), taken));
+    box = boxOf(words, shift);
+    taken.push(box);
+  }
+  const { x, y, angle, front, width, height } = box;
+  change(group, "data-heart", words === HEART);
+  change(group, "data-struck", isLesson && isLost && !message.routine);
   change(group, "transform", `translate(${x.toFixed(1)} ${y.toFixed(1)})`);
   change(group, "data-lost", isLost);
   change(tip, "transform", `rotate(${angle.toFixed()}) translate(${front.toFixed(1)})`);
@@ -81,9 +131,14 @@ function move(group, { message, part }, { places, radius, captions }, still) {
   write(text, words);
 }
 
-/** @param {string} words @param {TrackedMessage} message */
-function sizeOf(words, { kind }) {
-  if (words.length > 1) return { width: words.length * 6.6 + 14, height: 20 };
+/** @param {Box} box @param {Box[]} others */
+const isClear = ({ x, y, width, height }, others) =>
+  others.every((one) => 2 * Math.abs(one.x - x) >= one.width + width || 2 * Math.abs(one.y - y) >= one.height + height);
+
+/** @param {string} words @param {TrackedMessage} message @param {number} fontPx */
+function sizeOf(words, { kind }, fontPx) {
+  if (words === HEART) return { width: fontPx, height: fontPx };
+  if (words.length > 1) return { width: words.length * 0.6 * fontPx + 10, height: fontPx + 7 };
   const diameter = words ? 15 : kind === "AppendEntries" ? 8 : 5;
   return { width: diameter, height: diameter };
 }

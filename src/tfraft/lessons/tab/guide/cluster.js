@@ -1,6 +1,7 @@
 /** What the introduction and the lessons see of the cluster: the state in the picture.
  *
- * @import {Node} from "../../model/types.js"
+ * @import {Node, World} from "../../model/types.js"
+ * @import {NodeInfo} from "../../server/status.js"
  * @import {Scene} from "../../view/scene.js"
  */
 
@@ -28,10 +29,12 @@ import { quorumStateOf } from "../../view/scene.js";
 /** @param {Scene} scene @param {number} committed  As known so far: a server forgets its commit index in a crash. @returns {Cluster} */
 export function clusterOf(scene, committed) {
   const quorumState = quorumStateOf(scene);
-  const { voters, network } = quorumState;
+  const { network } = quorumState;
   const { nodes, t } = scene.world;
-  const running = voters.filter((id) => nodes[id] && nodes[id].role !== "down" && !nodes[id].paused);
   const claimant = leaderOf(scene.world);
+  // Any other server may have missed a change of the members.
+  const voters = claimant ? quorumState.voters : scene.ids;
+  const running = voters.filter((id) => nodes[id] && nodes[id].role !== "down" && !nodes[id].paused);
   const reached = running.filter((id) => areLinked(network, id, claimant?.id ?? ""));
   const leader = claimant && reached.length >= majority(voters.length) ? claimant : null;
   const isUpToDate = (/** @type {string} */ id) => nodes[id].term === leader?.term && nodes[id].applied === leader.last;
@@ -42,7 +45,7 @@ export function clusterOf(scene, committed) {
     running,
     followers: running.filter((id) => id !== leader?.id),
     down: voters.filter((id) => !running.includes(id)),
-    hasQuorum: hasQuorum({ ...quorumState, running }),
+    hasQuorum: hasQuorum({ ...quorumState, voters, running }),
     committed: Math.max(committed, ...Object.values(nodes).map(({ commit }) => commit)),
     isSettled: leader !== null && reached.every(isUpToDate),
     isLeaderless: !claimant,
@@ -50,4 +53,18 @@ export function clusterOf(scene, committed) {
     nodes,
     t,
   };
+}
+
+/** Whether `world` has the state that a server reports. @param {World} world @param {NodeInfo} server */
+export function agreesWith(world, { id, status }) {
+  const node = world.nodes[id];
+  if (!status) return node?.role === "down";
+  return (
+    node?.role === status.role &&
+    node.term === status.current_term &&
+    node.first === status.first_index &&
+    node.last === status.last_index &&
+    node.commit === status.commit_index &&
+    node.applied === status.last_applied
+  );
 }

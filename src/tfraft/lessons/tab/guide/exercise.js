@@ -8,7 +8,7 @@
 import { Refused } from "../../server/api.js";
 import { arrange, change, make, write } from "../../view/dom.js";
 import { announce } from "./announcer.js";
-import { setRunning } from "./lab.js";
+import { labelOf } from "./moves.js";
 import { formatted } from "./steps.js";
 
 /**
@@ -57,18 +57,38 @@ export class ExerciseView {
     this.#update(stateOf(lab.now));
   }
 
+  /** The moves that the exercise allows now. */
+  get moves() {
+    return this.#rows.flatMap(({ moves }) => moves);
+  }
+
+  /** Start from the true state: the picture of the last experiment may have stopped short of it. */
+  async begin() {
+    this.#lock();
+    await this.lab.halt();
+    this.#update(stateOf(this.lab.now));
+  }
+
+  /** Make a move, unless another one is under way. @param {Move} move */
+  press(move) {
+    if (!this.#isMoving) this.work(() => this.#play(move));
+  }
+
+  #lock() {
+    this.#isMoving = true;
+    for (const button of this.#moves.querySelectorAll("button")) change(button, "aria-disabled", "true");
+  }
+
   /** @param {Move} move */
   async #play({ verb, id = "", run }) {
     const { lab } = this;
     const before = lab.now;
     const wasWaiting = lab.exchange?.answer === null;
     const sent = lab.sent;
-    this.#isMoving = true;
-    for (const button of this.#moves.querySelectorAll("button")) change(button, "aria-disabled", "true");
+    this.#lock();
     write(this.#state, "Watch the picture …");
     const refusal = await run(lab).catch(reasonOf);
-    setRunning(false);
-    this.#isMoving = false;
+    await lab.halt();
     const exchange = wasWaiting || lab.sent > sent ? lab.exchange : null;
     const turn = {
       verb,
@@ -102,6 +122,7 @@ export class ExerciseView {
   /** @param {string} state */
   #update(state) {
     const { goals, offers } = this.exercise;
+    this.#isMoving = false;
     const hadFocus = this.#moves.contains(document.activeElement);
     this.#goals.replaceChildren(...goals.map(({ text }, row) => goalItem(text, row, this.#reached)));
     this.#rows = offers.map((offer) => offer(this.lab.now, this.#turns));
@@ -124,18 +145,12 @@ export class ExerciseView {
       place,
       moves.keys(),
       (column) => column,
-      (column) => make("button", { type: "button", click: () => this.#press(row, column) }),
+      (column) => make("button", { type: "button", click: () => this.press(this.#rows[row].moves[column]) }),
       (button, column) => {
-        const { verb, id } = moves[column];
-        write(button, id ? `${verb} ${id}` : verb);
+        write(button, labelOf(moves[column]));
         change(button, "aria-disabled", "false");
       },
     );
-  }
-
-  /** @param {number} row @param {number} column */
-  #press(row, column) {
-    if (!this.#isMoving) this.work(() => this.#play(this.#rows[row].moves[column]));
   }
 }
 

@@ -2,7 +2,8 @@
  *
  * Time stands still, except while an experiment waits for something. The picture shows important messages in slow
  * motion, so it is behind the cluster. Experiments therefore wait for the picture: no text describes what the reader
- * has not seen yet, however slow the machine is.
+ * has not seen yet, however slow the machine is. In an exercise, the reader acts on what the picture shows, so each
+ * move ends with `halt`, which lets the picture catch up.
  *
  * @import {LiveSession} from "../../model/session.js"
  * @import {Node} from "../../model/types.js"
@@ -16,7 +17,7 @@ import { DELAY_S } from "../../model/player.js";
 import { ask } from "../../server/api.js";
 import { clusterTime, replaceCluster, setTimeRunning } from "../tab.js";
 import { TRAVEL_MS } from "./client.js";
-import { clusterOf } from "./cluster.js";
+import { agreesWith, clusterOf } from "./cluster.js";
 
 /** Enough slow motion for one election. With more, repeated pre-votes would delay the next experiment. */
 const MAX_DELAY = { election: 3.5, write: 2.5 };
@@ -26,6 +27,15 @@ const SLOW_MS = 500;
 
 /** How long a move of an exercise runs at most, with a quorum and without one. The latter exceeds an election timeout. */
 const LONGEST_MOVE_S = { withQuorum: 30, without: 2.2 };
+
+/** The cluster publishes its events within this time, but only while time runs. */
+const PUBLISH_MS = 100;
+const MAX_ATTEMPTS = 10;
+/** The speed at which the picture catches up with a cluster that stands still. */
+const CATCH_UP_RATE = 1.5;
+
+/** The true state of the servers. @returns {Promise<import("../../server/status.js").NodeInfo[]>} */
+const servers = async () => (await ask("GET", "v1/status")).nodes;
 
 /** Replace the cluster of the page by a new one. @param {number} [nodes] @param {boolean} [isBasic] */
 export async function restart(nodes, isBasic) {
@@ -81,9 +91,50 @@ export class Lab {
     setRunning(true);
     const from = (await clusterTime()) - (app.live?.history.header.started_at ?? 0) + seconds;
     // Without a running server there are no events that could show the time.
-    await this.seen(
-      ({ present }) => present && (this.now.t >= from || !this.now.running.length) && condition(this.now),
-    );
+    const isSilent = (await servers()).every(({ status }) => !status);
+    const isReached = () => (isSilent ? !this.now.running.length : this.now.t >= from);
+    await this.seen(({ present }) => present && isReached() && condition(this.now));
+  }
+
+  /** Stop time, and wait until the picture shows the state in which the cluster has stopped. */
+  async halt() {
+    await this.seen(({ present }) => present);
+    const { isSettled } = this.now;
+    for (let attempt = 1; ; attempt += 1) {
+      await this.#stopCluster();
+      await this.#playToEnd();
+      if (!isSettled || this.now.isSettled || attempt === MAX_ATTEMPTS) return;
+      await this.rest(); // Something has begun that the picture had not reached, such as an election.
+    }
+  }
+
+  /** Stop time at a moment at which the page has received all changes. */
+  async #stopCluster() {
+    const live = /** @type {LiveSession} */ (app.live);
+    for (let attempt = 1; ; attempt += 1) {
+      setRunning(false);
+      const isComplete = (await servers()).every((server) => agreesWith(live.history.latest, server));
+      await this.#ifOpen();
+      if (isComplete || attempt === MAX_ATTEMPTS) return;
+      setRunning(true);
+      await new Promise((done) => setTimeout(done, attempt * PUBLISH_MS));
+      await this.#ifOpen();
+    }
+  }
+
+  /** Show the remaining events while the cluster stands still. */
+  async #playToEnd() {
+    const { history, clock } = /** @type {LiveSession} */ (app.live);
+    const { heldS } = history;
+    const began = performance.now();
+    await this.seen(({ player, t }) => {
+      const missingS = Math.max(history.ends - player.at, clock.present - t);
+      if (missingS <= 0) return true;
+      const playedS = (CATCH_UP_RATE * (performance.now() - began)) / 1000;
+      // A tab in the background draws no pictures, and must not jump beyond the end afterwards.
+      history.heldS = Math.min(heldS + playedS, history.heldS + missingS + 0.01);
+      return false;
+    });
   }
 
   /** Wait for a picture in which `condition` holds. @param {(scene: Scene) => boolean} condition */

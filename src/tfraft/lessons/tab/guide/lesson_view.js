@@ -15,6 +15,7 @@ import { byId, change, make, write } from "../../view/dom.js";
 import { announce } from "./announcer.js";
 import { ExerciseView } from "./exercise.js";
 import { Lab, setRunning } from "./lab.js";
+import { MoveMenu } from "./move_menu.js";
 import { stopsOfWrite } from "./one_write.js";
 import { promiseIn } from "./promise.js";
 import { formatted, paragraphs } from "./steps.js";
@@ -46,6 +47,8 @@ export class LessonView {
   #text = make("div", { class: "text" });
   #question = make("fieldset", {});
   #exercise = make("div", {});
+  #menu = new MoveMenu((move) => this.#visit.exercise?.press(move));
+  #legend = make("p", { id: "legend" }, make("b", {}, "Click or tap ▼ to make a move."), "♥︎ heartbeat, • its reply");
   #stop = make("div", { class: "stop" });
   #promise = make("p", { class: "promise" });
   /** Below the picture, where the audience looks. */
@@ -77,7 +80,7 @@ export class LessonView {
       ending,
     );
     this.parts = [this.body, this.#error, make("menu", {}, this.#place, this.#back, this.#next)];
-    byId("cluster").append(this.#subtitles);
+    byId("cluster").append(this.#legend, this.#subtitles);
     app.page.isLocked = true;
     this.#enter(0);
     void this.#work(this.#busy, async () => {
@@ -90,6 +93,8 @@ export class LessonView {
 
   close() {
     this.#lab.isClosed = true;
+    this.#menu.close();
+    this.#legend.remove();
     this.#subtitles.remove();
     change(byId("picture"), "data-paused", null);
   }
@@ -97,7 +102,8 @@ export class LessonView {
   /** @param {Scene} scene */
   show(scene) {
     this.#lab.show(scene);
-    const { step, phase, stops } = this.#visit;
+    const { step, phase, stops, exercise } = this.#visit;
+    this.#menu.show(exercise?.moves ?? [], Boolean(this.#busy));
     const isReplaying = !scene.player.live && scene.player.playing;
     change(byId("picture"), "data-paused", !this.#busy && !step.bug && !isReplaying && phase !== "running");
     const [promise, isBroken] = [promiseIn(scene), Boolean(scene.world.violation)];
@@ -159,7 +165,9 @@ export class LessonView {
   /** @param {import("./exercise.js").Exercise} exercise */
   #viewOf(exercise) {
     const work = (/** @type {() => Promise<void>} */ task) => void this.#work("Watch …", task);
-    return new ExerciseView(exercise, this.#lab, work, () => this.#finish());
+    const view = new ExerciseView(exercise, this.#lab, work, () => this.#finish());
+    work(() => view.begin());
+    return view;
   }
 
   /** @param {Visit} visit */

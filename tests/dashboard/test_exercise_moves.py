@@ -1,0 +1,189 @@
+"""Whatever a reader does in an exercise, the page shows the state of the cluster, and the moves that fit it."""
+
+import re
+from contextlib import asynccontextmanager
+from itertools import combinations
+from random import Random
+
+import pytest
+from playwright.async_api import expect
+
+from tests.dashboard.chromium import browsing, run
+from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S
+from tests.dashboard.test_tab_lessons import EXERCISES, MAX_STEPS, PHONE, Reader
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(LIMIT_S)]
+
+WITHOUT_BUGS = """async () => {
+    const tab = document.querySelector("script[src$='tab.js']").src;
+    const { BASICS } = await import(new URL("guide/basics.js", tab));
+    const { EXTENSIONS } = await import(new URL("guide/extensions.js", tab));
+    for (const { steps } of [...BASICS, ...EXTENSIONS]) steps.splice(0, Infinity, ...steps.filter(({ bug }) => !bug));
+}"""
+"""Bugs are recordings, which leave the cluster of the exercise unchanged."""
+SHOWN_SERVERS = """nodes => Object.fromEntries(nodes.map((node) => {
+    const cells = [...document.querySelectorAll(`#data [data-server=${node.dataset.node}] .cell`)];
+    const log = cells.map((cell) => [Number(cell.dataset.index), cell.dataset.state, cell.textContent]);
+    const { role } = node.dataset;
+    return [node.dataset.node, role === "down" ? null : { role, term: node.querySelector(".term").textContent, log }];
+}))"""
+ENDED_BY = {1: "Kill", 3: "Kill", 4: "Kill", 5: "Kill", 7: "Stop", 8: "Kill", 10: "Kill"}
+WITH_CUTS = {2, 9, 12}
+WITH_DELAYS = 6
+WITH_SNAPSHOTS = 10
+
+
+@asynccontextmanager
+async def exercise(url, number):
+    """A reader who has reached the exercise of a lesson."""
+    async with browsing(f"{url}/#lesson={number}", f"moves-{number}", PHONE, dark=number % 2 == 0, site=url) as page:
+        reader = Reader(page)
+        await expect(reader.forward).to_be_visible(timeout=ANSWER_MS)
+        await page.evaluate(WITHOUT_BUGS)
+        for _ in range(3 * MAX_STEPS):
+            await reader.go_on()
+            if await page.locator(".exercise").is_visible():
+                break
+        await wait_for_turn(page)
+        yield reader
+
+
+async def wait_for_turn(page):
+    await expect(page.locator("#guide menu .strong")).to_have_attribute("aria-disabled", "false", timeout=ANSWER_MS)
+    await expect(page.locator("[data-movable]")).to_be_visible()
+
+
+async def press(page, label):
+    await page.locator(".moves").get_by_role("button", name=label, exact=True).press("Enter")
+    await wait_for_turn(page)
+
+
+async def ask(page, path):
+    return await page.evaluate("async (path) => (await fetch(path)).json()", f"v1/{path}")
+
+
+def state_of_entry(status, index):
+    if index < status["first_index"]:
+        return "snapshot"
+    limits = {"applied": status["last_applied"], "committed": status["commit_index"], "stored": status["last_index"]}
+    return next((state for state, limit in limits.items() if index <= limit), "missing")
+
+
+async def true_server(page, server, status):
+    """What SHOWN_SERVERS should find for a server."""
+    if status is None:
+        return None
+    cells = page.locator(f"#data [data-server={server}] .cell")
+    indexes = await cells.evaluate_all("cells => cells.map((cell) => Number(cell.dataset.index))")
+    assert status["last_index"] <= indexes[-1]
+    entries = (await ask(page, f"nodes/{server}/log"))["entries"]
+    terms = {entry["index"]: str(entry["term"]) for entry in entries}
+    log = [[index, state_of_entry(status, index), terms.get(index, "")] for index in indexes]
+    return {"role": status["role"], "term": f"term {status['current_term']}", "log": log}
+
+
+def is_cut(network, pair):
+    is_split = any(len(set(pair) & set(group)) == 1 for group in network.get("groups", []))
+    return is_split or any(set(cut) == set(pair) for cut in network.get("cuts", []))
+
+
+async def check_page(page, number):
+    """Compare the picture, the sentence and the buttons with what the cluster reports."""
+    report = await ask(page, "status")
+    statuses = {node["id"]: node["status"] for node in report["nodes"]}
+    servers = {server: await true_server(page, server, status) for server, status in statuses.items()}
+    assert await page.locator(".node").evaluate_all(SHOWN_SERVERS) == servers
+
+    cuts = {pair: is_cut(report["cluster"]["network"], pair) for pair in combinations(servers, 2)}
+    shown_cuts = await page.locator(".link").evaluate_all("links => links.map((link) => 'cut' in link.dataset)")
+    assert shown_cuts == list(cuts.values())
+
+    running = [server for server in servers if servers[server]]
+    leaders = [server for server in running if servers[server]["role"] == "leader"]
+    sentence = await page.locator(".exercise .state").inner_text()
+    assert re.match(rf"Running: {len(running)} of {len(servers)}\. ({'|'.join(leaders) or 'There is no'}) ", sentence)
+    await expect(page.locator("[data-failed], #guide .error:not(:empty)")).to_have_count(0)
+
+    labels = await page.locator(".moves button").all_inner_texts()
+    for server in servers:
+        verbs = [label.removesuffix(f" {server}") for label in labels if label.endswith(f" {server}")]
+        if number in ENDED_BY:
+            expected = [ENDED_BY[number] if server in running else "Start"]
+            if number == WITH_SNAPSHOTS and leaders and server in running:
+                expected.append("Snapshot")
+            assert verbs == expected
+        if number in WITH_CUTS:
+            is_alone = all(cut for pair, cut in cuts.items() if server in pair)
+            assert verbs in ([["Connect"], []] if is_alone else [["Cut off"]])
+
+
+async def menu_of(page, selector):
+    """The labels that a click on a server or a link offers."""
+    handle = page.locator(f"{selector} .handle")
+    if not await handle.count():
+        return []
+    await handle.click()
+    labels = await page.locator("#move-menu:popover-open button").all_inner_texts()
+    await page.keyboard.press("Escape")
+    return labels
+
+
+async def check_menus(reader, number):
+    """Each server and each link offers those moves of the panel that concern it."""
+    labels = await reader.page.locator(".moves button").all_inner_texts()
+    servers = await reader.servers()
+    running = await reader.servers(":not([data-role=down])")
+    for ends in [*combinations(servers, 1), *combinations(servers, 2)]:
+        if number == WITH_DELAYS:
+            expected = labels if set(ends) <= set(running) else []
+        elif number in ENDED_BY and len(ends) == 2:
+            expected = []
+        else:
+            expected = [label for label in labels if label.endswith(ends)]
+        name = " ".join(ends)
+        offered = await menu_of(reader.page, f"#picture :is([data-node='{name}'], [data-link='{name}'])")
+        assert [re.sub(r".* messages (by )?", "", label) for label in offered] == expected
+
+
+@pytest.mark.parametrize(
+    ("number", "moves"), [(3, 4), *(pytest.param(number, 12, marks=pytest.mark.campaign) for number in EXERCISES)]
+)
+def test_page_agrees_with_the_cluster_after_each_random_move(lessons_url, number, moves):
+    rng = Random(number)
+
+    async def story():
+        async with exercise(lessons_url, number) as reader:
+            await check_page(reader.page, number)
+            for _ in range(moves):
+                label = rng.choice(await reader.page.locator(".moves button").all_inner_texts())
+                print(label)  # A failure shows the sequence.
+                await press(reader.page, label)
+                await check_page(reader.page, number)
+            await check_menus(reader, number)
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_first_server_that_starts_after_all_were_killed_is_shown_running(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 5) as reader:
+            for label in ("Kill s1", "Kill s2", "Kill s3", "Start s1"):
+                await press(reader.page, label)
+            assert await reader.servers("[data-role=down]") == ["s2", "s3"]
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_menu_of_a_link_works_with_the_keyboard(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 9) as reader:
+            link = reader.page.get_by_role("button", name="Link s1 \N{EN DASH} s3")
+            await link.press("Enter")
+            await reader.look("moves-menu")
+            await reader.page.keyboard.press("ArrowDown")
+            await reader.page.keyboard.press("Enter")
+            await wait_for_turn(reader.page)
+            await expect(link).to_be_focused()
+            assert await menu_of(reader.page, ".node[data-node=s3]") == ["Connect s3"]
+
+    run(story(), limit_s=LIMIT_S)
