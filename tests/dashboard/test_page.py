@@ -51,7 +51,7 @@ def test_kill_button_of_the_leader_causes_an_election() -> None:
 
             name = await leader_in(page).get_attribute("data-node")
             await leader_in(page).click()
-            await page.get_by_role("button", name="Kill").click()
+            await page.get_by_role("button", name="Kill", exact=True).click()
             await expect(page.locator(f"[data-node={name}][data-role=down]")).to_be_visible()
             await expect(page.locator(".node[data-role=candidate]").first).to_be_visible()
             await take_picture(page, "candidate")
@@ -72,7 +72,7 @@ def test_start_button_starts_a_killed_node() -> None:
             await expect(node).to_have_attribute("data-role", "down")
             await node.focus()
             await page.keyboard.press("Enter")
-            await page.get_by_role("button", name="Start").click()
+            await page.get_by_role("button", name="Start", exact=True).click()
             await expect(node).to_have_attribute("data-role", "follower")
 
     run(story(), limit_s=LIMIT_S)
@@ -137,7 +137,7 @@ def test_uncommitted_write_of_an_isolated_leader_is_lost_in_the_experiment() -> 
             await cluster.set_pace(0.01)
             name = await leader_in(page).get_attribute("data-node")
             await leader_in(page).click()
-            await page.get_by_role("button", name="Isolate").click()
+            await page.get_by_role("button", name="Isolate", exact=True).click()
             await page.get_by_label("Command").fill("SET a 2")
             await page.keyboard.press("Enter")
             steps = page.locator(".requests li").last.locator(".steps")
@@ -180,6 +180,7 @@ def test_history_of_a_live_cluster_is_read_only() -> None:
             await cluster.set("a", "1")
             last = page.get_by_role("gridcell", name="index 2, term 1").first
             await expect(last).to_be_visible()
+            await page.get_by_role("button", name="More controls").click()
             await page.get_by_label("Position in the history").fill("0")
             await expect(page.get_by_role("alert")).to_contain_text("the past of a running cluster")
             await expect(last).to_be_hidden()

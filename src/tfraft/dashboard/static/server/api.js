@@ -4,11 +4,14 @@ const TOKEN = "X-Tfraft-Token";
 
 /** An error response of the server (RFC 9457). */
 export class Refused extends Error {
-  /** @param {{title?: string, detail?: string, hint?: string}} problem */
-  constructor({ title, detail, hint }) {
+  /** @param {{title?: string, detail?: string, hint?: string, status?: number}} problem */
+  constructor({ title, detail, hint, status }) {
     const what = detail ?? title ?? "The server refuses the request without a reason.";
+    // The page shows the status, so it omits the advice on how a program gets it.
+    const advice = hint?.startsWith("GET /v1/status") ? "" : hint;
     // Neither is always a complete sentence: they start in lower case, and most have no full stop.
-    super(hint ? `${what.replace(/\.$/, "")}; ${hint}` : what);
+    super(advice ? `${what.replace(/\.$/, "")}; ${advice}` : what);
+    this.status = status;
   }
 }
 

@@ -9,6 +9,9 @@ import { formatNumber } from "./format.js";
 /** A student's node may not show all of its state. @param {Node} node @param {"leader" | "votes" | "log"} part */
 export const shows = (node, part) => !node.unknown?.includes(part);
 
+/** A node that was already down when tracing began has reported neither voters nor entries. @param {Node} node */
+export const isLogUnknown = (node) => node.role === "down" && !node.voters.length && !node.last;
+
 /** The role, with the number of votes for a candidate. @param {Node | undefined} node */
 export function roleOf(node) {
   if (!node) return "unknown";

@@ -1,15 +1,24 @@
 /** The actions for the whole cluster.
  *
  * @import {NodeInfo, Status} from "../server/status.js"
+ * @import {Action} from "../server/actions.js"
  * @import {Scene} from "./scene.js"
  */
 
 import { isFaulty, majority } from "../model/quorum.js";
-import { change, make } from "./dom.js";
+import { leaderOf } from "../model/world.js";
+import { faultActions } from "../server/actions.js";
+import { arrange, change, make } from "./dom.js";
 import { quorumStateOf } from "./scene.js";
 
-/** Buttons to heal the network and to add a node, and a hint about cutting links. */
+const LEADER_FAULTS = ["kill", "partition"];
+const REMEDIES = ["start", "resume"];
+
+/** Buttons for two faults of the leader, to undo faults and to add a node, and a hint about cutting links. */
 export class ClusterActionView {
+  #faults = make("div", { class: "faults" });
+  /** The action of each button in `#faults` by label; undefined while it is not possible. @type {Map<string, Action | undefined>} */
+  #actions = new Map();
   #voters = 0;
   /** @type {Status | null} */
   #status = null;
@@ -31,13 +40,9 @@ export class ClusterActionView {
       },
       "Heal the network",
     );
-    this.add = make("button", { type: "button", click: () => this.#add() }, "Add a node");
-    this.hint = make(
-      "p",
-      { class: "hint" },
-      "Draw a line through the picture to partition the cluster, or from node to node to cut a link. With Shift, it is slowed.",
-    );
-    place.prepend(make("div", { class: "buttons" }, this.heal, this.add), this.hint);
+    this.add = make("button", { type: "button", class: "add", click: () => this.#add() }, "Add a node");
+    this.hint = make("p", { class: "hint" }, "Click a node for details, or draw a line to cut the network.");
+    place.prepend(make("div", { class: "buttons" }, this.#faults, this.heal, this.add), this.hint);
   }
 
   /** Add a node. If the servers are not managed by this process, show the command to start one instead. */
@@ -67,6 +72,41 @@ export class ClusterActionView {
     change(this.heal, "disabled", !isFaulty(network));
     change(this.heal, "hidden", !status.can_break);
     change(this.hint, "hidden", !status.can_break);
+    this.#showFaults(scene, status);
+  }
+
+  /** @param {Scene} scene @param {Status} status */
+  #showFaults(scene, { can_break, leader, nodes }) {
+    const buttons = can_break ? this.runner.faultButtons : [];
+    const situation = { quorumState: quorumStateOf(scene), leader };
+    // The picture is in slow motion, so it may still show an earlier leader.
+    const target = nodes.find(({ id }) => id === leader && id === leaderOf(scene.world)?.id);
+    this.#actions.clear();
+    for (const button of buttons.filter(({ name }) => LEADER_FAULTS.includes(name))) {
+      const action = target && faultActions([button], { ...situation, node: target.id }, target.state)[0];
+      this.#actions.set(`${button.label} the leader`, action);
+    }
+    const remedies = buttons.filter(({ name }) => REMEDIES.includes(name));
+    for (const { id, state } of nodes) {
+      const [action] = faultActions(remedies, { ...situation, node: id }, state);
+      if (action) this.#actions.set(`${action.label} ${id}`, action);
+    }
+    arrange(
+      this.#faults,
+      this.#actions,
+      ([label]) => label,
+      ([label]) => make("button", { type: "button", click: () => this.#run(label) }, label),
+      (button, [, action]) => {
+        change(button, "disabled", !action);
+        change(button, "title", action?.consequence.text ?? "There is no leader now.");
+      },
+    );
+  }
+
+  /** @param {string} label */
+  #run(label) {
+    const action = this.#actions.get(label);
+    if (action) void this.runner.run(action.request, label, action.consequence.text, action.consequence.loses);
   }
 }
 

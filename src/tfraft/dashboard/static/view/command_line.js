@@ -1,13 +1,14 @@
 /** A command line for the store, which shows the progress of each command through the cluster.
  *
- * @import {Scene} from "./scene.js"
+ * @import {Refusal, Scene} from "./scene.js"
  */
 
 import { CommandProgress, commandOf } from "../model/command_progress.js";
 import { DELAY_S } from "../model/player.js";
-import { ask } from "../server/api.js";
+import { ENTRIES_KEPT } from "../model/world.js";
+import { Refused, ask } from "../server/api.js";
 import { formatDuration } from "../text/format.js";
-import { arrange, change, make, write } from "./dom.js";
+import { arrange, change, make, showWholeRows, write } from "./dom.js";
 
 /**
  * @typedef {object} Request
@@ -19,13 +20,17 @@ import { arrange, change, make, write } from "./dom.js";
  * @property {number | null} answeredBy  The time in the cluster by which the answer had arrived.
  * @property {number} shownAt  The position of the picture from which the answer is shown.
  * @property {boolean} failed
+ * @property {string} refusal  The error reply of the store, if any. After other failures, a write may still succeed.
  * @property {CommandProgress} progress
  */
 
 /** Less than the display time between two events. */
 export const MOMENT_S = 1e-7;
 const SHOWN = 4;
-const ONLY_DATA = " This line takes commands for data, such as SET. Type KILL, CALL or HELP at the prompt.";
+const ONLY_DATA = "This line takes only commands for data, such as SET and GET.";
+const IN_QUOTES = "A value with spaces needs quotes.";
+/** The HTTP status for an error reply of the store. */
+const ERROR_REPLY = 422;
 const STEPS = ["sent", "stored", "committed", "answered"];
 
 /** Sends commands, and shows the last few with their progress. */
@@ -37,9 +42,13 @@ export class CommandLineView {
     spellcheck: "false",
     autocapitalize: "off",
   });
-  #list = make("ol", { class: "requests", "aria-live": "polite" });
+  #list = make("ol", { class: "requests", "aria-live": "polite", tabindex: 0 });
   /** @type {Request[]} */
   #requests = [];
+  /** @type {Refusal[]} */
+  refusals = [];
+  /** The list scrolls to its end when this text changes. @type {string | null} */
+  #listed = "";
   #key = 0;
   /** @type {Scene | null} */
   #scene = null;
@@ -47,7 +56,10 @@ export class CommandLineView {
   /** @param {HTMLFormElement} form */
   constructor(form) {
     this.form = form;
+    new ResizeObserver(() => (this.#listed = "")).observe(this.#list);
+    showWholeRows(this.#list);
     form.append(
+      make("header", {}, make("h2", {}, "commands")),
       make(
         "div",
         { class: "line" },
@@ -66,13 +78,17 @@ export class CommandLineView {
   /** Forget the commands so far. */
   clear() {
     this.#requests = [];
+    this.refusals = [];
   }
 
   /** @param {Scene} scene */
   show(scene) {
     this.#scene = scene;
     change(this.form, "hidden", !scene.status || !scene.present);
-    for (const request of this.#requests) follow(request, scene);
+    for (const request of this.#requests) {
+      follow(request, scene);
+      this.#noteRefusal(request);
+    }
     arrange(
       this.#list,
       this.#requests,
@@ -80,6 +96,15 @@ export class CommandLineView {
       created,
       (item, one) => update(item, one, scene.player.at),
     );
+    if (this.#list.textContent === this.#listed) return;
+    this.#listed = this.#list.textContent;
+    this.#list.scrollTop = this.#list.scrollHeight;
+  }
+
+  /** The store checks a write when it applies the entry, so a refused one is in the logs. @param {Request} request */
+  #noteRefusal({ refusal, progress: { entry, isCommitted } }) {
+    if (!refusal || !entry || !isCommitted || this.refusals.some(({ index }) => index === entry.index)) return;
+    this.refusals = [...this.refusals, { index: entry.index, term: entry.term, error: refusal }].slice(-ENTRIES_KEPT);
   }
 
   /** The latest command at this position of the picture, and its answer if that is shown. @param {number} at */
@@ -107,6 +132,7 @@ export class CommandLineView {
       answeredBy: null,
       shownAt: Infinity,
       failed: false,
+      refusal: "",
       progress: new CommandProgress(words, Object.values(this.#scene.history.latest.nodes)),
     };
     this.#requests = [...this.#requests, request].slice(-SHOWN);
@@ -119,9 +145,18 @@ export class CommandLineView {
     } catch (error) {
       request.failed = true;
       request.answer = error instanceof Error ? error.message : String(error);
-      if (request.answer.includes("unknown command")) request.answer += ONLY_DATA;
+      if (error instanceof Refused && error.status === ERROR_REPLY) {
+        request.refusal = error.message;
+        request.answer = `✗ refused: ${withAdvice(error.message)}`;
+      }
     }
   }
+}
+
+/** @param {string} error  An error reply of the store. */
+function withAdvice(error) {
+  if (error.includes("unknown command")) return `${error.split(", with args")[0]}. ${ONLY_DATA}`;
+  return error === "ERR syntax error" ? `${error}. ${IN_QUOTES}` : error;
 }
 
 /**
@@ -136,7 +171,7 @@ function follow(request, { world, player, t, history }) {
   const [{ progress }, nodes] = [request, Object.values(world.nodes)];
   progress.update(nodes);
   if (request.answer === null || request.shownAt < Infinity) return;
-  if (player.live) request.answeredBy ??= player.at + DELAY_S;
+  if (player.live) request.answeredBy ??= player.at - history.heldS + DELAY_S;
   const isApplied = progress.isCommitted && nodes.some(({ applied }) => applied >= (progress.entry?.index ?? 0));
   if (request.failed || isApplied || t >= (request.answeredBy ?? Infinity)) request.shownAt = player.at + MOMENT_S;
 }
@@ -157,14 +192,14 @@ function created({ text }) {
 
 /** @param {Element} item @param {Request} request @param {number} at */
 function update(item, request, at) {
-  const { progress, failed, took } = request;
+  const { progress, failed, refusal, took } = request;
   const answer = answerAt(request, at);
   const { entry, holders, isCommitted } = progress;
   const reached = [true, holders.length > 0, isCommitted, isCommitted && answer !== null && !failed];
   [...item.children[1].children].forEach((step, row) => change(step, "data-done", reached[row]));
   write(item.children[1].children[1], holders.length ? `stored on ${holders.join(" ")}` : "stored");
-  // A read has no entry, so these steps do not apply.
-  change(item.children[1], "hidden", answer !== null && !entry);
+  // A read has no entry, so these steps do not apply. Beside a refusal, they would look like a success.
+  change(item.children[1], "hidden", Boolean(refusal) || (answer !== null && !entry));
   write(item.children[2], answer === null ? "…" : answer + took);
   change(item.children[2], "data-failed", failed);
 }

@@ -94,6 +94,20 @@ export function arrange(parent, items, keyOf, create, update) {
   kept.set(parent, now);
 }
 
+/** Hide a row while the upper edge of its scrolling list cuts it, unless no whole row would be left. @param {Element} list */
+export function showWholeRows(list) {
+  const update = () => {
+    const edges = list.getBoundingClientRect();
+    const rows = [...list.children];
+    const boxes = rows.map((row) => row.getBoundingClientRect());
+    const firstWhole = boxes.findIndex(({ top, bottom }) => top > edges.top - 1 && bottom < edges.bottom + 1);
+    rows.forEach((row, place) => change(row, "data-clipped", place === firstWhole - 1));
+  };
+  list.addEventListener("scroll", update);
+  new ResizeObserver(update).observe(list);
+  new MutationObserver(update).observe(list, { childList: true });
+}
+
 /** The element of index.html with this id. @param {string} id @returns {any} */
 export function byId(id) {
   const element = document.getElementById(id);

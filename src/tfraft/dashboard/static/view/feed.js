@@ -6,7 +6,7 @@
 
 import { countUpTo } from "../model/binary_search.js";
 import { formatTime, hueOf } from "../text/format.js";
-import { arrange, change, make, write } from "./dom.js";
+import { arrange, change, make, showWholeRows, write } from "./dom.js";
 import { why } from "./why.js";
 
 const SHOWN = 60;
@@ -18,6 +18,8 @@ export class FeedView {
   #all = make("input", { type: "checkbox" });
   /** @type {unknown} */
   #last = null;
+  /** @type {unknown} */
+  #lastRefusal;
 
   /** @param {HTMLElement} place */
   constructor(place) {
@@ -25,6 +27,7 @@ export class FeedView {
     const isAtEnd = () => this.#list.scrollHeight - this.#list.scrollTop - this.#list.clientHeight < 40;
     this.#list.addEventListener("scroll", () => (this.#follows = isAtEnd()));
     new ResizeObserver(() => this.#follows && this.#list.scrollTo(0, this.#list.scrollHeight)).observe(this.#list);
+    showWholeRows(this.#list);
     const all = make("label", { class: "hint" }, this.#all, " every step");
     place.append(make("header", {}, make("h2", {}, "recent events"), all), make("div", { role: "log" }, this.#list));
   }
@@ -33,13 +36,16 @@ export class FeedView {
   show(scene) {
     const told = this.#all.checked ? everyStep(scene) : notableEvents(scene);
     const newest = told[told.length - 1];
-    if (newest === this.#last) return;
+    const lastRefusal = scene.refusals?.at(-1);
+    if (newest === this.#last && lastRefusal === this.#lastRefusal) return;
+    this.#lastRefusal = lastRefusal;
     this.#last = newest;
     arrange(
       this.#list,
       told,
       (moment) => moment,
       (moment) => line(moment, scene),
+      (item, moment) => write(item.getElementsByClassName("refusal")[0], refusalIn(moment, scene)),
     );
     if (this.#follows) this.#list.scrollTop = this.#list.scrollHeight;
   }
@@ -72,8 +78,15 @@ function line(moment, { history, player, world }) {
     "li",
     { "data-hue": hueOf(term), "data-action": event.action },
     time,
-    make("div", {}, event.text ?? "", why(event.section)),
+    make("div", {}, event.text ?? "", make("span", { class: "refusal" }), why(event.section)),
   );
   change(item, "data-node", event.node);
   return item;
+}
+
+/** A remark for the event in which a leader appends a refused command. @param {Moment} moment @param {Scene} scene */
+function refusalIn({ event: { action, log } }, { refusals }) {
+  if (action !== "ClientRequest" || !log) return "";
+  const refusal = refusals?.find(({ index, term }) => log.terms[index - log.from] === term);
+  return refusal ? ` ✗ entry ${refusal.index} refused: ${refusal.error}` : "";
 }

@@ -8,7 +8,7 @@ const KEYS = [
   ["← →", "previous or next event"],
   ["[ ]", "slower, faster"],
   ["L", "back to the present of a running cluster"],
-  ["Esc", "show the leader's details"],
+  ["Esc", "clear the selection"],
   ["Enter", "cut the selected link"],
   ["?", "this page"],
 ];
@@ -27,6 +27,7 @@ const SIGNS = [
     "⚑ ✕ ↑ ✂ ○ ±",
     "on the timeline: an election, a node stops or returns, the network is cut or healed, membership changes",
   ],
+  ["a crossed-out cell", "a command from this page that was committed, and then refused by the store"],
   ["✗ and red", "a rule that was violated in a simulated run, and the server that violated it"],
   ["ticks on the timeline", "below it a write, inside it a commit"],
 ];
@@ -51,6 +52,11 @@ export function prepareHelp() {
       make("p", { class: "hint" }, ABOUT),
       make("h2", {}, "Keys"),
       list(KEYS),
+      make(
+        "p",
+        { class: "hint" },
+        "Draw a line through the picture to partition the cluster, or from node to node to cut a link. With Shift, the link is slowed.",
+      ),
       make("p", { class: "hint" }, "Drop a trace file anywhere on the page to play it."),
       make("menu", {}, make("button", { class: "strong" }, "Close")),
     ),

@@ -7,9 +7,9 @@
 import { entryAt, timerOf } from "../model/world.js";
 import { formatDuration, formatTime } from "../text/format.js";
 import { describeMessage, sectionOf } from "../text/messages.js";
-import { describeNode, shows } from "../text/nodes.js";
+import { describeNode, isLogUnknown, shows } from "../text/nodes.js";
 import { make } from "./dom.js";
-import { nodeIn } from "./scene.js";
+import { nodeIn, refusalOf } from "./scene.js";
 import { why } from "./why.js";
 
 /** Compares names with numbers: n2 comes before n10. */
@@ -108,7 +108,9 @@ function nodeDetails(scene, id) {
     fields(
       {
         "voted for": shows(node, "votes") ? node.voted_for : undefined,
-        ...(shows(node, "log") ? { log, committed: node.commit, applied: node.applied } : { log: "not shown" }),
+        ...(shows(node, "log") && !isLogUnknown(node)
+          ? { log, committed: node.commit, applied: node.applied }
+          : { log: "not shown" }),
         voters: [...node.voters].sort(byName),
         "old voters": node.old_voters.length ? node.old_voters : undefined,
         learners: node.learners.length ? node.learners : undefined,
@@ -186,6 +188,7 @@ function entryDetails(scene, { node, index, term }) {
   const raw = [
     fields({
       says: entry?.command || undefined,
+      "refused with": refusalOf(scene, index, term),
       kind: KINDS[entry?.kind ?? 0],
       "stored on": holders,
       "known to be committed on": committed,

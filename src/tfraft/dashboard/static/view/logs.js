@@ -8,7 +8,9 @@
 
 import { entryAt, leaderOf } from "../model/world.js";
 import { hueOf } from "../text/format.js";
+import { isLogUnknown } from "../text/nodes.js";
 import { arrange, change, make, write } from "./dom.js";
+import { refusalOf } from "./scene.js";
 
 const CELL_PX = 34;
 /** Minimum time between updates; faster ones would be unreadable. */
@@ -59,8 +61,8 @@ export class LogView {
           "committed ",
           make("span", { class: "cell key", "data-hue": 1, "data-state": "stored" }, "2"),
           "stored ",
-          make("span", { class: "match-key" }),
-          "acknowledged to the leader · number and colour are the term",
+          make("span", { class: "unbroken" }, make("span", { class: "match-key" }), "acknowledged to the leader"),
+          " · number and colour are the term",
         ),
         this.older,
         this.newer,
@@ -87,7 +89,13 @@ export class LogView {
     const { ids, world, selection } = scene;
     if (this.#isCentred && this.#marked !== null)
       this.#until = Math.max(this.#columns, this.#marked + Math.floor(this.#columns / 2));
-    const looks = JSON.stringify([ids, this.#columns, this.#until, selection?.kind === "entry" && selection]);
+    const looks = JSON.stringify([
+      ids,
+      this.#columns,
+      this.#until,
+      scene.refusals?.at(-1),
+      selection?.kind === "entry" && selection,
+    ]);
     const isFresh = performance.now() < this.#next;
     if (isFresh || (world === this.#world && looks === this.#shown)) return;
     this.#next = performance.now() + EVERY_MS;
@@ -162,11 +170,16 @@ function numberColumns(row, indexes, end, marked) {
 function fill(row, node, indexes, end, leader, scene) {
   const id = node?.id ?? "";
   change(row, "data-role", node?.role ?? null);
+  change(row, "data-unknown", node && isLogUnknown(node));
   indexes.forEach((index, column) => {
     const cell = row.children[column + 1] ?? row.appendChild(cellOf(id, scene));
     const entry = node && entryAt(node, index);
     const state = index > end ? "beyond" : stateOf(node, index);
     const { selection } = scene;
+    const refusal = refusalOf(scene, index, entry?.term);
+    const command = entry && (entry.command || KINDS[entry.kind]);
+    const content = refusal ? `${command} (refused: ${refusal})` : command;
+    change(cell, "data-refused", Boolean(refusal));
     change(cell, "data-index", index);
     change(cell, "data-state", state);
     change(cell, "data-hue", entry ? hueOf(entry.term) : null);
@@ -182,11 +195,9 @@ function fill(row, node, indexes, end, leader, scene) {
     change(
       cell,
       "aria-label",
-      entry
-        ? `${id}, index ${index}, term ${entry.term}, ${state}: ${entry.command || KINDS[entry.kind]}`
-        : `${id}, index ${index}, ${state}`,
+      entry ? `${id}, index ${index}, term ${entry.term}, ${state}: ${content}` : `${id}, index ${index}, ${state}`,
     );
-    change(cell, "title", entry ? entry.command || KINDS[entry.kind] : null);
+    change(cell, "title", content);
     write(cell, entry ? String(entry.term) : "");
   });
   trim(row, indexes.length);

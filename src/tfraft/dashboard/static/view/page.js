@@ -1,10 +1,11 @@
 /** All parts of the page, which display the same scene.
  *
- * @import {LiveSession, RecordedSession} from "../model/session.js"
+ * @import {LiveSession} from "../model/session.js"
  * @import {Status} from "../server/status.js"
  * @import {Scene, Selection} from "./scene.js"
  */
 
+import { RecordedSession } from "../model/session.js";
 import { leaderOf } from "../model/world.js";
 import { describePartition } from "../text/consequences.js";
 import { ActionRunner } from "./action_runner.js";
@@ -18,6 +19,7 @@ import { FeedView } from "./feed.js";
 import { HealthView } from "./health.js";
 import { InspectorView } from "./inspector.js";
 import { LogView } from "./logs.js";
+import { MoreControls } from "./more_controls.js";
 import { NodeActionView } from "./node_actions.js";
 import { PlaybackView } from "./playback.js";
 import { quorumStateOf } from "./scene.js";
@@ -38,6 +40,7 @@ export class Page {
   constructor({ refresh, save, goLive }) {
     this.runner = new ActionRunner(byId("cluster-actions"), refresh);
     this.playback = new PlaybackView(byId("playback"), this.runner, { save, goLive });
+    this.more = new MoreControls(byId("cluster-actions"), () => (this.selection = null));
     this.health = new HealthView();
     this.cluster = new ClusterView(byId("picture"), {
       link: (from, to, isSlowed) =>
@@ -81,7 +84,9 @@ export class Page {
    * @param {Status | null} status
    * @param {{age: number | null, rate: number | null}} server  `age` is null without a server.
    */
-  show({ history, player }, status, { age, rate }) {
+  show(session, status, { age, rate }) {
+    const { history, player } = session;
+    const isRecorded = session instanceof RecordedSession;
     const count = history.countAt(player.at);
     const world = history.world(count);
     const present = Boolean(status) && player.live;
@@ -106,10 +111,12 @@ export class Page {
       isLocked: this.isLocked,
       hasServer: age !== null,
       t: history.timeAt(player.at),
+      refusals: isRecorded ? [] : this.client.refusals,
       selection,
       select: (chosen) => (this.selection = chosen),
     };
     this.#scene = scene;
+    this.more.show(scene, { isRecorded, hasSelection: this.selection !== null });
     this.health.show(scene, age, rate);
     for (const part of this.parts) part.show(scene);
   }

@@ -9,7 +9,7 @@ import { addressOf, ask } from "../server/api.js";
 import { formatNumber } from "../text/format.js";
 import { change, draw, make, write } from "./dom.js";
 
-const FIXED = "The past can be played slower. The present of a cluster can in `tf-raft start memory`.";
+const FIXED = "The past can be played slower. To slow down the present, run `tf-raft start memory` in a terminal.";
 
 /** The buttons next to the timeline. */
 export class PlaybackView {

@@ -10,6 +10,8 @@
  *   | {kind: "message", message: TrackedMessage}
  *   | {kind: "entry", node: string, index: number, term: number}} Selection
  *
+ * @typedef {{index: number, term: number, error: string}} Refusal  An entry whose command the store has refused.
+ *
  * @typedef {object} Scene
  * @property {History} history
  * @property {Player} player
@@ -22,6 +24,7 @@
  * @property {boolean} hasServer  Whether the page belongs to a running cluster, even if it shows something else.
  * @property {boolean} present  Whether this is the current state of a live cluster.
  * @property {boolean} isLocked  Whether the user cannot change the cluster now.
+ * @property {Refusal[]} [refusals]  Only for commands of this page: a trace has no replies.
  * @property {Selection | null} selection
  * @property {(selection: Selection | null) => void} select
  */
@@ -56,4 +59,9 @@ export function nodeIn({ world, status, present }, id) {
   const node = world.nodes[id];
   const about = present ? status?.nodes.find((one) => one.id === id) : undefined;
   return node && about ? { ...node, paused: about.state === "paused" } : node;
+}
+
+/** The error with which the store has refused an entry, if any. @param {Scene} scene @param {number} index @param {number} [term] */
+export function refusalOf({ refusals }, index, term) {
+  return refusals?.find((one) => one.index === index && one.term === term)?.error;
 }

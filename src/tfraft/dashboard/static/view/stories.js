@@ -16,7 +16,7 @@ const EXPERIMENTS = [
   [
     "Write without a majority.",
     "Send SET a 1, which opens the client's session. An isolated leader steps down quickly, so slow time " +
-      "down to 0.01× with the − below (tf-raft start memory can do that). Choose the leader, Isolate, and send " +
+      "down to 0.01× with the − under “More controls” (only a cluster in memory can do that). Choose the leader, Isolate, and send " +
       "SET a 2: it is stored there, but not committed. When there is a new leader, heal the network, and see what " +
       "happened to the entry.",
   ],
@@ -24,7 +24,11 @@ const EXPERIMENTS = [
     "Let a node catch up.",
     "Kill a node, write a few entries, and start it again. The leader goes back in its log until both agree.",
   ],
-  ["Add a server.", "Add a node. It receives the log before it becomes a voter.", "POST /v1/nodes"],
+  [
+    "Add a server.",
+    "Press “More controls”, then “Add a node”. It receives the log before it becomes a voter.",
+    "POST /v1/nodes",
+  ],
   [
     "Transfer leadership.",
     "Choose a follower, then Make leader. This needs no election timeout.",
