@@ -69,6 +69,8 @@ class OwnCluster:
         self.lacks: Sequence[str] = cluster.info.lacks
         self._cluster = cluster
         self._feed = Feed(cluster, name)
+        if hasattr(cluster, "around_outages"):  # Only local clusters have it.
+            cluster.around_outages(self._feed.keeping_state_of)
 
     async def cluster(self) -> tuple[Cluster, Feed]:
         return self._cluster, self._feed

@@ -6,7 +6,8 @@ of the trace, and has nothing to do with the role in Raft.
 
 import asyncio
 import time
-from collections.abc import AsyncGenerator, Callable, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
 from operator import attrgetter
 from typing import Final, Protocol
 
@@ -23,6 +24,8 @@ from tfraft.trace.traced_raft import OnStep
 
 SORT_DELAY_S: Final = 0.1
 """Steps of different processes arrive in any order: they are held back for this time, then sorted by time."""
+LAST_STATE_TIMEOUT_S: Final = 1.0
+"""Maximum time for which a node that does not report its state delays its own end."""
 
 
 @record
@@ -116,6 +119,30 @@ class Feed:
         """Publish the steps that are held back, then end all followers."""
         self._closed = True
         self._publish(self._now())
+
+    @asynccontextmanager
+    async def keeping_state_of(self, server_id: ServerId) -> AsyncIterator[None]:
+        """Record the state and the log of a node during the block, even without followers.
+
+        A node that is down cannot report them to a follower that arrives later."""
+        if self._followers:
+            yield
+            return
+        has_reported = asyncio.Event()
+
+        def keep(step: Step) -> None:
+            if step.node == server_id:
+                self._add_pending(Step(step.t, "Look", server_id, step.state, step.log))
+                has_reported.set()
+
+        stop_watching = self._cluster.watch(keep)
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(LAST_STATE_TIMEOUT_S):
+                    await has_reported.wait()
+            yield
+        finally:
+            stop_watching()
 
     def _count_followers(self, change: int) -> None:
         """Add or remove a follower. The nodes are traced while there is at least one."""
