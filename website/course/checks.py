@@ -50,7 +50,7 @@ def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> No
     report = check_step(step, path, seeds_of(step), before_run, on_result, on_progress=partial(send, "progress"))
     told: dict[str, Any] = {"passed": report.failure is None}
     if report.failure is None:
-        told["meaning"] = meaning_of_a_pass(step, report, _NO_WRAPPING)
+        told["meaning"] = meaning_of_a_pass(step, report, _NO_WRAPPING, has_options=False)
     guidance = guidance_for(step, report, code, starter, _NO_WRAPPING)
     if guidance is not None:
         told["task"] = guidance.lines

@@ -10,6 +10,7 @@ from markdown_it import MarkdownIt
 from tfraft.trace.sections import in_paper
 
 _COMMAND: Final = re.compile(r"^ +tf-raft learn .*\n?", re.MULTILINE)
+_ABOUT_AN_OPTION: Final = re.compile(r"(?<=\.)\s[^.]*\s--[a-z][^.]*\.")
 _CODE: Final = re.compile(r"`[^`]*`|(\bme(?:\.\w+)+(?:\([^()]*\))?|\b[a-z]+(?:_[a-z]+)+\b)")
 """Names of the code that have no backticks yet, in the group."""
 _DEFINITION: Final = re.compile(r"(\S.*?)(?: {2,}|\n +)(\S.*)", re.DOTALL)
@@ -19,9 +20,10 @@ _MARKDOWN: Final = MarkdownIt("commonmark", {"html": False})
 def task_and_code(start: str) -> tuple[str, str]:
     """The docstring of a starter file as HTML, and the file with only the first line of its docstring.
 
-    The commands for a terminal are left out, because the page has buttons for them."""
+    The commands for a terminal are left out, because the page has buttons for them. So are sentences about options."""
     docstring, _, code = start.removeprefix('"""').partition('"""\n')
     docstring = _COMMAND.sub("", docstring).replace("functions below", "functions in the editor")
+    docstring = _ABOUT_AN_OPTION.sub("", docstring)
     heading, *paragraphs = filter(str.strip, docstring.split("\n\n"))
     sections = heading.partition("(")[2].rpartition(")")[0]
     paper = "" if "paper" in sections else in_paper(sections)

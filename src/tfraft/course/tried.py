@@ -14,8 +14,8 @@ _WITHOUT: Final = {
 """A remark for each value in `Report.not_shown`."""
 
 
-def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100) -> list[str]:
-    """The lines that follow a check in which nothing has failed."""
+def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100, *, has_options: bool = True) -> list[str]:
+    """The lines that follow a check in which nothing has failed. `has_options` is false in a browser."""
     tried = f"{len(report.passed)} scenes and {report.seeds} random clusters"
     not_tried = "larger clusters, longer runs, and most orders of messages"
     if isinstance(step, FinalStep):
@@ -25,7 +25,8 @@ def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100) -> list[s
         )
         not_tried = "most combinations of several faults, more than five servers, and changes of membership"
         if step is NODE:
-            not_tried = f"snapshots (add --snapshots), {not_tried}"
+            advice = " (add --snapshots)" if has_options else ""
+            not_tried = f"snapshots{advice}, {not_tried}"
     lines = wrapped("Tried:     ", f"{tried}.", width)
     lines += wrapped("Not tried: ", f"{not_tried}. So this pass is no proof that your code is correct.", width)
     for what in report.not_shown:

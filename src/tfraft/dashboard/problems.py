@@ -4,6 +4,7 @@ from typing import Final
 
 import msgspec
 
+from tfraft.clusters.answer_check import PROMPT_ADVICE
 from tfraft.dashboard.documents import Problem
 from tfraft.errors import (
     CommandError,
@@ -70,7 +71,8 @@ def problem_of(error: Exception) -> Problem:
         return error.problem
     for kind, status, title, hint in _KINDS:
         if isinstance(error, kind):
-            return problem(status, title, str(error) or title, hint)
+            detail = str(error).replace(PROMPT_ADVICE, "")
+            return problem(status, title, detail or title, hint)
     return problem(500, "it failed", "unexpected error; see the log of this process")
 
 
