@@ -96,3 +96,15 @@ def test_no_row_is_cut_on_a_small_laptop(nodes):
             assert await page.evaluate(CUT_ROWS) == []
 
     run(story(), LIMIT_S)
+
+
+def test_no_row_of_a_story_is_cut_on_a_small_laptop():
+    async def story():
+        async with (
+            dashboard() as (_, url),
+            browsing(f"{url}/#story=figure-3.7&at=2", "laptop-story", LAPTOP, site=url) as page,
+        ):
+            await expect(page.locator("#caption")).to_be_visible()
+            assert await page.evaluate(CUT_ROWS) == []
+
+    run(story(), LIMIT_S)

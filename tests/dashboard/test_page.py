@@ -51,7 +51,7 @@ def test_kill_button_of_the_leader_causes_an_election() -> None:
 
             name = await leader_in(page).get_attribute("data-node")
             await leader_in(page).click()
-            await page.get_by_role("button", name="Kill", exact=True).click()
+            await page.locator("#inspector").get_by_role("button", name="Kill").click()
             await expect(page.locator(f"[data-node={name}][data-role=down]")).to_be_visible()
             await expect(page.locator(".node[data-role=candidate]").first).to_be_visible()
             await take_picture(page, "candidate")
@@ -72,7 +72,7 @@ def test_start_button_starts_a_killed_node() -> None:
             await expect(node).to_have_attribute("data-role", "down")
             await node.focus()
             await page.keyboard.press("Enter")
-            await page.get_by_role("button", name="Start", exact=True).click()
+            await page.locator("#inspector").get_by_role("button", name="Start").click()
             await expect(node).to_have_attribute("data-role", "follower")
 
     run(story(), limit_s=LIMIT_S)
@@ -137,7 +137,7 @@ def test_uncommitted_write_of_an_isolated_leader_is_lost_in_the_experiment() -> 
             await cluster.set_pace(0.01)
             name = await leader_in(page).get_attribute("data-node")
             await leader_in(page).click()
-            await page.get_by_role("button", name="Isolate", exact=True).click()
+            await page.locator("#inspector").get_by_role("button", name="Isolate").click()
             await page.get_by_label("Command").fill("SET a 2")
             await page.keyboard.press("Enter")
             steps = page.locator(".requests li").last.locator(".steps")

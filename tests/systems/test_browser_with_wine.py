@@ -62,7 +62,7 @@ def test_dashboard_writes_a_key_and_reads_it_after_killing_the_leader(tmp_path, 
             await expect(page.locator(".requests")).to_contain_text("OK")
 
             await leader.click()
-            await page.get_by_role("button", name="Kill", exact=True).click()
+            await page.locator("#inspector").get_by_role("button", name="Kill").click()
             await expect(page.locator(".node[data-role=down]")).to_be_visible()
             await expect(leader).to_be_visible()
             await page.get_by_label("Command").fill("GET name")

@@ -25,8 +25,15 @@ export class FeedView {
   constructor(place) {
     this.#all.addEventListener("change", () => (this.#last = null));
     const isAtEnd = () => this.#list.scrollHeight - this.#list.scrollTop - this.#list.clientHeight < 40;
-    this.#list.addEventListener("scroll", () => (this.#follows = isAtEnd()));
-    new ResizeObserver(() => this.#follows && this.#list.scrollTo(0, this.#list.scrollHeight)).observe(this.#list);
+    let height = 0;
+    this.#list.addEventListener("scroll", () => {
+      // A change of size scrolls the list, too.
+      if (this.#list.clientHeight === height) this.#follows = isAtEnd();
+    });
+    new ResizeObserver(() => {
+      height = this.#list.clientHeight;
+      if (this.#follows) this.#list.scrollTop = this.#list.scrollHeight;
+    }).observe(this.#list);
     showWholeRows(this.#list);
     const all = make("label", { class: "hint" }, this.#all, " every step");
     place.append(make("header", {}, make("h2", {}, "recent events"), all), make("div", { role: "log" }, this.#list));
