@@ -10,6 +10,7 @@ import pytest
 from tests.course.final.stages import after_milestone
 from tests.course.solutions import answer
 from tfraft.cli.app import run
+from tfraft.cli.commands.learn_actions.results import scene_lines
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.course.check import FailedRun, Report
 from tfraft.course.final.languages import LANGUAGES
@@ -49,7 +50,12 @@ def test_starter_is_untouched_with_other_line_endings_and_comments(file):
 def test_code_at_the_end_touches_the_starter_and_only_its_last_milestone(file):
     text = STARTERS[file] + "x = 1\n"
     assert not is_untouched(text, STARTERS[file])
-    assert [has_untouched_milestone(text, STARTERS[file], one) for one in IN_STARTERS] == [True, True, True, False]
+    assert [has_untouched_milestone(text, STARTERS[file], one) for one in IN_STARTERS] == [True] * 4 + [False]
+
+
+def test_section_with_the_number_of_an_earlier_release_is_found_by_its_name():
+    text = after_milestone(3).replace("Milestone 4: crashes", "Milestone 3: crashes")
+    assert has_untouched_milestone(text, NODE.start, Milestone.CRASHES)
 
 
 def test_starter_of_an_earlier_release_is_untouched():
@@ -66,7 +72,7 @@ def test_each_rule_names_a_function_of_the_starter(file, milestone):
 def test_node_of_another_design_gets_the_rules_without_names_and_keeps_its_failure():
     guidance = guidance_for(NODE, failing_from(Milestone.CRASHES), "", NODE.start)
     assert guidance.is_begun
-    assert guidance.lines[0] == "Milestone 2, log, is reached."
+    assert guidance.lines[0] == "Milestone 3, log, is reached."
     assert "()" not in "".join(guidance.lines)
 
 
@@ -77,10 +83,18 @@ def test_node_that_fails_only_one_scene_gets_no_task():
     assert guidance_for(NODE, report, "", NODE.start) == Guidance([], is_begun=True, milestone=Milestone.LOG)
 
 
-@pytest.mark.parametrize(("written", "has_task"), [(2, True), (3, False)])
+@pytest.mark.parametrize(("written", "has_task"), [(3, True), (4, False)])
 def test_failing_milestone_has_its_task_until_the_next_one_is_written(written, has_task):
     guidance = guidance_for(NODE, failing_from(Milestone.LOG), after_milestone(written), NODE.start)
     assert bool(guidance.lines) == has_task
+
+
+def test_replication_does_not_change_the_grade():
+    assert failing_from(Milestone.REPLICATION).grade == failing_from(Milestone.LOG).grade
+
+
+def test_only_one_failed_scene_is_listed():
+    assert scene_lines(NODE, failing_from(Milestone.LOG))[3:] == ["  FAILED  a healthy cluster answers clients"]
 
 
 def test_error_in_the_code_is_never_replaced_by_a_task():
@@ -129,7 +143,7 @@ def test_third_step_is_untouched_with_the_code_that_it_carries(capsys):
 
 @pytest.mark.slow
 @pytest.mark.process
-@pytest.mark.parametrize("written", range(4))
+@pytest.mark.parametrize("written", range(5))
 def test_rules_of_a_milestone_lead_to_the_next_one_and_to_its_hints(capsys, written):
     Path("node.py").write_text(after_milestone(written), encoding="utf-8")
     assert run(["learn", "check", "node"]) == ExitCode.VIOLATION
@@ -143,7 +157,7 @@ def test_rules_of_a_milestone_lead_to_the_next_one_and_to_its_hints(capsys, writ
 @pytest.mark.slow
 @pytest.mark.process
 def test_rules_of_all_milestones_lead_to_a_finished_step():
-    Path("node.py").write_text(after_milestone(4), encoding="utf-8")
+    Path("node.py").write_text(after_milestone(5), encoding="utf-8")
     assert run(["learn", "check", "node", "--seeds", "2"]) == ExitCode.OK
 
 

@@ -59,6 +59,9 @@ def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> No
         told["title"] = report.failure.title
         told["line"] = report.failure.mistake.line
         told["explanation"] = explanation(report.failure, path, _NO_WRAPPING)
+        if report.cannot_run:
+            told["cannotRun"] = True
+            del told["explanation"][0]
         if (unsafe := report.unsafe_failure) is not None:
             told["explanation"].append(f"Unsafe:    in “{unsafe.title}”, {unsafe.mistake.facts}.")
         told["printed"] = report.failure.printed

@@ -26,6 +26,8 @@ MAX_LINES: Final = 15
 """Maximum number of lines of an explanation up to the mistake. A longer story loses its first lines."""
 MAX_LINES_AFTER: Final = 12
 """Maximum number of lines of the story from the mistake to its harm."""
+UNSCORED_SCENE: Final = "followers copy the leader's log"
+"""This scene of the final step only guides students. It does not count for a grade, because clients see none of it."""
 _MAX_FAILURES: Final = 8
 """The number of failed runs after which the other runs of a scene are left out."""
 _WIDTH: Final = 100
@@ -86,16 +88,31 @@ class Report:
         return any(rule.is_safety for rule in self.broken_rules)
 
     @property
+    def cannot_run(self) -> bool:
+        """Whether the code fails before anything happens, with an error that needs no advice, as a syntax error."""
+        if self.passed or self.failure is None or self.failure.story:
+            return False
+        return self.failure.mistake.rule.guarantee is None and not self.failure.mistake.advice
+
+    @property
+    def scored(self) -> "Report":
+        """This report with only the scenes that count for the grade."""
+        passed = [title for title in self.passed if title != UNSCORED_SCENE]
+        failed = [title for title in self.failed if title != UNSCORED_SCENE]
+        return replace(self, passed=passed, failed=failed)
+
+    @property
     def grade(self) -> int:
         """From 0 to 100: the percentage of scenes that passed. All other runs together count as one more scene.
 
         An unsafe file gets 0, because it must not outscore a safe file, even a very incomplete one."""
         if self.is_unsafe:
             return 0
-        points = len(self.passed)
+        scored = self.scored
+        points = len(scored.passed)
         if not self.failed and self.seeds == self.wanted_seeds and self.failure is None:
             points += 1
-        return 100 * points // (len(self.passed) + len(self.failed) + 1)
+        return 100 * points // (len(scored.passed) + len(scored.failed) + 1)
 
 
 OnResult = Callable[[str, bool], None]

@@ -48,7 +48,7 @@ def guidance_for(step: AnyStep, report: Report, text: str, starter: str, width: 
     milestone = min(unfinished)
     # Students may write a milestone elsewhere, and leave its section empty. Then its first scene passes.
     first_scene = next(scene for scene in step.scenes if scene.milestone is milestone)
-    is_empty = is_untouched(text, starter) or has_untouched_milestone(text, starter, milestone.value)
+    is_empty = is_untouched(text, starter) or has_untouched_milestone(text, starter, milestone)
     is_begun = not is_empty or first_scene.title in report.passed
     is_past = {milestone, milestone + 1} <= written_milestones(text, starter) or _nearly_passes(step, report, milestone)
     lines = [] if is_begun and is_past else _milestone_task(milestone, text, width)
@@ -72,7 +72,7 @@ def hints_for(step: AnyStep, milestone: Milestone) -> list[str]:
 
 
 def title_of(milestone: Milestone) -> str:
-    """Such as "Milestone 2, log"."""
+    """Such as "Milestone 3, log"."""
     return f"Milestone {milestone.value}, {milestone.name.lower()}"
 
 

@@ -8,12 +8,16 @@ import hashlib
 import re
 from typing import Final
 
+from tfraft.course.final.symptoms import Milestone
+
 _COMMENT: Final = re.compile(r'""".*?"""|^[ \t]*(?:#|//|/\*\*|\* |\*/)[^\n]*', re.DOTALL | re.MULTILINE)
-_SECTION: Final = re.compile(r"--- Milestone (\d):[^\n]*(.*?)(?=(?:#|//) --- |\Z)", re.DOTALL)
+_SECTION: Final = re.compile(r"--- Milestone \d: (\w+)[^\n]*(.*?)(?=(?:#|//) --- |\Z)", re.DOTALL)
 _EARLIER_NODE_STARTERS: Final = frozenset(
     (
         "e581141a54f2eb37",  # .py
         "0536f00104d6d391",  # .py
+        "25b0b1e7f2572f51",  # .py
+        "286cc48e1428a4a4",  # .js
         "f72f85caef4fc5c2",  # .js
         "a936f046d574f7c9",  # .js
         "67aa3f667a7eeeda",  # .go
@@ -34,18 +38,18 @@ def is_untouched(text: str, starter: str) -> bool:
     return fingerprint(text) in {fingerprint(starter), *_EARLIER_NODE_STARTERS}
 
 
-def has_untouched_milestone(text: str, starter: str, number: int) -> bool:
+def has_untouched_milestone(text: str, starter: str, milestone: Milestone) -> bool:
     """Whether a file has the starter's section for a milestone, with no other code in it."""
-    own = _sections(text).get(number)
-    return own is not None and own == _sections(starter).get(number)
+    own = _sections(text).get(milestone.name)
+    return own is not None and own == _sections(starter).get(milestone.name)
 
 
-def written_milestones(text: str, starter: str) -> set[int]:
-    """The numbers of the starter's sections that a file has, with other code in them."""
+def written_milestones(text: str, starter: str) -> set[Milestone]:
+    """The milestones whose sections of the starter a file has, with other code in them."""
     own = _sections(text)
-    return {number for number, original in _sections(starter).items() if own.get(number, original) != original}
+    return {Milestone[name] for name, original in _sections(starter).items() if own.get(name, original) != original}
 
 
-def _sections(text: str) -> dict[int, str]:
-    """The fingerprint of the section of each milestone."""
-    return {int(number): fingerprint(code) for number, code in _SECTION.findall(text)}
+def _sections(text: str) -> dict[str, str]:
+    """The fingerprint of each section, by the name of its milestone. Earlier starters have other numbers."""
+    return {name.upper(): fingerprint(code) for name, code in _SECTION.findall(text)}

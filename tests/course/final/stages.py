@@ -48,17 +48,12 @@ ELECTIONS = {
         me.role = "follower"
         restart_election_timer(me)""",
 }
-LOG = {
-    "see_term": ELECTIONS["see_term"].replace("# step down", 'if me.role == "leader": restart_election_timer(me)'),
+REPLICATION = {
     "on_request": """
         if me.role == "leader":
             me.log.append(Entry(me.current_term, client, number, command))
             # changed
             send_heartbeats(me)""",
-    "on_request_vote": ELECTIONS["on_request_vote"].replace(
-        "# compare logs",
-        "granted &= (request.last_log_term, request.last_log_index) >= (term_at(me, len(me.log)), len(me.log))",
-    ),
     "on_request_vote_reply": ELECTIONS["on_request_vote_reply"].replace(
         "# reset indexes",
         "me.next_index, me.match_index = dict.fromkeys(me.others, len(me.log) + 1), dict.fromkeys(me.others, 0)",
@@ -81,8 +76,7 @@ LOG = {
                 del me.log[index - 1 :]
                 me.log.append(entry)
         # changed
-        me.commit_index = max(me.commit_index, min(request.leader_commit, index))
-        apply_committed(me)
+        # commit
         send(me, sender, "AppendEntriesReply", success=True, match_index=index)""",
     "on_append_entries_reply": """
         if me.role != "leader" or reply.term != me.current_term:
@@ -90,9 +84,20 @@ LOG = {
         if reply.success:
             me.match_index[sender] = max(me.match_index[sender], reply.match_index)
             me.next_index[sender] = me.match_index[sender] + 1
-            advance_commit_index(me)
+            # commit
         else:
             me.next_index[sender] = max(1, me.next_index[sender] - 1)""",
+}
+LOG = {
+    "see_term": ELECTIONS["see_term"].replace("# step down", 'if me.role == "leader": restart_election_timer(me)'),
+    "on_request_vote": ELECTIONS["on_request_vote"].replace(
+        "# compare logs",
+        "granted &= (request.last_log_term, request.last_log_index) >= (term_at(me, len(me.log)), len(me.log))",
+    ),
+    "on_append_entries": REPLICATION["on_append_entries"].replace(
+        "# commit", "me.commit_index = max(me.commit_index, min(request.leader_commit, index)); apply_committed(me)"
+    ),
+    "on_append_entries_reply": REPLICATION["on_append_entries_reply"].replace("# commit", "advance_commit_index(me)"),
     "advance_commit_index": """
         for index in range(len(me.log), me.commit_index, -1):
             stored = 1 + sum(match >= index for match in me.match_index.values())
@@ -115,7 +120,7 @@ LOG = {
         return "OK" if verb == "SET" else len(me.values[key])""",
 }
 CRASHES = {
-    **{name: body.replace("# changed", "persist(me)") for name, body in (ELECTIONS | LOG).items()},
+    **{name: body.replace("# changed", "persist(me)") for name, body in (ELECTIONS | REPLICATION | LOG).items()},
     "persist": "me.save((me.current_term, me.voted_for, me.log))",
     "on_restart": "me.current_term, me.voted_for, me.log = saved",
 }
@@ -133,7 +138,7 @@ CLIENTS = {
 def after_milestone(number):
     """The file when this many milestones are written."""
     bodies = {}
-    for stage in (ELECTIONS, LOG, CRASHES, CLIENTS)[:number]:
+    for stage in (ELECTIONS, REPLICATION, LOG, CRASHES, CLIENTS)[:number]:
         bodies |= stage
     code = NODE.start
     for name, body in bodies.items():

@@ -125,4 +125,4 @@ def test_node_with_a_global_variable_is_told_that_start_must_discard_it(tmp_path
     code = edited(JAVASCRIPT, f"this.{name} = new Map()", f"this.{name} = {name}")
     (tmp_path / "node.js").write_text(f"const {name} = new Map();\n{code}", encoding="utf-8")
     with CommandProgram(["node", str(tmp_path / "node.js")]) as program:
-        assert check_node(program, 0, scenes=SCENES[10:12]).failure.mistake.rule is DISCARDS_MEMORY
+        assert check_node(program, 0, scenes=SCENES[11:13]).failure.mistake.rule is DISCARDS_MEMORY

@@ -143,12 +143,12 @@ def test_nine_of_ten_explanations_name_the_symptom_of_the_mistake(path):
 @pytest.mark.parametrize(
     ("mistake", "reached"),
     [
-        ("a follower saves only when its log has grown", ["elections", "log"]),
-        ("a follower acknowledges its whole log", ["elections"]),
-        ("the leader does not save entries", ["elections", "log"]),
-        ("a vote is not saved", ["elections", "log"]),
-        ("the leader reads without the log", ["elections", "log", "crashes"]),
-        ("only APPEND is executed once", ["elections", "log", "crashes"]),
+        ("a follower saves only when its log has grown", ["elections", "replication", "log"]),
+        ("a follower acknowledges its whole log", ["elections", "replication"]),
+        ("the leader does not save entries", ["elections", "replication", "log"]),
+        ("a vote is not saved", ["elections", "replication", "log"]),
+        ("the leader reads without the log", ["elections", "replication", "log", "crashes"]),
+        ("only APPEND is executed once", ["elections", "replication", "log", "crashes"]),
     ],
 )
 def test_mistake_is_named_by_its_symptom_and_spares_earlier_milestones(path, mistake, reached):
@@ -205,12 +205,12 @@ def milestones(report):
 @pytest.mark.slow
 def test_node_with_only_elections_reaches_the_first_milestone(path):
     report = checked(path, f"{ANSWER}\ndef on_request(*_): pass\ndef save(me): pass\n")
-    assert (milestones(report), report.failure.mistake.symptom) == (["elections"], "no answer")
+    assert (milestones(report), report.failure.mistake.symptom) == (["elections"], "entries are not replicated")
 
 
 @pytest.mark.slow
-def test_node_without_saves_reaches_the_second_milestone(path):
-    assert milestones(checked(path, f"{ANSWER}\ndef save(me): pass\n")) == ["elections", "log"]
+def test_node_without_saves_reaches_the_third_milestone(path):
+    assert milestones(checked(path, f"{ANSWER}\ndef save(me): pass\n")) == ["elections", "replication", "log"]
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ const RUN_TIMEOUT_MS = 5000;
  * @property {boolean} passed
  * @property {string[]} [meaning]  What a pass means.
  * @property {string[]} [task]  What to write next. If the reader has not begun it, there is no explanation.
+ * @property {boolean} [cannotRun]  Whether the code fails before any scene, as with a syntax error.
  * @property {string | null} [milestone]  The first one that is unfinished.
  * @property {number | null} [line]
  * @property {string[]} [explanation]

@@ -87,7 +87,7 @@ export class Results {
   }
 
   /** Show a report. `next` says what to do when everything has passed. @param {Report} report @param {string} next */
-  end({ passed, meaning, task, milestone, explanation, printed, trace }, next) {
+  end({ passed, meaning, task, milestone, cannotRun, explanation, printed, trace }, next) {
     if (meaning) this.#showTask(meaning);
     if (passed) return this.say(`Everything passed. ${next}`);
     if (task) this.#showTask(task);
@@ -105,6 +105,10 @@ export class Results {
     }
     const failed = this.#scenes.querySelectorAll("[data-passed=false]").length;
     this.say(failed === 1 ? "One check failed." : `${failed} checks failed. The first one is explained below.`);
+    if (cannotRun) {
+      this.#scenes.replaceChildren();
+      this.say("Your code cannot run.");
+    }
     const lines = explanation.map((text) => {
       const shown = line("p", text);
       if (text.startsWith("  ")) shown.className = "story";

@@ -42,7 +42,7 @@ def as_archive(step: str, grades: Iterable[Graded]) -> bytes:
 
 def feedback(step: str, graded: Graded) -> str:
     """The grade, the mistake that decided it, and the result of each scene."""
-    report = graded.report
+    report = graded.report.scored
     failure = report.failure
     has_snapshots = SNAPSHOT_SCENES[0].title in (*report.passed, *report.failed)
     lines = [f"{graded.name}: {graded.grade} of 100 for the step {step}", ""]

@@ -32,7 +32,7 @@ th, td { text-align: left; vertical-align: top; overflow-wrap: break-word; max-w
 
 def row_of(graded: Graded) -> dict[str, str | int]:
     """The values of COLUMNS, in that order."""
-    report = graded.report
+    report = graded.report.scored
     failure = report.failure
     return {
         "name": graded.name,

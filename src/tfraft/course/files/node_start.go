@@ -4,9 +4,9 @@
 // state in the fields of Raft: a server that restarts is a new Raft. Use no goroutines, and neither the real clock nor
 // math/rand, so that runs repeat.
 //
-// This file runs already. Your part is at the end, and has a section of empty methods for each of four milestones:
-// elections, log, crashes and clients. Check it now: the check says what to write for the first milestone, and for the
-// next when that is reached. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
+// This file runs already. Your part is at the end, and has a section of empty methods for each of five milestones:
+// elections, replication, log, crashes and clients. Check it now: the check says what to write, and takes one
+// milestone at a time. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
 // send their replies themselves. You may change the skeleton and the messages, too.
 //
 //     r.ID                             its name, such as "s1"
@@ -268,7 +268,7 @@ type Message struct {
 	Type string `json:"type"`
 	Term int    `json:"term"`
 
-	// RequestVote, from milestone 2 on
+	// RequestVote, from milestone 3 on
 	LastLogIndex int `json:",omitempty"`
 	LastLogTerm  int `json:",omitempty"`
 
@@ -388,7 +388,7 @@ func (r *Raft) sendHeartbeats() {
 func (r *Raft) onAppendEntries(sender string, request Message) {
 }
 
-// --- Milestone 2: log ---
+// --- Milestone 2: replication ---
 
 // OnRequest is called when a client sends a command. It can arrive at any server.
 func (r *Raft) OnRequest(client string, number int, command []string) {
@@ -397,6 +397,8 @@ func (r *Raft) OnRequest(client string, number int, command []string) {
 // onAppendEntriesReply is called when a follower has answered.
 func (r *Raft) onAppendEntriesReply(sender string, reply Message) {
 }
+
+// --- Milestone 3: log ---
 
 // advanceCommitIndex is for you to call when a match index has risen.
 func (r *Raft) advanceCommitIndex() {
@@ -411,7 +413,7 @@ func (r *Raft) execute(command []string) any {
 	return nil
 }
 
-// --- Milestone 3: crashes ---
+// --- Milestone 4: crashes ---
 
 // Saved is what survives a crash.
 type Saved struct {
@@ -425,7 +427,7 @@ func (r *Raft) persist() {
 func (r *Raft) onRestart(saved Saved) {
 }
 
-// --- Milestone 4: clients ---
+// --- Milestone 5: clients ---
 
 // executeOnce executes the request in a committed entry unless it was executed before, and returns its result.
 func (r *Raft) executeOnce(entry Entry) any {

@@ -5,9 +5,9 @@
 // state in fields of Raft that are not static: a server that restarts is a new object. Use no threads, and neither the
 // real clock nor Math.random(), so that runs repeat.
 //
-// This file runs already. Your part is at the end, and has a section of empty methods for each of four milestones:
-// elections, log, crashes and clients. Check it now: the check says what to write for the first milestone, and for the
-// next when that is reached. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
+// This file runs already. Your part is at the end, and has a section of empty methods for each of five milestones:
+// elections, replication, log, crashes and clients. Check it now: the check says what to write, and takes one
+// milestone at a time. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
 // send their replies themselves. You may change the skeleton and the messages, too.
 //
 //     id                             its name, such as "s1"
@@ -424,7 +424,7 @@ class Raft extends Server {
         int term();
     }
 
-    // The fields about the log matter from milestone 2 on. Until then, send 0 and List.of().
+    // The fields about the log matter in milestones 2 and 3. Until then, send 0 and List.of().
     record RequestVote(int term, int lastLogIndex, int lastLogTerm) implements Message {}
     record RequestVoteReply(int term, boolean voteGranted) implements Message {}
     record AppendEntries(int term, int prevLogIndex, int prevLogTerm, List<Entry> entries, int leaderCommit)
@@ -503,7 +503,7 @@ class Raft extends Server {
     /** A leader sends a heartbeat. From milestone 2 on, it has entries. */
     void onAppendEntries(String sender, AppendEntries request) {}
 
-    // --- Milestone 2: log ---
+    // --- Milestone 2: replication ---
 
     /** A client sends a command. It can arrive at any server. */
     @Override
@@ -511,6 +511,8 @@ class Raft extends Server {
 
     /** A follower has answered. */
     void onAppendEntriesReply(String sender, AppendEntriesReply reply) {}
+
+    // --- Milestone 3: log ---
 
     /** Call it when a match index has risen. */
     void advanceCommitIndex() {}
@@ -523,7 +525,7 @@ class Raft extends Server {
         return null;
     }
 
-    // --- Milestone 3: crashes ---
+    // --- Milestone 4: crashes ---
 
     /** What survives a crash. */
     record Saved() {}
@@ -534,7 +536,7 @@ class Raft extends Server {
     /** The server starts again. saved is what you saved last. */
     void onRestart(Saved saved) {}
 
-    // --- Milestone 4: clients ---
+    // --- Milestone 5: clients ---
 
     /** Execute the request in a committed entry unless it was executed before, and return its result. */
     Object executeOnce(Entry entry) {

@@ -4,9 +4,9 @@
 // state in the fields of Raft: a server that restarts is a new object. Use neither the real clock nor Math.random(), so
 // that runs repeat.
 //
-// This file runs already. Your part is at the end, and has a section of empty methods for each of four milestones:
-// elections, log, crashes and clients. Check it now: the check says what to write for the first milestone, and for the
-// next when that is reached. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
+// This file runs already. Your part is at the end, and has a section of empty methods for each of five milestones:
+// elections, replication, log, crashes and clients. Check it now: the check says what to write, and takes one
+// milestone at a time. The methods are named after your functions of steps 1 to 3, and follow the same rules, but
 // send their replies themselves. You may change the skeleton and the messages, too.
 //
 //     this.id                             its name, such as "s1"
@@ -146,7 +146,7 @@ class Raft extends Server {
   nextIndex = new Map();
   matchIndex = new Map();
   values = new Map(); // The store: the value of each key.
-  sessions = new Map(); // For milestone 4: what it remembers of each client.
+  sessions = new Map(); // For milestone 5: what it remembers of each client.
 
   /** The server starts, with an empty memory and no timers. `saved` is what you saved last, or null. */
   onStart(saved) {
@@ -195,7 +195,7 @@ class Raft extends Server {
   /** The election timeout has elapsed without a message from a leader. */
   onElectionTimeout() {}
 
-  /** A candidate asks for a vote. From milestone 2 on, a RequestVote needs lastLogIndex and lastLogTerm. */
+  /** A candidate asks for a vote. From milestone 3 on, a RequestVote needs lastLogIndex and lastLogTerm. */
   onRequestVote(sender, request) {}
 
   /** A server has answered your RequestVote. A RequestVoteReply needs voteGranted. */
@@ -207,13 +207,15 @@ class Raft extends Server {
   /** A leader sends a heartbeat. From milestone 2 on, it needs prevLogIndex, prevLogTerm, entries and leaderCommit. */
   onAppendEntries(sender, request) {}
 
-  // --- Milestone 2: log ---
+  // --- Milestone 2: replication ---
 
   /** A client sends a command. It can arrive at any server. */
   onRequest(client, number, command) {}
 
   /** A follower has answered. An AppendEntriesReply needs success and matchIndex. */
   onAppendEntriesReply(sender, reply) {}
+
+  // --- Milestone 3: log ---
 
   /** Call it when a match index has risen. */
   advanceCommitIndex() {}
@@ -224,7 +226,7 @@ class Raft extends Server {
   /** Execute a command such as ["SET", "x", "1"] on this.values, and return its result. */
   execute(command) {}
 
-  // --- Milestone 3: crashes ---
+  // --- Milestone 4: crashes ---
 
   /** Save what must survive a crash, with this.save(). */
   persist() {}
@@ -232,7 +234,7 @@ class Raft extends Server {
   /** The server starts again. `saved` is what you saved last. */
   onRestart(saved) {}
 
-  // --- Milestone 4: clients ---
+  // --- Milestone 5: clients ---
 
   /** Execute the request in a committed entry unless it was executed before, and return its result. */
   executeOnce(entry) {}

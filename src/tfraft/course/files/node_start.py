@@ -4,8 +4,8 @@ So far, the cluster has sent your messages and run your timers. Now you write al
 elections, the log and persistence, but without membership changes. The check judges what clients see, while servers
 crash and messages are late, arrive twice, or never.
 
-This file runs already, and has a section of empty functions for each of four milestones: elections, log, crashes and
-clients. Check it now: the check says what to write for the first milestone, and for the next when that is reached.
+This file runs already, and has a section of empty functions for each of five milestones: elections, replication, log,
+crashes and clients. Check it now: the check says what to write, one milestone at a time.
 
 Your functions of steps 1 to 3 have their places here, and their requests have the same fields. Copy each one when
 its milestone asks for it, keep the parameters that it has here, and replace these:
@@ -78,7 +78,7 @@ def on_start(me, saved):
     me.next_index = {}
     me.match_index = {}
     me.values = {}  # The store: the value of each key.
-    me.sessions = {}  # For milestone 4: what it remembers of each client.
+    me.sessions = {}  # For milestone 5: what it remembers of each client.
     if saved is not None:
         on_restart(me, saved)
     restart_election_timer(me)
@@ -143,7 +143,7 @@ def on_election_timeout(me):
 def on_request_vote(me, sender, request):
     """A candidate asks for a vote. As in step 1.
 
-    Give your RequestVote the fields last_log_index and last_log_term, which matter from milestone 2 on."""
+    Give your RequestVote the fields last_log_index and last_log_term, which matter from milestone 3 on."""
 
 
 def on_request_vote_reply(me, sender, reply):
@@ -160,7 +160,7 @@ def on_append_entries(me, sender, request):
     The fields are then prev_log_index, prev_log_term, entries and leader_commit."""
 
 
-# --- Milestone 2: log ---
+# --- Milestone 2: replication ---
 
 
 def on_request(me, client, number, command):
@@ -169,6 +169,9 @@ def on_request(me, client, number, command):
 
 def on_append_entries_reply(me, sender, reply):
     """A follower has answered. As in step 2. The fields of an AppendEntriesReply are success and match_index."""
+
+
+# --- Milestone 3: log ---
 
 
 def advance_commit_index(me):
@@ -185,7 +188,7 @@ def execute(me, command):
     """Execute a command such as ("SET", "x", "1") on me.values, and return its result."""
 
 
-# --- Milestone 3: crashes ---
+# --- Milestone 4: crashes ---
 
 
 def persist(me):
@@ -196,7 +199,7 @@ def on_restart(me, saved):
     """The server starts again. `saved` is what you saved last. As in step 3."""
 
 
-# --- Milestone 4: clients ---
+# --- Milestone 5: clients ---
 
 
 def execute_once(me, entry):

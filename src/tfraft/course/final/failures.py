@@ -118,6 +118,8 @@ class RunFailure:
 
 def failures_of(scene: NodeScene, world: DirectedNetwork) -> Iterator[RunFailure]:
     """The failures of a run, and of its continuations after crashes. Those with harm come first."""
+    if scene.milestone is Milestone.REPLICATION:  # Its scene is not scored, so it must not make a node unsafe.
+        return (RunFailure(scene, world, finding) for finding in world.findings.values() if not finding.rule.is_safety)
     harm_world = world
     harm = wrong_answer(world.calls)
     if harm is None and scene.milestone is not Milestone.ELECTIONS:
@@ -146,6 +148,9 @@ def _failures(
         ]
         kind = LOST_WRITE if harm.symptom is WRONG_ANSWER else harm.symptom
         signs = (finding for finding in earlier if finding.symptom and finding.symptom.leads_to is kind)
+        # A sign of a later milestone is not the cause: a missing save loses no write in a run without restarts.
+        milestone = RunFailure(scene, harm_world, harm).milestone
+        signs = (sign for sign in signs if sign.symptom and sign.symptom.milestone <= milestone)
         # An answer that came too early explains a lost write, but not a wrong result.
         cause = next((sign for sign in signs if kind is harm.symptom or not sign.calls), None)
         if two_leaders := next((finding for finding in earlier if finding.symptom is TWO_LEADERS), None):

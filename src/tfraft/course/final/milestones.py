@@ -32,8 +32,8 @@ _ELECTIONS: Final = MilestoneTask(
         "becomes a follower, and restarts its election timer.",
     },
 )
-_LOG: Final = MilestoneTask(
-    "The servers keep the same log, and answer GET, SET and APPEND. Your election functions grow, too.",
+_REPLICATION: Final = MilestoneTask(
+    "Followers copy the leader's log. Clients need no answers yet if your node shows its log, as the starters do.",
     {
         "on_request": "The leader appends an entry with its term and the request, also for a GET. It then "
         "sends heartbeats at once, which carry the entry.",
@@ -42,15 +42,22 @@ _LOG: Final = MilestoneTask(
         "send_heartbeats": "Each AppendEntries has the entries from the follower's next index on, the index and term "
         "of the entry before them, and the commit index.",
         "on_append_entries": "A follower refuses unless it has that previous entry. It adds the entries that it lacks; "
-        "only one with a different term deletes its own from there on. It commits what the leader has committed, but "
-        "not beyond the last entry of this request, and never less than before. It replies with that last index.",
+        "only one with a different term deletes its own from there on. It replies in both cases; after a success, "
+        "with the index of the last entry of this request.",
         "on_append_entries_reply": "Only the leader handles replies, and only those of its current term. A success "
         "raises the match index and the next index. After a refusal, it tries again with an earlier next index.",
+    },
+)
+_LOG: Final = MilestoneTask(
+    "The servers commit entries, answer GET, SET and APPEND, and keep committed entries when the leader changes.",
+    {
         "advance_commit_index": "The leader commits the last entry of its own term that more than half of all servers "
-        "have, and with it all before.",
+        "have, and with it all before. Call this function whenever a match index rises.",
         "apply_committed": "Whenever the commit index rises, a server executes the newly committed entries in their "
         "order. The leader sends each result to its client.",
         "execute": "GET, SET and APPEND work on the values of the store, and return their result.",
+        "on_append_entries": "A follower that accepts a request commits what the leader has committed, but not beyond "
+        "the last entry of this request, and never less than before.",
         "on_request_vote": "A RequestVote now has the index and term of the candidate's last entry. A server refuses "
         "if its own last entry has a later term, or the same term and a higher index.",
         "see_term": "A leader that steps down restarts its election timer: it may be the only server whose log can win "
@@ -97,6 +104,7 @@ _COST: Final = MilestoneTask(
 )
 TASKS: Final = {
     Milestone.ELECTIONS: _ELECTIONS,
+    Milestone.REPLICATION: _REPLICATION,
     Milestone.LOG: _LOG,
     Milestone.CRASHES: _CRASHES,
     Milestone.CLIENTS: _CLIENTS,
@@ -126,24 +134,24 @@ HINTS: Final = (
         "leader sets its heartbeat timer each time that it sends heartbeats.",
     ),
     (
-        Milestone.LOG,
-        "Follow one SET on its way: the leader appends and sends it, a follower stores it and replies, the leader "
-        "commits it, executes it and answers. Write the functions in that order, and print in each.",
+        Milestone.REPLICATION,
+        "Follow one SET on its way: the leader appends and sends it, a follower stores it and replies, and the leader "
+        "notes the reply. Write the functions in that order, and print in each.",
     ),
     (
-        Milestone.LOG,
+        Milestone.REPLICATION,
         "Entries are numbered from 1, and lists from 0. So the entries from a next index of 3 on begin at place 2 of "
         "the list, and the entry before them has the index 2.",
     ),
     (
-        Milestone.LOG,
+        Milestone.REPLICATION,
         "An AppendEntries has the entries from next_index on, and the index and term of the entry before them. Let the "
         "reply say up to which index it confirms: by the time it arrives, the leader's log may be longer.",
     ),
     (
         Milestone.LOG,
-        "Put the client, the number and the command into the entry, for reads as well. Answer when you apply the "
-        "entry. Followers apply entries, too, because any of them may lead next.",
+        "The last index of a log is its length, so include that in the search for the entry to commit. Answer when you "
+        "apply the entry. Followers apply entries, too, because any of them may lead next.",
     ),
     (
         Milestone.LOG,

@@ -10,11 +10,12 @@ messages or saves, which grading does not have.
 
 from collections import defaultdict
 from collections.abc import Sequence
-from itertools import takewhile
+from itertools import pairwise, takewhile
 from typing import Final
 
 from tfraft.course.final.network import Handled, NodeNetwork
 from tfraft.course.final.scenarios.long_logs import MIN_ENTRY_BYTES
+from tfraft.course.final.scenarios.moves import RETRY_MS
 from tfraft.course.final.symptoms import (
     FLOOD,
     FOLLOWER_TIMES_OUT,
@@ -27,7 +28,9 @@ from tfraft.course.final.symptoms import (
     NO_REPAIR,
     NO_REPLY,
     NO_TIMER,
+    NOT_APPLIED,
     NOT_SENT,
+    ONE_BEHIND,
     TIMER_NEVER_ELAPSES,
     UNSTABLE,
     Finding,
@@ -72,6 +75,7 @@ class _CallSummary:
     role_before: str
     role: str
     has_stored: bool
+    has_committed_all: bool
     sets_timer: bool
     timers: int
 
@@ -84,7 +88,9 @@ class _CallSummary:
 
 
 def stall_of(world: NodeNetwork, finding: Finding) -> Stall | None:
-    """The explanation of a finding that is a stall. None for other findings."""
+    """The explanation of a finding that is a stall, or follows from one. None for other findings."""
+    if late := _late_answers(world, finding):
+        return late
     if finding.symptom not in _STALLS:
         return None
     run = _StalledRun(world, finding)
@@ -99,6 +105,23 @@ def stall_of(world: NodeNetwork, finding: Finding) -> Stall | None:
     else:
         found = None
     return found or run.last_new_role_change()
+
+
+def _late_answers(world: NodeNetwork, finding: Finding) -> Stall | None:
+    """In a run without faults, most answers have waited for another request.
+
+    Clients then repeat their requests, so the symptom can be anything, even a wrong answer."""
+    if not world.is_calm(finding.end):
+        return None
+    times_ms = {at: round(1000 * event.t) for at, event in enumerate(world.events, 1) if isinstance(event, Step)}
+    requests = sorted(at for call in world.calls for at in call.sent_at)
+    after_a_wait = [at for before, at in pairwise(requests) if times_ms[at] - times_ms[before] >= RETRY_MS]
+    answered = [call for call in world.calls if call.answered_at <= finding.end]
+    late = [call for call in answered if any(call.sent_at[0] < at < call.answered_at for at in after_a_wait)]
+    # A single late answer proves nothing, because a new leader may ignore requests.
+    if len(late) < 2 or 2 * len(late) <= len(answered):
+        return None
+    return Stall(after_a_wait[0], "The leader answered only after the next request had arrived", ONE_BEHIND)
 
 
 class _StalledRun:
@@ -276,6 +299,9 @@ class _StalledRun:
             ]
             if not any(call.has_stored for call in own):
                 continue  # It neither saves nor shows its log.
+            if commit := next((call for call in own if call.has_committed_all), None):
+                facts = f"At {commit.time}, {leader} has committed its whole log, but no answer follows"
+                return Stall(commit.moment, facts, NOT_APPLIED)
             stored_at = {
                 call.server: call.moment for call in reversed(after) if call.has_stored and call.sender == leader
             }
@@ -332,6 +358,7 @@ def _summaries_of(events: Sequence[Step | Handled]) -> dict[int, _CallSummary]:
             role_before=roles.get(name, turn.role),
             role=turn.role,
             has_stored=has_stored,
+            has_committed_all=turn.shown is not None and turn.shown.commit_index == log_ends[name][0],
             sets_timer=any(kind == "timer" and ms is not None for kind, _, ms in turn.effects),
             timers=event.timers,
         )

@@ -12,11 +12,12 @@ class Milestone(IntEnum):
     """The parts of a node, in the order in which students write them."""
 
     ELECTIONS = 1
-    LOG = 2
-    CRASHES = 3
-    CLIENTS = 4
-    SNAPSHOTS = 5
-    COST = 6
+    REPLICATION = 2
+    LOG = 3
+    CRASHES = 4
+    CLIENTS = 5
+    SNAPSHOTS = 6
+    COST = 7
 
 
 @record
@@ -299,6 +300,17 @@ UNSTABLE: Final = Symptom(
     "Does the leader send heartbeats again and again, well within the election timeout? Does each one restart the "
     "election timer? Does a leader ignore its own election timer?",
 )
+NOT_REPLICATED: Final = Symptom(
+    "entries are not replicated",
+    Rule("The leader appends each request to its log, and its followers copy that log.", "§3.5", Guarantee.PROGRESS),
+    "Does the leader send the entries from next_index on, with the index and term of the entry before them? Does a "
+    "follower store each entry once, at its own index? Entries are numbered from 1, and lists from 0.",
+)
+NOT_APPENDED: Final = "Does the leader append an entry to its own log when a client's request arrives?"
+KEEPS_CONFLICT: Final = (
+    "Does a follower compare the term of the previous entry, and of each new one, with its own? Does it delete its "
+    "entries from the first conflict on?"
+)
 NO_ANSWER: Final = Symptom(
     "no answer",
     Rule("While a majority of servers can reach each other, every request gets an answer.", "§3.9", Guarantee.PROGRESS),
@@ -306,6 +318,10 @@ NO_ANSWER: Final = Symptom(
     "Does it answer when it applies the entry?",
 )
 NO_SECOND_ANSWER: Final = "Later requests are answered. Does a request that is sent again get the remembered result?"
+ONLY_AFTER_A_NEW_REQUEST: Final = (
+    "The answer comes only after a new request. Does the leader ignore a request that is already in its log? An entry "
+    "of an earlier term is committed only with one of the leader's term, so append the request again, or a no-op."
+)
 HELD_BACK: Final = Symptom(
     "replies wait for a timer",
     Rule("A server replies to a message at once, or from a timer of at most 20 ms.", "", Guarantee.PROGRESS),
@@ -345,11 +361,20 @@ NO_REPLY: Final = (
 NOT_SENT: Final = "Does the leader send to every follower with each heartbeat, however far that is behind?"
 NO_REPAIR: Final = (
     "Does the leader lower next_index after a refusal? Does it send the entries from there on, with the index and term "
-    "of the entry before them? Does the follower accept them if it has that entry?"
+    "of the entry before them? Does the follower accept them if it has that entry, and otherwise send a refusal?"
 )
 NO_COMMIT: Final = (
     "Does the leader raise match_index when a follower confirms entries? Does it count itself, and commit with a bare "
     "majority? Does it apply each committed entry, and answer its client?"
+)
+NOT_APPLIED: Final = (
+    "Does the leader apply the entries whenever its commit index rises? Does it send each result to the client of the "
+    "entry, with the number of the request?"
+)
+ONE_BEHIND: Final = (
+    "Sending, committing or applying leaves out the last entry. Does the leader send it, and does the follower confirm "
+    "it? Does the search for the entry to commit include the last index? Is the entry at the commit index applied, "
+    "as soon as that index rises?"
 )
 
 # --- Only with --snapshots ---

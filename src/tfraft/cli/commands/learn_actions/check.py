@@ -111,12 +111,12 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
             result = SceneResult(check(step, code, seeds, first_seed, options), [], [])
     failure = result.report.failure
     if failure is None and not scene:
-        remember(step, "finished", True)
-        if not code.command:
-            remember(step, "file", str(code.path.absolute()))
+        file = "" if "--command" in code.arguments else str(code.path.absolute())
+        for folder in (Path(), code.path.parent):
+            remember(step, folder, finished=True, file=file)
     guidance = None if scene else _guidance(step, code, result.report)
     if guidance is not None and guidance.milestone is not None:
-        remember(step, "milestone", guidance.milestone.name)
+        remember(step, Path(), milestone=guidance.milestone.name)
     if guidance is None or guidance.is_begun or options.asks_for_the_run:
         show_result(step, code, result, options, guidance)
     else:
@@ -179,7 +179,7 @@ def show_result(
     if failure is not None and failure.trace and options.trace is not None:
         _write(Path(options.trace), failure.trace)
         parts.append([f"Step by step: tf-raft replay {quoted(options.trace)}"])
-    if failure is not None and isinstance(step, FinalStep):
+    if failure is not None and isinstance(step, FinalStep) and not report.cannot_run:
         arguments = ["--snapshots"] if options.snapshots else []
         is_random = failure.title.startswith("random")
         # A teacher's grading script may show the JSON output to students, who must not learn the secret.

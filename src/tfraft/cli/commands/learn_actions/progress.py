@@ -1,4 +1,4 @@
-"""Stores the progress of a student in the course. The course still works if the file is lost."""
+"""Stores the progress of a student in each folder. The course still works if the file is lost."""
 
 import json
 import os
@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from tfraft.cli.state_files import state_dir
+from tfraft.course.final.languages import language_of_file
 from tfraft.course.syllabus import (
     SYLLABUS,
     AnyStep,
@@ -16,22 +17,41 @@ def _file() -> Path:
     return state_dir(os.environ) / "learn.json"
 
 
-def progress() -> dict[str, dict[str, Any]]:
-    """The values that `remember` has stored, by step and by name. Empty if the file is missing or damaged."""
+def _stored() -> dict[str, dict[str, Any]]:
     try:
-        steps = json.loads(_file().read_text(encoding="utf-8"))
-        return {name: known for name, known in steps.items() if isinstance(known, dict)}
+        return _tables_in(json.loads(_file().read_text(encoding="utf-8")))
     except (OSError, ValueError, AttributeError):
         return {}
+
+
+def _tables_in(values: dict[str, Any]) -> dict[str, dict[str, Any]]:
+    return {name: value for name, value in values.items() if isinstance(value, dict)}
+
+
+def progress(folder: Path) -> dict[str, dict[str, Any]]:
+    """The values that `remember` has stored for a folder, by step and by name.
+
+    A step is left out if the file that has passed is gone."""
+    stored = _stored()
+    steps = {name: known for name, known in stored.items() if name in SYLLABUS and _is_of(folder, name, known)}
+    steps |= _tables_in(stored.get(os.path.realpath(folder), {}))
+    return {name: known for name, known in steps.items() if os.path.exists(str(known.get("file") or folder))}
+
+
+def _is_of(folder: Path, step: str, known: dict[str, Any]) -> bool:
+    """Whether the values of a step belong to a folder. Releases up to 0.4 have stored them without one."""
+    if "file" in known:
+        return Path(str(known["file"])).parent == folder.absolute()
+    return any(path.stem.lower() == step for path in folder.glob("*"))
 
 
 def own_files(folder: Path) -> dict[str, Path]:
     """The student's file for each step in a folder. That is STEP.py, or else the file that last passed the check."""
     files = {}
     for name in SYLLABUS:
-        passed = Path(str(progress().get(name, {}).get("file", "")))
+        passed = Path(str(progress(folder).get(name, {}).get("file", "")))
         candidates = [folder / f"{name}.py"]
-        if passed.parent == folder.absolute():
+        if passed.parent == folder.absolute() and language_of_file(passed.name) is None:
             candidates.append(folder / passed.name)
         for candidate in candidates:
             if candidate.is_file():
@@ -40,10 +60,12 @@ def own_files(folder: Path) -> dict[str, Path]:
     return files
 
 
-def remember(step: AnyStep, name: str, value: Any) -> None:
-    """Store a value for a step, such as whether it is finished."""
-    known = progress()
-    known.setdefault(step.name, {})[name] = value
+def remember(step: AnyStep, folder: Path, **values: Any) -> None:
+    """Store values for a step in a folder, such as whether it is finished."""
+    steps = progress(folder)
+    steps.setdefault(step.name, {}).update(values)
+    known = _stored()
+    known[os.path.realpath(folder)] = steps
     try:
         _file().parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         _file().write_text(json.dumps(known), encoding="utf-8")

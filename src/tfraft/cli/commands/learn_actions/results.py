@@ -12,6 +12,8 @@ _MAX_PRINTED_LINES = 20
 
 def scene_lines(step: AnyStep, report: Report, *, is_whole: bool = True) -> list[str]:
     """The results of all scenes, or of a single scene unless `is_whole`. A last line has the cost of a write."""
+    if report.cannot_run:
+        return []
     if report.failure is not None and report.failure.mistake.is_fatal:
         return ["STOPPED  The check could not go on, so the scenes have no result."]
     lines = _all_results(step, report) if is_whole else _results([*report.passed, *report.failed], report)
@@ -21,17 +23,17 @@ def scene_lines(step: AnyStep, report: Report, *, is_whole: bool = True) -> list
 
 
 def _all_results(step: AnyStep, report: Report) -> list[str]:
-    """A line for each milestone and for the random clusters. Only the first failed milestone lists its scenes.
+    """A line for each milestone and for the random clusters. The first failed milestone is the last, and names a scene.
 
     A step without milestones lists all its scenes."""
     lines = [] if milestones_of(step) else _results([scene.title for scene in step.scenes], report)
-    has_failed = False
     for number, (name, titles) in enumerate(milestones_of(step).items(), 1):
         passed = sum(title in report.passed for title in titles)
         lines.append(f"Milestone {number}, {name}: {passed} of {len(titles)} scenes pass")
-        if passed < len(titles) and not has_failed:
-            lines += [f"  {line}" for line in _results(titles, report)]
-            has_failed = True
+        if failed := [title for title in titles if title not in report.passed]:
+            assert report.failure is not None
+            title = report.failure.title if report.failure.title in failed else failed[0]
+            return [*lines, f"  FAILED  {title}"]
     if report.failure is None:
         lines.append(f"ok      {report.seeds} random clusters")
         if report.searched:
@@ -48,6 +50,8 @@ def _results(titles: Sequence[str], report: Report) -> list[str]:
 def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
     """The explanation of a failure, the output of the student's code, and any further violation of safety."""
     lines = explanation(failure, path)
+    if report.cannot_run:
+        del lines[0]  # The heading names a scene, which has nothing to do with the error.
     if printed := failure.printed.expandtabs(4).splitlines():
         lines += ["", "Your code printed:"]
         if len(printed) > _MAX_PRINTED_LINES:
@@ -61,11 +65,12 @@ def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
 def result_value(step: AnyStep, report: Report, *, is_whole: bool = True) -> dict[str, Any]:
     """The value for --json. A single scene gives no grade."""
     grade = report.grade if is_whole else None
+    listed = report.scored if is_whole else report
     value: dict[str, Any] = {
         "step": step.name,
         "grade": grade,
-        "passed": report.passed,
-        "failed": report.failed,
+        "passed": listed.passed,
+        "failed": listed.failed,
         "seeds_passed": report.seeds,
         "seeds": report.wanted_seeds,
         "unsafe": report.is_unsafe,

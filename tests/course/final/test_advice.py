@@ -1,0 +1,75 @@
+"""At each milestone, the advice points to a mistake in the filled-in starter."""
+
+import pytest
+
+from tests.course.final.stages import after_milestone
+from tfraft.course.final.advice import mistake_of
+from tfraft.course.final.program import FileProgram
+from tfraft.course.final.scenarios.scenes import SCENES
+from tfraft.course.final.verdict import NodeCheck
+
+pytestmark = pytest.mark.slow
+
+SEARCH = "range(len(me.log), me.commit_index, -1)"
+SHORT_SEARCH = "range(me.commit_index + 1, len(me.log))"
+MUTANTS = [
+    (1, 'me.set_timer("heartbeat", 50)', "pass", "heartbeat timer again"),
+    (1, " and me.voted_for in (None, sender)", "", "check its vote"),
+    (1, "len(me.votes_granted) > len", "len(me.votes_granted) >= len", "more than half"),
+    (1, 'send(me, sender, "RequestVoteReply", vote_granted=granted)', "pass", "end with a reply"),
+    (1, '"follower"\n    restart_election_timer(me)', '"follower"', "restart the election timer"),
+    (1, '"follower"\n        me.voted_for = None', '"follower"', "vote free again"),
+    (2, "me.log.append(Entry(me.current_term, client, number, command))", "pass", "append an entry"),
+    (2, "me.log[previous:]", "me.log[previous + 1 :]", "from next_index on"),
+    (2, "me.log[previous:]", "me.log[previous:-1]", "from next_index on"),
+    (2, "me.next_index[server] - 1", "me.next_index[server]", "entry before them"),
+    (2, "me.log.append(entry)", "pass", "store each entry"),
+    (2, "max(1, me.next_index[sender] - 1)", "me.next_index[sender]", "lower next_index"),
+    (2, "term_at(me, request.prev_log_index) != request.prev_log_term", "False", "has that entry"),
+    (2, "del me.log[index - 1 :]", "pass", "first conflict"),
+    (2, "del me.log[index - 1 :]", "del me.log[index:]", "first conflict"),
+    (2, "term_at(me, index) != entry.term", "index > len(me.log)", "first conflict"),
+    (3, SEARCH, SHORT_SEARCH, "include the last index"),
+    (3, "match >= index", "match > index", "leaves out the last entry"),
+    (3, "match_index=index", "match_index=max(0, index - 1)", "follower confirm it"),
+    (3, "me.last_applied < me.commit_index", "me.last_applied + 1 < me.commit_index", "commit index applied"),
+    (3, "    advance_commit_index(me)", "    pass", "commit with a bare majority"),
+    (3, "    apply_committed(me)", "    pass", "whenever its commit index rises"),
+    (3, '"number": entry.number', '"number": 0', "number of the request"),
+    (3, "1 + sum(", "sum(", "count itself"),
+    (3, " and term_at(me, index) == me.current_term", "", "its own term"),
+    (3, "me.values.get(key)", 'me.values.get(key, "")', "GET gives"),
+    (3, "len(me.values[key])", "len(command[2])", "APPEND the new length"),
+    (3, "granted &= ", "", "voter compare"),
+    (3, 'if me.role == "leader": restart_election_timer(me)', "pass", "stops leading"),
+    (3, "term_at(me, index) != entry.term", "True", "keep the entries that match"),
+    (4, SEARCH, SHORT_SEARCH, "include the last index"),
+    (4, "command))\n        persist(me)", "command))", "leader save"),
+    (4, "(entry)\n    persist(me)", "(entry)", "follower save"),
+    (4, "sender\n        persist(me)", "sender", "vote saved"),
+    (4, "me.log = saved", "_ = saved", "restore"),
+    (5, SEARCH, SHORT_SEARCH, "include the last index"),
+    (5, "entry.number > number", "entry.number >= number", "only a higher number"),
+    (5, "entry.number > number", "entry.number != number", "only a higher number"),
+    (5, "= entry.number, result", "= entry.number, None", "remember"),
+]
+"""The number of written milestones, the right code, the wrong code, and words that the advice must have."""
+
+
+def first_failure(folder, code):
+    path = folder / "node.py"
+    path.write_text(code, encoding="utf-8")
+    check = NodeCheck(FileProgram(path), SCENES)
+    check.play_all(0, 1, stops_early=True)
+    return check.first
+
+
+@pytest.mark.parametrize(("milestone", "right", "wrong", "advice"), MUTANTS)
+def test_advice_points_to_the_mistake(tmp_path, milestone, right, wrong, advice):
+    mistake = mistake_of(first_failure(tmp_path, after_milestone(milestone).replace(right, wrong)))
+    assert advice in mistake.advice, mistake
+
+
+def test_node_that_does_not_show_its_log_needs_answers_for_replication(tmp_path):
+    failure = first_failure(tmp_path, f"{after_milestone(2)}\ndel on_inspect")
+    assert (failure.milestone, failure.finding.symptom.name) == (2, "no answer")
