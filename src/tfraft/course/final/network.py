@@ -94,6 +94,7 @@ class ClientCall:
     number: int
     command: tuple[str, ...]
     sent_at: list[int]
+    first_server: str = ""
     answered_at: float = inf
     answered_by: str = ""
     result: int | str | None = None
@@ -124,7 +125,7 @@ class ClientCall:
 
     def as_of(self, moment: int) -> "ClientCall":
         """A copy without what has happened after this number of events."""
-        call = ClientCall(self.position, self.client, self.number, self.command, self.sent_at[:])
+        call = ClientCall(self.position, self.client, self.number, self.command, self.sent_at[:], self.first_server)
         call.leaders = self.leaders
         while call.sent_at[-1] > moment:
             call.sent_at.pop()
@@ -311,7 +312,7 @@ class NodeNetwork:
         if client is None:
             raise self.stalled(NO_ANSWER, f"all {len(CLIENTS)} clients wait for an answer")
         number = 1 + self._last_calls[client].number if client in self._last_calls else 1
-        call = ClientCall(len(self.calls), client, number, command, sent_at=[])
+        call = ClientCall(len(self.calls), client, number, command, sent_at=[], first_server=name)
         self.waiting[client] = call
         self._add_call(call)
         self.ask_again(name, call)
@@ -326,8 +327,12 @@ class NodeNetwork:
 
     @property
     def repeatable_writes(self) -> list[ClientCall]:
-        """The answered writes that are the last requests of their clients."""
-        return [call for call in self._last_calls.values() if call.is_answered and call.verb != "GET"]
+        """The last two answered writes of each client, the older one first."""
+        writes: defaultdict[str, list[ClientCall]] = defaultdict(list)
+        for call in self.calls:
+            if call.is_answered and call.verb != "GET":
+                writes[call.client].append(call)
+        return [call for of_client in writes.values() for call in of_client[-2:]]
 
     def ask_again(self, name: str, call: ClientCall, *, in_story: bool = True) -> None:
         """Deliver a request to a server."""

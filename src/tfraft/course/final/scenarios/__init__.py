@@ -4,9 +4,11 @@ A *move* is a building block, such as "elect s1". A *play* is a function that sc
 
 moves           what scenes are made of, the audit at the end of each run, and its continuations after crashes
 plays           the runs of the scenes about elections, the log and crashes
+replication     the run for a node that copies entries, but does not commit them yet
 past_plays      the runs in which a server has state left from an earlier term or role
 repair_plays    the runs in which a log is repaired in several messages
 client_plays    the runs about reads and repeated requests
+busy_plays      long random runs with a busy leader and a slow follower
 scenes          the scenes by milestone, and random runs
 long_logs       moves that write until a node takes a snapshot
 snapshot_scenes the scenes about snapshots

@@ -155,6 +155,32 @@ def impatient_client(world: DirectedNetwork, leader: str) -> None:
     world.request(leader)
 
 
+def uncommitted_request(world: DirectedNetwork, verb: str, leader: str) -> None:
+    """A new leader has an entry of an earlier term. Its client repeats it in the audit, and no other client helps."""
+    world.lead("s1", "s2", "s3")
+    world.connect(one_way=[("s1", "s2"), ("s1", "s3")])
+    world.request("s1", verb, RETRY_MS // 2)
+    world.elect("s2", "s3")
+    world.connect(one_way=[("s2", "s1")])
+    world.settle()
+    world.elect(leader, *world.names)
+
+
+def replaced_requests(world: DirectedNetwork, leader: str, before: int, after: int) -> None:
+    """s1 gets requests again whose entries s2 has replaced. Other writes come before and after `leader` is elected."""
+    world.lead("s1", "s2", "s3")
+    world.connect()
+    calls = [world.request("s1", verb, TICK_MS, key) for verb, key in (("APPEND", "x"), ("SET", "y"), ("GET", "x"))]
+    world.lead("s2", "s3", writes=before)
+    world.connect(world.names)
+    world.run(RETRY_MS)
+    world.lead(leader, *world.names, writes=after)
+    for call in calls:
+        world.ask_again("s1", call)
+    for _ in calls:
+        world.request(leader)
+
+
 def equal_commands_at_one_index(world: DirectedNetwork) -> None:
     """s1 waits for an entry, which is replaced by another client's entry with the same command.
 

@@ -17,7 +17,7 @@ from tfraft.course.final.values import size_of
 
 MAX_SAVED_ENTRIES: Final = 1_000
 _MAX_WRITES_WITHOUT_SNAPSHOT: Final = MAX_SAVED_ENTRIES + 100
-_WRITES_PER_KEY: Final = 50
+WRITES_PER_KEY: Final = 50
 MIN_ENTRY_BYTES: Final = 12
 """A lower bound for the size of a saved entry, which has at least the key, the letter, the client and a number."""
 _KEPT_EVENTS: Final = 300
@@ -68,7 +68,7 @@ class SavedSizes:
 def next_write(world: DirectedNetwork, leader: str, verb: str = "APPEND", key: str = "", text: str = "") -> ClientCall:
     """Send one of the many writes that make a log long."""
     world.forget_contents(_KEPT_EVENTS)
-    return world.ask(leader, verb, key or f"filler-{len(world.calls) // _WRITES_PER_KEY + 1}", text)
+    return world.ask(leader, verb, key or f"filler-{len(world.calls) // WRITES_PER_KEY + 1}", text)
 
 
 def write(

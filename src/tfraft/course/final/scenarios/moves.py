@@ -18,6 +18,7 @@ from tfraft.course.final.symptoms import (
     NO_ELECTION,
     NO_LEADER,
     NO_SECOND_ANSWER,
+    ONLY_AFTER_A_NEW_REQUEST,
     UNSTABLE,
     Milestone,
     SeenSymptom,
@@ -174,6 +175,11 @@ class DirectedNetwork(NodeNetwork):
         for _ in range(writes):
             self.request(name)
 
+    def finish_session(self, leader: str, *commands: tuple[str, str]) -> None:
+        """Send requests with these verbs and keys in turn. Their client then sends no new ones."""
+        calls = [self.request(leader, verb, key=key) for verb, key in commands]
+        self.retired.add(calls[-1].client)
+
     def strand(self, name: str, writes: int) -> list[ClientCall]:
         """Cut a leader off, and give it writes that it cannot commit."""
         self.connect()
@@ -221,15 +227,41 @@ class DirectedNetwork(NodeNetwork):
 
     def require_answers(self, names: Sequence[str], verb: str = "APPEND", key: str = "x", text: str = "") -> None:
         """Send requests to the leaders among these servers until all are answered. Raises Stalled if time runs out."""
+        end_ms = self._deadline_ms()
+        leader = self.require_leader(names)
+        again = list(self.waiting.values())
+        new = self.ask(leader, verb, key, text)
+        terms = self._retry(names, again, end_ms)
+        if self.waiting:
+            raise self._unanswered(names, new, terms[len(terms) // 2 :])
+
+    def repeat_waiting(self, names: Sequence[str]) -> None:
+        """Require answers to the waiting requests without a new one, which could commit them as a side effect.
+
+        Each goes to the server that first got it, and then to the leaders among these servers."""
+        if not self.waiting:
+            return
+        self.require_leader(names)
+        for call in list(self.waiting.values()):
+            if call.first_server not in self.leaders or call.first_server not in names:
+                self.ask_again(call.first_server, call)
+        self._retry(names, list(self.waiting.values()), self._deadline_ms())
+        if self.waiting:
+            call = next(iter(self.waiting.values()))
+            finding = self.stalled(NO_ANSWER, self._in_vain(names, call), ONLY_AFTER_A_NEW_REQUEST).finding
+            self.require_answers(names)  # If a new request does not help, the stall has another cause.
+            raise Stalled(replace(finding, calls=[call.position]))
+
+    def _deadline_ms(self) -> int:
         # Allow more time for a long log: a slow design needs two heartbeats to repair each entry, and each copy of a
         # request can be an entry.
         copies = sum(len(call.sent_at) for call in self.calls)
         factor = 1 if copies < 20 else 2 + copies // 40
-        end_ms = self.now_ms + self.stall_timeout_ms * factor
+        return self.now_ms + self.stall_timeout_ms * factor
+
+    def _retry(self, names: Sequence[str], again: list[ClientCall], end_ms: int) -> list[int | None]:
+        """Repeat the requests in `again`, and later all that still wait. Returns the leader's term in each round."""
         pause_ms = RETRY_MS
-        leader = self.require_leader(names)
-        again = list(self.waiting.values())
-        new = self.ask(leader, verb, key, text)
         terms = []
         while self.waiting and self.now_ms < end_ms:
             leaders = [name for name in self.leaders if name in names]
@@ -241,14 +273,12 @@ class DirectedNetwork(NodeNetwork):
             again = list(self.waiting.values())
             # Without longer pauses, a node that is stuck would copy a log of thousands of requests again and again.
             pause_ms = RETRY_MS if len(again) < before else min(2 * pause_ms, _MAX_PAUSE_MS)
-        if self.waiting:
-            raise self._unanswered(names, new, terms[len(terms) // 2 :])
+        return terms
 
     def _unanswered(self, names: Sequence[str], new: ClientCall, terms: list[int | None]) -> Stalled:
         """The error for requests without an answer. `terms` are the leaders' terms in the second half of the wait."""
         call = next(iter(self.waiting.values()))
-        waited_s = self.stall_timeout_ms // 1000
-        facts = f"{call.client} has sent {call} for at least {waited_s} s in vain; {self._roles(names)}"
+        facts = self._in_vain(names, call)
         if set(terms) == {None}:
             symptom = NO_LEADER
         elif len(set(terms)) > 2:
@@ -260,13 +290,17 @@ class DirectedNetwork(NodeNetwork):
             finding = replace(finding, advice=NO_SECOND_ANSWER, milestone=Milestone.CLIENTS)
         return Stalled(finding)
 
+    def _in_vain(self, names: Sequence[str], call: ClientCall) -> str:
+        waited_s = self.stall_timeout_ms // 1000
+        return f"{call.client} has sent {call} for at least {waited_s} s in vain; {self._roles(names)}"
+
     def _roles(self, names: Sequence[str]) -> str:
         return ", ".join(f"{name} is a {self.hosts[name].role} in term {self.hosts[name].term}" for name in names)
 
     # --- The end of a run ---
 
     def audit(self, milestone: Milestone) -> None:
-        """Heal the cluster, and then read and write with each server as the leader.
+        """Heal the cluster, repeat requests, and then read and write with each server as the leader.
 
         What a node need not support yet at `milestone` is left out."""
         self.checkpoint()
@@ -284,11 +318,26 @@ class DirectedNetwork(NodeNetwork):
         if milestone is Milestone.ELECTIONS:
             self.require_leader(names)
             return
+        if milestone >= Milestone.CLIENTS:
+            self._repeat_requests(names)
         self.require_answers(names, "GET")
         for name in sorted(names, key=lambda name: name not in self.leaders):
             self.elect(name, *self.names)
             self.request(name, "GET", RETRY_MS)
             self.request(name, "APPEND", RETRY_MS)
+
+    def _repeat_requests(self, names: Sequence[str]) -> None:
+        """Repeat the waiting requests, and then answered writes. `audit` reads x afterwards."""
+        self.repeat_waiting(names)
+        has_y = any(call.key == "y" for call in self.calls)
+        # Read first, because a copy would make up for a write that has been lost.
+        for key in "xy" if has_y else "x":
+            self.require_answers(names, "GET", key)
+        for call in self.repeatable_writes:
+            self.ask_again(self.require_leader(names), call)
+        self.run(2 * TICK_MS)
+        if has_y:
+            self.require_answers(names, "GET", "y")
 
     def checkpoint(self, *majorities: Sequence[str]) -> None:
         """Remember this moment for `after_crashes`.

@@ -5,8 +5,9 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import product
 from typing import Final
 
+from tfraft.course.check import UNSCORED_SCENE
 from tfraft.course.final.network import TICK_MS
-from tfraft.course.final.scenarios import client_plays, past_plays, plays, repair_plays
+from tfraft.course.final.scenarios import busy_plays, client_plays, past_plays, plays, repair_plays, replication
 from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.symptoms import (
     EXECUTED_TWICE,
@@ -155,6 +156,7 @@ _ELECTIONS: Final = (
         TWO_LEADERS,
     ),
 )
+_REPLICATION: Final = NodeScene(Milestone.REPLICATION, UNSCORED_SCENE, [replication.copy_logs], needs_audit=False)
 _LOG: Final = (
     NodeScene(
         Milestone.LOG,
@@ -306,6 +308,8 @@ _CLIENTS: Final = (
             client_plays.equal_commands,
             client_plays.two_digits,
             client_plays.equal_commands_at_one_index,
+            *_variants(client_plays.uncommitted_request, product(("APPEND", "SET", "GET"), ("s1", "s2"))),
+            *_variants(client_plays.replaced_requests, [("s1", 3, 0), ("s1", 1, 2), ("s1", 1, 0), ("s2", 3, 0)]),
         ],
         EXECUTED_TWICE,
     ),
@@ -350,6 +354,10 @@ _CLIENTS: Final = (
         STALE_READ,
     ),
     # Fixed seeds, the same for all students, to find mistakes that no scene tests.
-    NodeScene(Milestone.CLIENTS, "many faults follow each other", _variants(_random_run, product(range(1001, 1013)))),
+    NodeScene(
+        Milestone.CLIENTS,
+        "many faults follow each other",
+        [*_variants(_random_run, product(range(1001, 1013))), *_variants(busy_plays.slow_follower, product(range(3)))],
+    ),
 )
-SCENES: Final = (*_ELECTIONS, *_LOG, *_CRASHES, *_CLIENTS)
+SCENES: Final = (*_ELECTIONS, _REPLICATION, *_LOG, *_CRASHES, *_CLIENTS)

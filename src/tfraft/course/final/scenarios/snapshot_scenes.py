@@ -4,6 +4,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.course.final.network import TICK_MS, ClientCall, Packet
+from tfraft.course.final.scenarios.busy_plays import leave_behind, slow_follower
 from tfraft.course.final.scenarios.long_logs import (
     MIN_ENTRY_BYTES,
     SavedSizes,
@@ -102,6 +103,9 @@ def _repeated_request(world: DirectedNetwork, leader: str, restarts: bool) -> No
     world.lead("s1", "s2", "s3")
     world.run(RETRY_MS // 2)
     world.connect(["s1", "s2"])
+    for last in (("GET", "x"), ("GET", "missing"), ("SET", "y")):  # The audit repeats the writes of these clients.
+        world.finish_session("s1", ("APPEND", "x"), last)
+    world.finish_session("s1", ("SET", "y"), ("GET", "y"))
     calls = _lose_answers(world, "s1")
     fill(world, "s1", "s2")
     _catch_up(world, "s1", "s3")
@@ -325,5 +329,11 @@ SNAPSHOT_SCENES: Final = (
         partial(_in_a_later_term, is_behind=False),
     ),
     _scene("a follower passes a snapshot on", partial(_passed_on), size=5),
+    NodeScene(
+        Milestone.SNAPSHOTS,
+        "a busy leader has a slow follower",
+        [partial(slow_follower, seed=seed) for seed in range(16)],
+        preparation=leave_behind,
+    ),
     _scene("many faults surround a snapshot", *(partial(_random_faults, seed=seed) for seed in range(2001, 2005))),
 )

@@ -105,6 +105,8 @@ def _audit(world: DirectedNetwork, name: str, partner: str, third: str) -> None:
     world.retired.update(call.client for call in answered)
     world.connect([name, partner])
     world.settle()  # Otherwise the new request could cause messages that repair the damage.
+    world.run_clocks([name, partner])
+    world.repeat_waiting([name, partner])
     world.serve(name, partner)
     world.elect(name, partner)
     for call in answered:

@@ -19,6 +19,8 @@ from tfraft.record import record
 _SEEDS: Final = range(3001, 3019)
 _LEADERS: Final = 4
 _MAX_WAITING: Final = 8
+_COMMANDS: Final = (("APPEND", "x"), ("APPEND", "x"), ("SET", "y"), ("GET", "x"))
+"""A SET hides what was lost before it, so it has a key of its own."""
 _REPAIRS: Final[dict[str, tuple[Any, Any]]] = {
     "common": (1, 12),
     "stale": (0, 3),
@@ -138,7 +140,8 @@ def _random(world: DirectedNetwork, seed: int) -> None:
 def _ask(world: DirectedNetwork, rng: random.Random, leader: str, requests: int, ms: int) -> None:
     for _ in range(requests):
         if len(world.waiting) < _MAX_WAITING:
-            world.request(leader, rng.choice(("APPEND", "APPEND", "APPEND", "GET")), ms)
+            verb, key = rng.choice(_COMMANDS)
+            world.request(leader, verb, ms, key)
 
 
 def _before_a_snapshot(world: DirectedNetwork) -> None:
@@ -150,6 +153,7 @@ def _before_a_snapshot(world: DirectedNetwork) -> None:
 def _far_behind(world: DirectedNetwork) -> None:
     """s3 has entries that are not committed, and needs a snapshot, however many entries the others keep."""
     _commit(world, "s3", "s1", "s2", writes=1)
+    world.finish_session("s3", ("APPEND", "x"), ("GET", "x"))
     world.strand("s3", 3)
     _commit(world, "s1", "s2", writes=1)
     fill(world, "s1", "s2")
