@@ -94,7 +94,6 @@ class ClientCall:
     number: int
     command: tuple[str, ...]
     sent_at: list[int]
-    first_server: str = ""
     answered_at: float = inf
     answered_by: str = ""
     result: int | str | None = None
@@ -102,6 +101,7 @@ class ClientCall:
     """The servers that were leading when they received the request."""
     has_outlived_leader: bool = False
     """Whether one of these leaders has answered the request after stepping down."""
+    first_server: str = ""
 
     @property
     def verb(self) -> str:
@@ -125,7 +125,8 @@ class ClientCall:
 
     def as_of(self, moment: int) -> "ClientCall":
         """A copy without what has happened after this number of events."""
-        call = ClientCall(self.position, self.client, self.number, self.command, self.sent_at[:], self.first_server)
+        call = ClientCall(self.position, self.client, self.number, self.command, self.sent_at[:])
+        call.first_server = self.first_server
         call.leaders = self.leaders
         while call.sent_at[-1] > moment:
             call.sent_at.pop()
