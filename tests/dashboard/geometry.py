@@ -49,6 +49,8 @@ _FAULTS = """async () => {
     const labels = cards.length ? all(".message:not(.heartbeat) text") : [];
     for (const [row, label] of labels.entries()) {
         if (label.textContent.length < 2) faults.push(`no label: ${label.parentNode.textContent}`);
+        for (const { name, area } of cards)
+            if (overlap(area, box(label))) faults.push(`${name} covers "${label.textContent}"`);
         for (const other of labels.slice(row + 1))
             if (overlap(box(label), box(other))) faults.push(`"${other.textContent}" covers "${label.textContent}"`);
     }

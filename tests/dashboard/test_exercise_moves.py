@@ -174,6 +174,21 @@ def test_first_server_that_starts_after_all_were_killed_is_shown_running(lessons
     run(story(), limit_s=LIMIT_S)
 
 
+@pytest.mark.campaign
+def test_added_server_keeps_its_moves_when_only_a_server_that_missed_it_runs(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 8) as reader:
+            stale = (await reader.servers())[0]
+            await press(reader.page, f"Kill {stale}")
+            await press(reader.page, "Add a server")
+            kills = [f"Kill {server}" for server in await reader.servers(":not([data-role=down])")]
+            for label in [*kills, f"Start {stale}"]:
+                await press(reader.page, label)
+                await check_page(reader.page, 8)
+
+    run(story(), limit_s=LIMIT_S)
+
+
 def test_menu_of_a_link_works_with_the_keyboard(lessons_url):
     async def story():
         async with exercise(lessons_url, 9) as reader:

@@ -30,6 +30,8 @@ const SHIFTS = Array.from({ length: 50 }, (_, step) => [step / 50, -step / 50]).
 export class MessageView {
   /** Whether there are messages other than heartbeats. */
   hasTraffic = false;
+  /** The boxes of a lesson that would hide a label. @type {Box[]} */
+  cards = [];
   #still = matchMedia("(prefers-reduced-motion: reduce)");
 
   /** @param {SVGGElement} layer */
@@ -47,9 +49,11 @@ export class MessageView {
     );
     this.hasTraffic = inTransit.some(({ message }) => !message.routine);
     const known = inTransit.filter(({ message }) => ring.places[message.from] && ring.places[message.to]);
+    // Labels on short links have the least room, so they are placed first.
+    if (isLesson) known.sort((one, other) => lengthOfLink(one.message, ring) - lengthOfLink(other.message, ring));
     const fontPx = isLesson && ring.radius >= LARGE_FROM ? FONT_PX.large : FONT_PX.usual;
     change(this.layer, "font-size", fontPx);
-    const frame = { ring, isLesson, fontPx, isStill: this.#still.matches, taken: [] };
+    const frame = { ring, isLesson, fontPx, isStill: this.#still.matches, cards: this.cards, taken: [] };
     arrange(
       this.layer,
       isLesson ? withoutClutter(known) : known,
@@ -59,6 +63,10 @@ export class MessageView {
     );
   }
 }
+
+/** @param {Message} message @param {Ring} ring */
+const lengthOfLink = ({ from, to }, { places }) =>
+  Math.hypot(places[to].x - places[from].x, places[to].y - places[from].y);
 
 /** The seconds for which a slow node delays a message; 0 if it cannot arrive. @param {Message} message @param {Scene} scene */
 function delayOf({ from, to }, { network, world }) {
@@ -99,17 +107,21 @@ function created(message, { select }) {
 /**
  * @param {SVGGElement} group
  * @param {InTransit} inTransit
- * @param {{ring: Ring, isLesson: boolean, fontPx: number, isStill: boolean, taken: Box[]}} frame
+ * @param {{ring: Ring, isLesson: boolean, fontPx: number, isStill: boolean, cards: Box[], taken: Box[]}} frame
  *   `taken` collects the labels of this picture.
  */
-function move(group, { message, part, willArrive }, { ring, isLesson, fontPx, isStill, taken }) {
+function move(group, { message, part, willArrive }, { ring, isLesson, fontPx, isStill, cards, taken }) {
   const [, tip, body, text] = group.children;
   const isLost = !willArrive && part > 0.6;
   const covered = isStill ? 0.5 : willArrive ? part : part / 2;
   const boxOf = (/** @type {string} */ words, shift = 0) => {
     const size = sizeOf(words, message, fontPx);
     const shifted = Math.min(Math.max(covered + shift, 0), 1);
-    return { ...size, ...onTheWay(ring.places[message.from], ring.places[message.to], ring.radius, shifted, size) };
+    const box = {
+      ...size,
+      ...onTheWay(ring.places[message.from], ring.places[message.to], ring.radius, shifted, size),
+    };
+    return message.routine ? box : { ...box, x: besideCards(box, cards, ring) };
   };
   const [label, sign] = isLost && !message.routine ? ["lost", "✕"] : [labelOf(message), signOf(message)];
   let words = ring.captions && boxOf(label).fits ? label : sign;
@@ -131,13 +143,21 @@ function move(group, { message, part, willArrive }, { ring, isLesson, fontPx, is
   write(text, words);
 }
 
+/** The `x` at which no card hides a box: further inside if necessary. @param {Box} box @param {Box[]} cards @param {Ring} ring */
+function besideCards(box, cards, { places }) {
+  const card = cards.find((one) => !isClear(box, [one]));
+  if (!card) return box.x;
+  const inwards = Math.sign(Object.values(places)[0].x - card.x);
+  return card.x + (inwards * (card.width + box.width)) / 2;
+}
+
 /** @param {Box} box @param {Box[]} others */
 const isClear = ({ x, y, width, height }, others) =>
   others.every((one) => 2 * Math.abs(one.x - x) >= one.width + width || 2 * Math.abs(one.y - y) >= one.height + height);
 
 /** @param {string} words @param {TrackedMessage} message @param {number} fontPx */
 function sizeOf(words, { kind }, fontPx) {
-  if (words === HEART) return { width: fontPx, height: fontPx };
+  if (words === HEART) return { width: fontPx + 5, height: fontPx + 5 };
   if (words.length > 1) return { width: words.length * 0.6 * fontPx + 10, height: fontPx + 7 };
   const diameter = words ? 15 : kind === "AppendEntries" ? 8 : 5;
   return { width: diameter, height: diameter };

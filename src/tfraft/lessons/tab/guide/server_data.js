@@ -67,7 +67,14 @@ export class ServerDataView {
       created,
       (item, { id }) => place(item, id),
     );
+    const areNearLinks = isBeside && isMany && !WIDE.matches;
+    app.page.cluster.messages.cards = areNearLinks ? [...this.#place.querySelectorAll("li")].slice(1).map(boxOf) : [];
   }
+}
+
+/** The middle and the size of a card. @param {HTMLElement} card */
+function boxOf({ offsetLeft, offsetTop, offsetWidth: width, offsetHeight: height }) {
+  return { x: offsetLeft + width / 2, y: offsetTop + height / 2, width, height };
 }
 
 /** Tell the style where the server of a card is, and on which side it has room. @param {HTMLElement} item @param {string} id */
