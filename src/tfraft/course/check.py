@@ -26,7 +26,7 @@ MAX_LINES: Final = 15
 """Maximum number of lines of an explanation up to the mistake. A longer story loses its first lines."""
 MAX_LINES_AFTER: Final = 12
 """Maximum number of lines of the story from the mistake to its harm."""
-UNSCORED_SCENE: Final = "followers copy the leader's log"
+UNSCORED_SCENE: Final = "followers copy the log"
 """This scene of the final step only guides students. It does not count for a grade, because clients see none of it."""
 _MAX_FAILURES: Final = 8
 """The number of failed runs after which the other runs of a scene are left out."""

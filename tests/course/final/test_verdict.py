@@ -205,7 +205,7 @@ def milestones(report):
 @pytest.mark.slow
 def test_node_with_only_elections_reaches_the_first_milestone(path):
     report = checked(path, f"{ANSWER}\ndef on_request(*_): pass\ndef save(me): pass\n")
-    assert (milestones(report), report.failure.mistake.symptom) == (["elections"], "entries are not replicated")
+    assert (milestones(report), report.failure.mistake.symptom) == (["elections"], "no answer")
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@ from tfraft.course.final.story import RunStory
 from tfraft.course.final.symptoms import (
     ABOUT_SNAPSHOTS,
     AFTER_A_RESTART,
+    LEADER_LACKS_ENTRY,
     LOST_WRITE,
     OF_ONE_ROLE,
     ORDER_OF_ACTIONS,
@@ -105,7 +106,7 @@ def _about_raft(failure: RunFailure) -> str:
     is_about_an_entry = LOST_WRITE in (symptom, symptom.leads_to) or symptom is WRONG_ANSWER
     if is_about_an_entry and any(failure.world.calls[position].has_outlived_leader for position in first.calls):
         return OTHER_ENTRY
-    if first.symptom not in (LOST_WRITE, WRONG_ANSWER) or first.advice:
+    if first.symptom not in (LOST_WRITE, WRONG_ANSWER, LEADER_LACKS_ENTRY) or first.advice:
         return advice
     if failure.world.is_calm(first.end):
         return WITHOUT_A_FAULT

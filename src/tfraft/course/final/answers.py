@@ -14,6 +14,7 @@ from tfraft.course.final.symptoms import (
     EXECUTED_TWICE,
     LOST_WRITE,
     OTHER_ORDER,
+    REMEMBERED_RESULT,
     SAME_COMMAND,
     STALE_READ,
     WRONG_ANSWER,
@@ -32,7 +33,8 @@ def wrong_answer(calls: Sequence[ClientCall]) -> Finding | None:
     for call in answered:
         empty = emptied.get(call.key)
         if not _is_well_formed(call, may_be_empty=empty is not None):
-            return replace(_finding(WRONG_ANSWER, _answer_text(call), call, call), advice=WRONG_RESULT)
+            advice = WRONG_RESULT if len(call.sent_at) == 1 else f"{REMEMBERED_RESULT} {WRONG_RESULT}"
+            return replace(_finding(WRONG_ANSWER, _answer_text(call), call, call), advice=advice)
         if empty and call.result is None and empty.answered_at < call.sent_at[0]:
             facts = f"{_answer_text(empty)}. Then {_answer_text(call)}"
             return replace(_finding(WRONG_ANSWER, facts, empty, call), advice=WRONG_RESULT)

@@ -317,7 +317,8 @@ NO_ANSWER: Final = Symptom(
     "There is a leader. Does it send the entry? Does it go back after a refusal? Does it commit with a bare majority? "
     "Does it answer when it applies the entry?",
 )
-NO_SECOND_ANSWER: Final = "Later requests are answered. Does a request that is sent again get the remembered result?"
+REMEMBERED_RESULT: Final = "Does a request that is sent again get the remembered result?"
+NO_SECOND_ANSWER: Final = f"Later requests are answered. {REMEMBERED_RESULT}"
 ONLY_AFTER_A_NEW_REQUEST: Final = (
     "The answer comes only after a new request. Does the leader ignore a request that is already in its log? An entry "
     "of an earlier term is committed only with one of the leader's term, so append the request again, or a no-op."

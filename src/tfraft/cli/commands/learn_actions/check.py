@@ -4,6 +4,7 @@ A *step* is a lesson of the course. It is checked with *scenes*, which are scrip
 clusters. `what` is the action on the command line, such as "check" or "debug".
 """
 
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -168,6 +169,8 @@ def show_result(
     report = result.report
     failure = result.report.failure
     is_whole = not options.scene
+    if guidance is not None and guidance.lines:  # Every node is unsafe until its later milestones are written.
+        report = replace(report, unsafe_failure=None)
     parts = [result.events, guidance.lines if guidance else [], scene_lines(step, report, is_whole=is_whole)]
     if failure is not None:
         parts.append(failure_lines(failure, report, code.path))
