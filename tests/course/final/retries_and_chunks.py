@@ -46,6 +46,7 @@ REPLACED_REQUESTS = {
 IGNORED_REQUESTS = {
     "solution": ignoring_copies(ANSWER, IS_IN_LOG),
     "known results at once": edited(code_of({"APPENDS_COPIES": False}), "log_end(me)[0] == me.current_term and ", ""),
+    "only writes": ignoring_copies(ANSWER, f'command[0] != "GET" and {IS_IN_LOG}'),
     "only SET": ignoring_copies(ANSWER, f'command[0] == "SET" and {IS_IN_LOG}'),
     "only GET": ignoring_copies(ANSWER, f'command[0] == "GET" and {IS_IN_LOG}'),
     "only at the first server": ignoring_copies(

@@ -411,6 +411,7 @@ _SNAPSHOT_AND_LOG: Final = (
 _SNAPSHOT_AND_DATA: Final = (
     "Is a snapshot a copy of the data at the last applied entry, which later writes leave alone? Does a server that "
     "installs or restores one take a copy, and go on with the next entry? Does an old snapshot leave newer data alone?"
+    " If a snapshot is sent in chunks, does a follower join only chunks of the same snapshot?"
 )
 _SNAPSHOT_AND_CLIENTS: Final = (
     "Does a snapshot have the last number and result of each client? Are they restored after a restart, and when a "
