@@ -36,6 +36,8 @@ ATTEMPTS: Final = 300
 ATTEMPT_S: Final = 2.0
 BASIC: Final = RaftConfig(election_timeout_s=1.0, heartbeat_interval_s=0.2, pre_vote=False)
 """For the first lessons. The timers are slow enough to watch, and terms stay small while elections fail."""
+SKIPS: Final = 20
+"""The number of jumps in which the longest election timeout passes at the start."""
 SHOWN_KEYS: Final = 4
 SHOWN_CHARACTERS: Final = 32
 
@@ -106,6 +108,16 @@ class TabCluster(MemoryCluster):
         self._on_data = lambda server, applied, lines: None
         await self._view.end_streams()
         self._in_background(self.__aexit__(None, None, None))
+
+    async def _await_leader(self) -> None:
+        """Skip the wait for the first election timeout, during which the page would have no picture."""
+        assert self._clock is not None, "the cluster has slow motion"
+        for _ in range(SKIPS):
+            if self._roster.leads.is_set():
+                return
+            self._clock.skip(2 * self._config.election_timeout_s / SKIPS)
+            await asyncio.sleep(0.001)
+        await super()._await_leader()
 
     def _first_nodes(self) -> Sequence[NodeRecord]:
         return [NodeRecord(f"s{number}") for number in range(1, self._size + 1)]

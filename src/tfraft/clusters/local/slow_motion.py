@@ -56,6 +56,11 @@ class ScaledClock:
             if isinstance(timer, ScaledTimer):
                 timer.wait()
 
+    def skip(self, seconds: float) -> None:
+        """Jump ahead by this time, or to the next timer if that comes first."""
+        self._scaled_s += seconds
+        self.set_rate(self.rate)  # This sets the timers again.
+
     @property
     def travel_s(self) -> float:
         """The extra travel time of a message, in real time."""
