@@ -135,8 +135,10 @@ def test_commands_for_the_course_work_in_a_new_terminal(started, tmp_path):
     commands = []
 
     async def story():
-        async with browsing(f"{started.lessons_url}/", "lessons-course") as page:
+        async with browsing(f"{started.lessons_url}/", "lessons-course", (1366, 657)) as page:
             await page.get_by_role("link", name="Course").click()
+            await expect(page.locator("#guide pre")).to_be_in_viewport(ratio=1)
+            await expect(page.locator("main .card").filter(visible=True)).to_have_count(1)
             commands.append(await page.locator("#guide pre").inner_text())
 
     run(story(), LIMIT_S)

@@ -91,7 +91,8 @@ The row of cells next to each server is its log. The number in a cell is the ter
             `**Reply.** The client gets its OK, although ${fast} has not applied the entry yet, and ${slow} does not even have it.`,
           ],
         },
-        result: "The followers learned of the commit from the next AppendEntries, and then applied the entry, too.",
+        result:
+          "The leader applied the write first, as soon as one acknowledgement made a majority. The followers learned of the commit from the next AppendEntries, and then applied the entry, too.",
       }),
       ({ followers: [follower] }) => ({
         text: `The follower ${follower} crashes. Then a client sends \`SET a 1\`.`,

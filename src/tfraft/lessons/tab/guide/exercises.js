@@ -20,7 +20,10 @@ export const FAILED_ELECTION = {
       {
         text: "Make every election fail, with as many servers still running as possible.",
         isReached: ({ after }) => after.isLeaderless && after.running.length === 2,
-        hint: ({ after }) => after.isLeaderless && "But elections would fail with more servers, too.",
+        hint({ after }) {
+          if (after.isLeaderless) return "But elections would fail with more servers, too.";
+          return !after.hasQuorum && "But no election starts while the old leader sends heartbeats.";
+        },
       },
     ],
   },

@@ -6,7 +6,7 @@ import { listed, without } from "./steps.js";
 export const INTRODUCTION = {
   summary: "",
   // A client's first write opens its session, which would come before the order.
-  prepare: (lab) => lab.execute("DEL order1"),
+  prepare: (lab) => lab.request("POST", "v1/commands", { command: ["DEL", "order1"] }).then(() => lab.settle()),
   steps: [
     {
       text: `A shop keeps its orders on one computer. When that computer fails, the shop has to close, and the orders may be lost.
@@ -31,7 +31,7 @@ A customer orders a cake, so the shop's program, the **client**, sends \`SET ord
         command: "SET order1 cake",
         slow,
         sentences: [
-          `**Request.** ${leader} notes the order in its **log**, a list of changes, but does not answer yet.`,
+          `**Request.** ${leader} notes the order as the next **entry** in its **log**, a numbered list of changes, but does not answer yet.`,
           `**Acknowledgement.** ${fast} has noted its copy, and tells ${leader} so. The copy for ${slow} is still on its way.`,
           `**Commit.** ${leader} now knows that two of three have the order. That makes it final, and ${leader} adds it to its data.`,
           `**Reply.** The client gets its OK, although ${slow} does not have the order yet.`,

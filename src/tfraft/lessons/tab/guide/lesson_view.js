@@ -38,6 +38,8 @@ const LONGEST_PART_S = 7;
 const SKIP = "Skip ›";
 
 export class LessonView {
+  /** Called when the reader has solved the exercise. */
+  onSolved = () => {};
   #lab = new Lab();
   /** @type {Visit[]} */
   #visits = [];
@@ -235,10 +237,11 @@ export class LessonView {
     const visit = this.#visit;
     const { result = "" } = visit.step;
     visit.phase = "done";
+    if (visit.exercise) this.onSolved();
     visit.result = typeof result === "string" ? result : result(this.#lab.now);
     this.#update();
     announce(this.#subtitles, this.#result);
-    for (const part of [this.#result, this.#next]) part.scrollIntoView({ block: "nearest" });
+    for (const part of [this.#again, this.#result, this.#next]) part.scrollIntoView({ block: "nearest" });
   }
 
   #replay() {

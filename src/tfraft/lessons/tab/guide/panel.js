@@ -19,6 +19,7 @@ import { INTRODUCTION } from "./introduction.js";
 import { restart } from "./lab.js";
 import { LessonView } from "./lesson_view.js";
 import { ServerDataView } from "./server_data.js";
+import { isSolved, markSolved } from "./solved.js";
 
 const LESSONS = [...BASICS, ...EXTENSIONS];
 /** From website/excerpts.py; `code` is HTML. @type {{title: string, sections: string, code: string}[]} */
@@ -104,12 +105,18 @@ class Guide {
       ? { label: "Next lesson", address: `#lesson=${number + 1}` }
       : { label: "Write your own Raft", address: addressOf("Course") };
     this.#lesson = new LessonView({ ...LESSONS[number - 1], isBasic: number <= BASICS.length }, ending, onwards);
+    this.#lesson.onSolved = () => markSolved(number);
     this.#fill("Lessons", `${number}. ${title}`, sections, ...this.#lesson.parts);
   }
 
   #list() {
     const items = LESSONS.map(({ summary }, row) =>
-      make("li", {}, make("a", { href: `#lesson=${row + 1}` }, TUTORIAL[row].title), summary),
+      make(
+        "li",
+        {},
+        make("a", { href: `#lesson=${row + 1}` }, TUTORIAL[row].title, isSolved(row + 1) ? " ✓" : ""),
+        summary,
+      ),
     );
     const about = "Each takes five minutes: you predict, watch a real cluster, and see a bug break the rule.";
     const next = make(
