@@ -72,7 +72,7 @@ def test_each_rule_names_a_function_of_the_starter(file, milestone):
 def test_node_of_another_design_gets_the_rules_without_names_and_keeps_its_failure():
     guidance = guidance_for(NODE, failing_from(Milestone.CRASHES), "", NODE.start)
     assert guidance.is_begun
-    assert guidance.lines[0] == "Milestone 3, log, is reached."
+    assert guidance.lines[0] == "Milestone 3, log, is reached. Later milestones test its functions further."
     assert "()" not in "".join(guidance.lines)
 
 
@@ -169,3 +169,13 @@ def test_milestone_that_is_begun_shows_its_rules_and_its_failure(capsys):
     output = capsys.readouterr().out
     assert "To write now: milestone 1" in output
     assert "Symptom:" in output
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_error_in_the_code_is_shown_without_the_missing_saves(capsys):
+    Path("node.py").write_text(after_milestone(1).replace('"heartbeat", 50', '"heartbeat", 0.05'), encoding="utf-8")
+    run(["learn", "check", "node"])
+    output = capsys.readouterr().out
+    assert "milliseconds" in output
+    assert "Unsafe:" not in output

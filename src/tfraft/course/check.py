@@ -211,7 +211,9 @@ def explanation(failure: FailedRun, path: Path, width: int = _WIDTH) -> list[str
         lines += wrapped("Harm:      ", f"{mistake.harm}.", width)
     lines += advice_lines(mistake.advice, width)
     if failure.messages:
-        lines += ["The last messages before the mistake:", *(f"  {line}"[: width + 20] for line in failure.messages)]
+        lines.append("The last messages before the mistake:")
+        for message in failure.messages:
+            lines += textwrap.wrap(message, width + 20, initial_indent="  ", subsequent_indent="      ")
     return lines
 
 

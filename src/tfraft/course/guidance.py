@@ -97,7 +97,7 @@ def _milestone_task(milestone: Milestone, text: str, width: int) -> list[str]:
     task = TASKS[milestone]
     lines = []
     if milestone is not Milestone.ELECTIONS:
-        lines.append(f"{title_of(Milestone(milestone - 1))}, is reached.")
+        lines.append(f"{title_of(Milestone(milestone - 1))}, is reached. Later milestones test its functions further.")
     lines += wrapped("", f"To write now: {title_of(milestone).lower()}. {task.goal}", width)
     for function, rule in task.rules.items():
         lines += wrapped("  - ", _label(function, text) + rule, width)

@@ -17,11 +17,15 @@ _EARLIER_NODE_STARTERS: Final = frozenset(
         "e581141a54f2eb37",  # .py
         "0536f00104d6d391",  # .py
         "25b0b1e7f2572f51",  # .py
+        "daac238e6d645121",  # .py
         "286cc48e1428a4a4",  # .js
         "f72f85caef4fc5c2",  # .js
         "a936f046d574f7c9",  # .js
+        "8e199d3f47299124",  # .js
         "67aa3f667a7eeeda",  # .go
+        "41952c20cb045fa1",  # .go
         "03094d9debfc22c5",  # .java
+        "873dec96da25bccf",  # .java
     )
 )
 """The fingerprints of the starters of the final step that students may still have, in all languages."""

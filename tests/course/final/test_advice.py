@@ -19,6 +19,12 @@ MUTANTS = [
     (1, 'send(me, sender, "RequestVoteReply", vote_granted=granted)', "pass", "end with a reply"),
     (1, '"follower"\n    restart_election_timer(me)', '"follower"', "restart the election timer"),
     (1, '"follower"\n        me.voted_for = None', '"follower"', "vote free again"),
+    (1, "        me.voted_for = None", "        me.votedfor = None", "misspelled"),
+    (1, "me.voted_for = sender", "me.votedfor = sender", "misspelled"),
+    (1, "{me.server_id}", "set(me.server_id)", "split into letters"),
+    (1, "me.voted_for = sender", "me.voted_for = request.candidate_id", "use `sender`"),
+    (2, "term_at(me, index) != entry.term", "True", "keep the entries that match"),
+    (2, 'me.role = "follower"\n    restart', "restart", "the same as its own"),
     (2, "me.log.append(Entry(me.current_term, client, number, command))", "pass", "append an entry"),
     (2, "me.log[previous:]", "me.log[previous + 1 :]", "from next_index on"),
     (2, "me.log[previous:]", "me.log[previous:-1]", "from next_index on"),
@@ -68,6 +74,18 @@ def first_failure(folder, code):
 def test_advice_points_to_the_mistake(tmp_path, milestone, right, wrong, advice):
     mistake = mistake_of(first_failure(tmp_path, after_milestone(milestone).replace(right, wrong)))
     assert advice in mistake.advice, mistake
+
+
+@pytest.mark.parametrize(
+    ("milestone", "right", "wrong", "facts"),
+    [
+        (1, '"heartbeat", 50', '"heartbeats", 50', "unknown timer 'heartbeats'"),
+        (1, '"AppendEntries")', '"AppendEntry")', "unknown message type 'AppendEntry'"),
+        (2, "del me.log[index - 1 :]", "me.log += [entry] * 30", ", …]"),
+    ],
+)
+def test_facts_show_the_mistake(tmp_path, milestone, right, wrong, facts):
+    assert facts in mistake_of(first_failure(tmp_path, after_milestone(milestone).replace(right, wrong))).facts
 
 
 def test_node_that_does_not_show_its_log_needs_answers_for_replication(tmp_path):

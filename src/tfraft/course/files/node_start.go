@@ -324,6 +324,8 @@ func (r *Raft) OnTimer(name string) {
 		r.onElectionTimeout()
 	} else if name == "heartbeat" && r.Role == Leader {
 		r.sendHeartbeats()
+	} else if name != "election" && name != "heartbeat" {
+		panic(fmt.Sprintf("unknown timer %q", name))
 	}
 }
 
@@ -339,6 +341,8 @@ func (r *Raft) OnMessage(sender string, message Message) {
 		r.onAppendEntries(sender, message)
 	case "AppendEntriesReply":
 		r.onAppendEntriesReply(sender, message)
+	default:
+		panic(fmt.Sprintf("unknown message type %q", message.Type))
 	}
 }
 

@@ -455,6 +455,9 @@ class Raft extends Server {
     void onTimer(String name) {
         if (name.equals("election") && role != Role.LEADER) onElectionTimeout();
         else if (name.equals("heartbeat") && role == Role.LEADER) sendHeartbeats();
+        else if (!name.equals("election") && !name.equals("heartbeat")) {
+            throw new IllegalArgumentException("unknown timer " + name);
+        }
     }
 
     /** A message of the server sender has arrived. */
@@ -465,6 +468,7 @@ class Raft extends Server {
         else if (message instanceof RequestVoteReply reply) onRequestVoteReply(sender, reply);
         else if (message instanceof AppendEntries request) onAppendEntries(sender, request);
         else if (message instanceof AppendEntriesReply reply) onAppendEntriesReply(sender, reply);
+        else throw new IllegalArgumentException("unknown message type " + message.getClass().getSimpleName());
     }
 
     /** Shows your log and vote to the check. */

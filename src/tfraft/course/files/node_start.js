@@ -159,6 +159,7 @@ class Raft extends Server {
   onTimer(name) {
     if (name === "election" && this.role !== "leader") this.onElectionTimeout();
     else if (name === "heartbeat" && this.role === "leader") this.sendHeartbeats();
+    else if (name !== "election" && name !== "heartbeat") throw new Error(`unknown timer "${name}"`);
   }
 
   /** A message has arrived. Send one as in this.send("s2", { type: "RequestVoteReply", term: this.term, ... }). */
@@ -168,6 +169,7 @@ class Raft extends Server {
     else if (message.type === "RequestVoteReply") this.onRequestVoteReply(sender, message);
     else if (message.type === "AppendEntries") this.onAppendEntries(sender, message);
     else if (message.type === "AppendEntriesReply") this.onAppendEntriesReply(sender, message);
+    else throw new Error(`unknown message type "${message.type}"`);
   }
 
   /**

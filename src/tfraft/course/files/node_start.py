@@ -90,6 +90,8 @@ def on_timer(me, name):
         on_election_timeout(me)
     elif name == "heartbeat" and me.role == "leader":
         send_heartbeats(me)
+    elif name not in ("election", "heartbeat"):
+        raise ValueError(f"unknown timer {name!r}")
 
 
 def on_message(me, sender, message):
@@ -104,6 +106,8 @@ def on_message(me, sender, message):
         on_append_entries(me, sender, message)
     elif message.type == "AppendEntriesReply":
         on_append_entries_reply(me, sender, message)
+    else:
+        raise ValueError(f"unknown message type {message.type!r}")
 
 
 def on_inspect(me):

@@ -5,9 +5,10 @@ Servers share no state: each server has its own global variables. A turn is one 
 
 import random
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from enum import Enum
 from pathlib import Path
-from types import ModuleType
+from types import ModuleType, SimpleNamespace
 from typing import Any, Final, Literal, NamedTuple, NoReturn, Protocol
 
 from tfraft.course.final.values import json_of
@@ -20,6 +21,10 @@ from tfraft.record import record
 FUNCTIONS: Final = ("on_start", "on_timer", "on_message", "on_request")
 CLIENTS: Final = tuple(f"c{number}" for number in range(1, 21))
 MAX_NUMBER: Final = 2**63
+_MISSING_FIELD: Final = (
+    "A message has only the fields that you have sent. Does each send of this type have the field, with the same "
+    "spelling? In place of candidate_id, leader_id and server_id, use `sender`."
+)
 
 NodeEffect = tuple[Literal["send", "answer", "timer", "save"], Any, Any]
 """The kind of an effect, its subject and its value:
@@ -259,4 +264,7 @@ class FileProgram:
         except KeyboardInterrupt:
             raise
         except BaseException as error:  # Also SystemExit: the checks continue when the student's code exits.
-            raise Broken(self._student._mistake_of(f"{function}() on {server_id}", error)) from None
+            mistake = self._student._mistake_of(f"{function}() on {server_id}", error)
+            if function == "on_message" and type(error) is AttributeError and type(error.obj) is SimpleNamespace:
+                mistake = replace(mistake, advice=_MISSING_FIELD)
+            raise Broken(mistake) from None

@@ -152,7 +152,8 @@ TWO_LEADERS: Final = Symptom(
     Rule("At most one server leads in each term.", "§3.4", Guarantee.ELECTION_SAFETY),
     "Does a server keep its vote until the term changes, also its own, and across a restart? Does only a candidate "
     "count votes, and only granted ones of its current term? Does each server count once, and does a winner need more "
-    "than half? Does every message with a higher term make a server a follower, also a reply?",
+    "than half? Does every message with a higher term make a server a follower, also a reply? Print the vote and the "
+    "counted votes: is a variable misspelled, or a server's name split into letters, as by set(name) in Python?",
 )
 EARLY_WRITE: Final = Symptom(
     "confirmed write can be lost",
@@ -288,7 +289,7 @@ NO_LEADER: Final = Symptom(
     "no leader",
     Rule("A majority of servers that can reach each other elects a leader.", "§3.4", Guarantee.PROGRESS),
     "Elections start, but none is won. Is the vote free again in a new term? Are the timeouts random? Does an equally "
-    "complete log get the vote? Does the winner set its role?",
+    "complete log get the vote? Does the winner set its role? Is the name of a variable misspelled?",
 )
 NO_ELECTION: Final = (
     "No election starts. Does every server that does not lead have a running election timer? Is that restarted "
@@ -310,6 +311,15 @@ NOT_APPENDED: Final = "Does the leader append an entry to its own log when a cli
 KEEPS_CONFLICT: Final = (
     "Does a follower compare the term of the previous entry, and of each new one, with its own? Does it delete its "
     "entries from the first conflict on?"
+)
+DELETES_MATCHING: Final = (
+    "Does a follower keep the entries that match, and those after the end of the request? A request can arrive late, "
+    "so only an entry with a different term may delete anything."
+)
+STAYS_CANDIDATE: Final = Symptom(
+    "a candidate does not step down",
+    Rule("A candidate becomes a follower when it hears from the leader of its term.", "§3.4", Guarantee.PROGRESS),
+    "Does an AppendEntries make a server a follower also if the term is the same as its own?",
 )
 NO_ANSWER: Final = Symptom(
     "no answer",

@@ -169,7 +169,10 @@ def show_result(
     report = result.report
     failure = result.report.failure
     is_whole = not options.scene
-    if guidance is not None and guidance.lines:  # Every node is unsafe until its later milestones are written.
+    has_task = guidance is not None and bool(guidance.lines)
+    has_error = failure is not None and not failure.mistake.symptom
+    # Every node is unsafe until its later milestones are written, and an error in the code hides how far it is.
+    if has_task or has_error:
         report = replace(report, unsafe_failure=None)
     parts = [result.events, guidance.lines if guidance else [], scene_lines(step, report, is_whole=is_whole)]
     if failure is not None:

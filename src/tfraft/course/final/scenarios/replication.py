@@ -4,13 +4,25 @@ Clients see nothing of such a node, so the run compares the logs that the server
 is past this milestone, and is left to the later scenes.
 """
 
+from textwrap import shorten
+
 from tfraft.course.final.network import TICK_MS, Handled
 from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
-from tfraft.course.final.symptoms import KEEPS_CONFLICT, NO_REPAIR, NOT_APPENDED, NOT_REPLICATED
+from tfraft.course.final.symptoms import (
+    DELETES_MATCHING,
+    KEEPS_CONFLICT,
+    NO_REPAIR,
+    NOT_APPENDED,
+    NOT_REPLICATED,
+    STAYS_CANDIDATE,
+)
+from tfraft.course.server import CANDIDATE
 
 
 def copy_logs(world: DirectedNetwork) -> None:
-    """Entries reach healthy followers, then a follower that lags behind, and then one with conflicting entries."""
+    """Entries reach healthy followers, then a follower that lags behind, and then one with conflicting entries.
+
+    Finally, old requests reach a follower, and heartbeats reach a candidate."""
     world.elect("s1", *world.names)
     for _ in range(3):
         if world.request("s1", ms=RETRY_MS).is_answered:
@@ -28,6 +40,34 @@ def copy_logs(world: DirectedNetwork) -> None:
     world.connect(world.names)
     world.narrate("Tell", None, "all links work again")
     _require_copies(world, "s2", "s1", advice=KEEPS_CONFLICT)
+    if not any(call.is_answered for call in world.calls):
+        _require_kept_entries(world, "s2", "s3")
+        _require_stepping_down(world)
+
+
+def _require_kept_entries(world: DirectedNetwork, leader: str, follower: str) -> None:
+    old_packets = world.between(leader, follower)
+    world.request(leader, ms=RETRY_MS)
+    before = _shown_terms(world, follower) or []
+    world.narrate("Tell", follower, f"old messages of {leader} arrive at {follower}")
+    for packet in old_packets:
+        world.repeat([packet])
+        after = _shown_terms(world, follower) or []
+        if len(after) < len(before):
+            facts = f"an old message of its leader shortens the log of {follower}"
+            raise world.stalled(NOT_REPLICATED, f"{facts} from {len(before)} entries to {len(after)}", DELETES_MATCHING)
+
+
+def _require_stepping_down(world: DirectedNetwork) -> None:
+    world.settle()
+    world.elect("s3", role=CANDIDATE)
+    world.elect("s1", "s2")
+    world.connect(world.names)
+    world.narrate("Tell", None, "all links work again")
+    loser = world.hosts["s3"]
+    has_stepped_down = world.run(ATTEMPT_MS, lambda: loser.role != CANDIDATE)
+    if not has_stepped_down and "s1" in world.leaders and world.hosts["s1"].term == loser.term:
+        raise world.stalled(STAYS_CANDIDATE, f"s1 leads term {loser.term}, but s3 remains a candidate in that term")
 
 
 def _require_copies(world: DirectedNetwork, leader: str, *followers: str, advice: str = "") -> None:
@@ -40,8 +80,13 @@ def _require_copies(world: DirectedNetwork, leader: str, *followers: str, advice
     for name in followers:
         terms = _shown_terms(world, name)
         if terms != wanted:
-            facts = f"the entries of the leader {leader} have the terms {wanted!s:.60}, but {name} has {terms!s:.60}"
+            facts = f"the entries of the leader {leader} have the terms {_listed(wanted)}"
+            facts += f", but {name} has {_listed(terms)}"
             raise world.stalled(NOT_REPLICATED, facts, advice)
+
+
+def _listed(terms: list[int] | None) -> str:
+    return shorten(str(terms), 60, placeholder=" …]")
 
 
 def _shown_terms(world: DirectedNetwork, name: str) -> list[int] | None:
