@@ -13,7 +13,7 @@ import msgspec
 
 from tfraft.course.carry import carried
 from tfraft.course.check import explanation
-from tfraft.course.guidance import guidance_for
+from tfraft.course.guidance import guidance_for, without_later_faults
 from tfraft.course.syllabus import check_step, seeds_of, step_named
 from tfraft.course.tried import meaning_of_a_pass
 
@@ -52,6 +52,7 @@ def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> No
     if report.failure is None:
         told["meaning"] = meaning_of_a_pass(step, report, _NO_WRAPPING, has_options=False)
     guidance = guidance_for(step, report, code, starter, _NO_WRAPPING)
+    report = without_later_faults(report, guidance)
     if guidance is not None:
         told["task"] = guidance.lines
         told["milestone"] = guidance.milestone.name.lower() if guidance.milestone else None

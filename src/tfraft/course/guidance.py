@@ -5,6 +5,7 @@ The milestones are the parts of the final step (see `final/symptoms.py`).
 
 import ast
 import re
+from dataclasses import replace
 from typing import Final
 
 from tfraft.course.carry import without_carried
@@ -53,6 +54,15 @@ def guidance_for(step: AnyStep, report: Report, text: str, starter: str, width: 
     is_past = {milestone, milestone + 1} <= written_milestones(text, starter) or _nearly_passes(step, report, milestone)
     lines = [] if is_begun and is_past else _milestone_task(milestone, text, width)
     return Guidance(lines, is_begun, milestone)
+
+
+def without_later_faults(report: Report, guidance: Guidance | None) -> Report:
+    """The report to show. Every node is unsafe until it is complete, so only a complete node gets that remark."""
+    has_task = guidance is not None and bool(guidance.lines)
+    has_error = report.failure is not None and not report.failure.mistake.symptom
+    if has_task or has_error:
+        return replace(report, unsafe_failure=None)
+    return report
 
 
 def _nearly_passes(step: FinalStep, report: Report, milestone: Milestone) -> bool:

@@ -4,7 +4,6 @@ A *step* is a lesson of the course. It is checked with *scenes*, which are scrip
 clusters. `what` is the action on the command line, such as "check" or "debug".
 """
 
-from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -23,7 +22,7 @@ from tfraft.course.debugger.targets import DebugTarget
 from tfraft.course.final.command import CommandProgram
 from tfraft.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
 from tfraft.course.final.verdict import check_node
-from tfraft.course.guidance import Guidance, guidance_for
+from tfraft.course.guidance import Guidance, guidance_for, without_later_faults
 from tfraft.course.syllabus import (
     NODE,
     SYLLABUS,
@@ -166,14 +165,9 @@ def show_result(
     step: AnyStep, code: StudentCode, result: SceneResult, options: CheckOptions, guidance: Guidance | None
 ) -> None:
     """Show the result of a check, and explain the first mistake."""
-    report = result.report
-    failure = result.report.failure
+    report = without_later_faults(result.report, guidance)
+    failure = report.failure
     is_whole = not options.scene
-    has_task = guidance is not None and bool(guidance.lines)
-    has_error = failure is not None and not failure.mistake.symptom
-    # Every node is unsafe until its later milestones are written, and an error in the code hides how far it is.
-    if has_task or has_error:
-        report = replace(report, unsafe_failure=None)
     parts = [result.events, guidance.lines if guidance else [], scene_lines(step, report, is_whole=is_whole)]
     if failure is not None:
         parts.append(failure_lines(failure, report, code.path))
