@@ -93,6 +93,12 @@ def test_ports_that_are_not_consecutive_are_listed(found: list[str], told: str) 
     assert banner.addresses(members(*found)) == told
 
 
+def test_start_through_make_advises_a_command_of_make(monkeypatch):
+    monkeypatch.setenv("STARTED_BY_MAKE", "1")
+    assert 'make start ARGS="--data DIR"' in banner.data_line(ClusterInfo("memory", None))
+    assert "make start ARGS=" in banner.data_line(ClusterInfo("memory", "./demo"))
+
+
 def test_start_and_exit_show_whether_data_is_stored() -> None:
     volatile, kept = ClusterInfo("memory", None), ClusterInfo("memory", "./demo")
     assert banner.data_line(volatile) == "data       deleted at the end (--data DIR keeps it)"

@@ -72,6 +72,11 @@ test("what would cost the quorum says so before it is done", () => {
   assert.equal(CONSEQUENCES.remove({ ...two, node: "n1" }).loses, true);
 });
 
+test("an election is promised only if a quorum is left", () => {
+  const two = { quorumState: { ...THREE, running: ["n1", "n2"] }, leader: "n1", node: "n1" };
+  assert.doesNotMatch(faultConsequence(two, "down", "", "").text, /elect/);
+});
+
 test("a partition is told by its sides, and by who can go on", () => {
   assert.equal(describePartition(THREE, [["n1"], ["n2", "n3"]]), "n1 ✂ n2 n3: n2 n3 have a quorum");
   assert.match(describePartition({ ...THREE, running: ["n1", "n2"] }, [["n1"], ["n2", "n3"]]), /no side has a quorum/);

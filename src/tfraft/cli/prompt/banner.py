@@ -1,5 +1,6 @@
 """The messages at the start and the end: the nodes, where data are kept, and the leader."""
 
+import os
 import re
 from collections.abc import Sequence
 from typing import Final
@@ -38,10 +39,14 @@ def addresses(members: Sequence[Member]) -> str:
 
 def data_line(info: ClusterInfo, objects: Sequence[str] = ()) -> str:
     """Whether data are kept, and the option that changes it or continues."""
+    is_make = "STARTED_BY_MAKE" in os.environ  # Then tf-raft may not be on the PATH, and make takes no options for it.
     if info.data_dir is None:
-        return "data       deleted at the end (--data DIR keeps it)"
-    classes = "".join(f" --objects {as_argument(name)}" for name in objects)
-    return f"data       {info.data_dir} (next time:  tf-raft start --data {as_argument(info.data_dir)}{classes} )"
+        option = 'make start ARGS="--data DIR"' if is_make else "--data DIR"
+        return f"data       deleted at the end ({option} keeps it)"
+    options = f"--data {as_argument(info.data_dir)}"
+    options += "".join(f" --objects {as_argument(name)}" for name in objects)
+    command = f"make start ARGS={as_argument(options)}" if is_make else f"tf-raft start {options}"
+    return f"data       {info.data_dir} (next time:  {command} )"
 
 
 def dashboard_lines(url: str) -> list[str]:

@@ -52,7 +52,8 @@ export function faultConsequence({ quorumState, leader, node }, outage, brief, t
   if (outage === "isolated")
     return judged(quorumState, { ...quorumState, network: { ...quorumState.network, groups: [[node]] } }, text);
   const left = { ...quorumState, running: quorumState.running.filter((id) => id !== node) };
-  return judged(quorumState, left, leader === node ? `${text} The others elect a new leader.` : text);
+  const isReplaced = leader === node && hasQuorum(left);
+  return judged(quorumState, left, isReplaced ? `${text} The others elect a new leader.` : text);
 }
 
 /** @param {QuorumState} before @param {QuorumState} left @param {string} text @returns {Consequence} */

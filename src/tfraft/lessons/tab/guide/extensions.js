@@ -258,7 +258,7 @@ A read is **linearizable** if it sees every write that was confirmed before the 
           await lab.send("GET a");
           await lab.until((now) => now.isLeaderless, 1);
         },
-        result: `You can see that 1 is still correct, but ${leader} cannot. For all it knows, the other two have elected a leader and confirmed \`SET a 2\` to another client.`,
+        result: `You can see that 1 is still correct, but ${leader} cannot. For all it knows, the other two have elected a leader and confirmed \`SET a 2\` to another client. After an election timeout without a majority, ${leader} has stepped down. The votes for it that you see are from the earlier election.`,
       }),
       {
         text: "The client is still waiting, and the network is repaired.",
