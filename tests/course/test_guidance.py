@@ -20,7 +20,7 @@ from tfraft.course.guidance import Guidance, guidance_for, hints_for
 from tfraft.course.starters import has_untouched_milestone, is_untouched
 from tfraft.course.steps import STEPS
 from tfraft.course.student import Mistake, Rule
-from tfraft.course.syllabus import NODE
+from tfraft.course.syllabus import NODE, check_step
 
 STARTERS = {"node.py": NODE.start} | {one.file: one.starter_for(Path(one.file)) for one in LANGUAGES}
 IN_STARTERS = [milestone for milestone in Milestone if milestone <= Milestone.CLIENTS]
@@ -179,3 +179,39 @@ def test_error_in_the_code_is_shown_without_the_missing_saves(capsys):
     output = capsys.readouterr().out
     assert "milliseconds" in output
     assert "Unsafe:" not in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("milestone", "function"),
+    [
+        (one, name)
+        for one in IN_STARTERS[:3]
+        for name in TASKS[one].rules
+        if not any(name in TASKS[earlier].rules for earlier in Milestone if earlier < one)
+    ],
+)
+def test_check_of_an_empty_function_leaves_out_distant_milestones(milestone, function):
+    path = Path("node.py")
+    path.write_text(f"{after_milestone(milestone)}\ndef {function}(*args): pass", encoding="utf-8")
+    played = {}
+    check_step(NODE, path, 1, on_result=played.__setitem__, on_failure=lambda report: None)
+    assert max(scene.milestone for scene in NODE.scenes if scene.title in played) in (milestone, milestone + 1)
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_time_limit_in_a_later_scene_does_not_hide_a_failure(capsys):
+    code = f"{NODE.start}\ndef on_election_timeout(me):\n    while len(me.servers) == 5: pass"
+    Path("node.py").write_text(code, encoding="utf-8")
+    run(["learn", "check", "node", "--time-limit", "20"])
+    assert "To write now: milestone 1" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_list_of_steps_shows_the_milestone(capsys):
+    Path("node.py").write_text(after_milestone(1), encoding="utf-8")
+    run(["learn", "check", "node"])
+    run(["learn"])
+    assert "You are at milestone 2, replication.\n\nNext: tf-raft learn check node" in capsys.readouterr().out

@@ -12,9 +12,9 @@ from typing import Any
 import msgspec
 
 from tfraft.course.carry import carried
-from tfraft.course.check import explanation
+from tfraft.course.check import Report, explanation
 from tfraft.course.guidance import guidance_for, without_later_faults
-from tfraft.course.syllabus import check_step, seeds_of, step_named
+from tfraft.course.syllabus import AnyStep, check_step, seeds_of, step_named
 from tfraft.course.tried import meaning_of_a_pass
 
 Send = Callable[..., None]
@@ -30,6 +30,7 @@ _MAX_LINES = 200_000
 def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> None:
     """Check the code of a step, and send `run`, `result`, `progress` and at last `report`. It has begun as `starter`.
 
+    An `early report` is the one to show if the check then runs out of time.
     In the run with the number `traced_run`, every line of the code is sent before it runs, as `line`."""
     path = Path("/course") / f"{name}.py"
     path.parent.mkdir(exist_ok=True)
@@ -47,7 +48,20 @@ def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> No
 
     step = step_named(name)
     on_result = partial(send, "result")
-    report = check_step(step, path, seeds_of(step), before_run, on_result, on_progress=partial(send, "progress"))
+    describe = partial(_described, step, path, code, starter)
+    report = check_step(
+        step,
+        path,
+        seeds_of(step),
+        before_run,
+        on_result,
+        on_progress=partial(send, "progress"),
+        on_failure=lambda early: send("early report", describe(early)),
+    )
+    send("report", describe(report))
+
+
+def _described(step: AnyStep, path: Path, code: str, starter: str, report: Report) -> str:
     told: dict[str, Any] = {"passed": report.failure is None}
     if report.failure is None:
         told["meaning"] = meaning_of_a_pass(step, report, _NO_WRAPPING, has_options=False)
@@ -67,7 +81,7 @@ def check(name: str, code: str, traced_run: int, starter: str, send: Send) -> No
             told["explanation"].append(f"Unsafe:    in “{unsafe.title}”, {unsafe.mistake.facts}.")
         told["printed"] = report.failure.printed
         told["trace"] = report.failure.trace
-    send("report", msgspec.json.encode(told).decode())
+    return msgspec.json.encode(told).decode()
 
 
 def start(name: str, codes: str, new_parts: str, send: Send) -> None:

@@ -44,6 +44,7 @@ def check_apart(
     first_seed: int = 1,
     time_limit_s: float | None = None,
     on_progress: OnProgress = lambda text: None,
+    needs_grade: bool = True,
 ) -> Report:
     """Check a student's file in a separate process. With `time_limit_s`, one run may use a tenth of that limit."""
     if time_limit_s is None:
@@ -57,6 +58,8 @@ def check_apart(
         arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_s), str(time_limit_s), str(first_seed)]
         if step is NODE_WITH_SNAPSHOTS:
             arguments.append("snapshots")
+        if needs_grade:
+            arguments.append("grade")
         report = Path(name, "report")
         stacks = Path(name, "stacks")
         errors = Path(name, "errors")
@@ -122,10 +125,16 @@ def _stopped_report(step: AnyStep, seeds: int, title: str, mistake: Mistake) -> 
 
 
 def main(
-    step: str, path: str, seeds: str, directory: str, run_s: str, total_s: str, first_seed: str, snapshots: str = ""
+    step: str, path: str, seeds: str, directory: str, run_s: str, total_s: str, first_seed: str, *flags: str
 ) -> None:
     """Check the file, and write the report into the directory."""
-    chosen = step_named(step, bool(snapshots))
+    chosen = step_named(step, "snapshots" in flags)
+
+    def save(report: Report) -> None:
+        draft = Path(directory, "draft")  # The time limit can end the process in the middle of a write.
+        draft.write_bytes(msgspec.json.encode(report))
+        draft.replace(Path(directory, "report"))
+
     allow_imports_beside(Path(path))
     with (
         Path(directory, "stacks").open("wb", buffering=0) as stacks,
@@ -139,8 +148,9 @@ def main(
             limit.begin_run,
             first_seed=int(first_seed),
             on_progress=partial(print, file=progress),
+            on_failure=None if "grade" in flags else save,
         )
-        Path(directory, "report").write_bytes(msgspec.json.encode(report))
+        save(report)
         os._exit(0)  # The student's code may have left threads.
 
 

@@ -6,18 +6,15 @@ The milestones are the parts of the final step (see `final/symptoms.py`).
 import ast
 import re
 from dataclasses import replace
-from typing import Final
 
 from tfraft.course.carry import without_carried
 from tfraft.course.check import Report, wrapped
 from tfraft.course.final.milestones import HINTS, TASKS
 from tfraft.course.final.symptoms import Milestone
+from tfraft.course.final.verdict import NEARLY_ALL
 from tfraft.course.starters import has_untouched_milestone, is_untouched, written_milestones
 from tfraft.course.syllabus import AnyStep, FinalStep
 from tfraft.record import record
-
-_NEARLY_ALL: Final = 0.75
-"""If this fraction of its scenes pass, a milestone counts as written, although it may have a mistake."""
 
 
 @record
@@ -69,7 +66,7 @@ def _nearly_passes(step: FinalStep, report: Report, milestone: Milestone) -> boo
     """Whether nearly all scenes of a milestone pass, and nearly all of the next one, if there is one."""
     for number in (milestone, milestone + 1):
         results = [scene.title in report.passed for scene in step.scenes if scene.milestone == number]
-        if sum(results) < _NEARLY_ALL * len(results):
+        if sum(results) < NEARLY_ALL * len(results):
             return False
     return True
 

@@ -14,7 +14,7 @@ from tfraft.course.final.program import FileProgram, NodeProgram
 from tfraft.course.final.scenarios.cost import COST_SCENES
 from tfraft.course.final.scenarios.scenes import NODE_SEEDS, SCENES, NodeScene
 from tfraft.course.final.scenarios.snapshot_scenes import SNAPSHOT_SCENES
-from tfraft.course.final.verdict import OnProgress, check_node
+from tfraft.course.final.verdict import OnFailure, OnProgress, check_node
 from tfraft.course.steps import STEPS, CourseStep, StepFiles
 from tfraft.errors import SettingError
 from tfraft.record import record
@@ -110,8 +110,10 @@ def check_step(
     on_result: OnResult = lambda title, passed: None,
     first_seed: int = 1,
     on_progress: OnProgress = lambda text: None,
+    on_failure: OnFailure | None = None,
 ) -> Report:
     """Check a student's file in this process. `before_run` is called before each run, which takes some milliseconds."""
     if isinstance(step, FinalStep):
-        return check_node(FileProgram(path, before_run), seeds, on_result, first_seed, step.scenes, on_progress)
+        program = FileProgram(path, before_run)
+        return check_node(program, seeds, on_result, first_seed, step.scenes, on_progress, on_failure)
     return check(step, path, seeds, before_run, on_result, first_seed)

@@ -35,6 +35,8 @@ MUTANTS = [
     (2, "del me.log[index - 1 :]", "pass", "first conflict"),
     (2, "del me.log[index - 1 :]", "del me.log[index:]", "first conflict"),
     (2, "term_at(me, index) != entry.term", "index > len(me.log)", "first conflict"),
+    (2, "request.prev_log_index) != request.prev_log_term", "request.prev_log_index) is None", "of the previous entry"),
+    (2, 'me.role == "leader":\n        me.log', "True:\n        me.log", "that it is the leader"),
     (3, SEARCH, SHORT_SEARCH, "include the last index"),
     (3, "match >= index", "match > index", "leaves out the last entry"),
     (3, "match_index=index", "match_index=max(0, index - 1)", "follower confirm it"),
@@ -86,6 +88,27 @@ def test_advice_points_to_the_mistake(tmp_path, milestone, right, wrong, advice)
 )
 def test_facts_show_the_mistake(tmp_path, milestone, right, wrong, facts):
     assert facts in mistake_of(first_failure(tmp_path, after_milestone(milestone).replace(right, wrong))).facts
+
+
+@pytest.mark.parametrize(
+    ("right", "wrong"), [(" or reply.term != me.current_term", ""), ("match_index=index", "match_index=len(me.log)")]
+)
+def test_wrong_match_index_fails_once_entries_are_committed(tmp_path, right, wrong):
+    assert first_failure(tmp_path, after_milestone(3).replace(right, wrong)).milestone == 3
+
+
+def test_follower_may_forward_requests(tmp_path):
+    forwarding = """
+append, receive = on_request, on_message
+def on_request(me, *request):
+    append(me, *request)
+    if me.role != "leader":
+        for server in me.others:
+            send(me, server, "Forward", request=request)
+def on_message(me, sender, message):
+    append(me, *message["request"]) if "request" in message else receive(me, sender, message)
+"""
+    assert first_failure(tmp_path, after_milestone(2) + forwarding).milestone == 3
 
 
 def test_node_that_does_not_show_its_log_needs_answers_for_replication(tmp_path):

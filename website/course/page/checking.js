@@ -66,6 +66,7 @@ export async function check(python, step, code, starter, onResult, onProgress) {
 async function watched(python, args, timeoutMs, onMessage) {
   await python.ready;
   let timer = 0;
+  let early = "";
   /** @type {Outcome} */
   const outcome = await new Promise((done) => {
     const wait = () => {
@@ -77,14 +78,17 @@ async function watched(python, args, timeoutMs, onMessage) {
       wait();
       const [kind, text] = message;
       if (kind === "report") done({ report: JSON.parse(text) });
+      else if (kind === "early report") early = text;
       else if (kind === "failed") done({ error: text });
       else if (kind === "stopped") done({ isStopped: true });
       else onMessage(message);
     });
   });
   clearTimeout(timer);
-  if (!outcome.report && !outcome.isStopped) python.restart();
-  return outcome;
+  if (outcome.report || outcome.isStopped) return outcome;
+  python.restart();
+  // A scene that never ends must not hide the failure of an earlier one.
+  return early ? { report: JSON.parse(early) } : outcome;
 }
 
 /** The report on code that had to be stopped, or that has ended Python. @returns {Report} */

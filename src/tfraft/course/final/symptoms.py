@@ -308,6 +308,7 @@ NOT_REPLICATED: Final = Symptom(
     "follower store each entry once, at its own index? Entries are numbered from 1, and lists from 0.",
 )
 NOT_APPENDED: Final = "Does the leader append an entry to its own log when a client's request arrives?"
+FOLLOWER_APPENDS: Final = "Does a server check that it is the leader before it appends a client's request?"
 KEEPS_CONFLICT: Final = (
     "Does a follower compare the term of the previous entry, and of each new one, with its own? Does it delete its "
     "entries from the first conflict on?"

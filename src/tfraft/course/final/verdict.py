@@ -3,6 +3,8 @@
 A failure never ends the search for a violation of safety, because an unsafe node must not outscore a safe one. A scene
 does not fail for a symptom of a later milestone, such as a missing save in a scene about the log. Such a failure
 counts against the first scene of the later milestone that is about this symptom. `__init__.py` defines these terms.
+
+A check that gives no grade ends with the first milestone that is not written: later scenes can take minutes without it.
 """
 
 from collections.abc import Callable, Sequence
@@ -34,7 +36,11 @@ _SHORT_STALL_TIMEOUT_MS: Final = 2_000
 """The time for an answer in a scene that has failed already. Its other runs only look for violations of safety."""
 _MAX_ERRORS: Final = 2
 """The number of runs in which the code raises, after which the other runs of a scene are left out."""
+NEARLY_ALL: Final = 0.75
+"""If this fraction of its scenes pass, a milestone counts as written, although it may have a mistake."""
 
+OnFailure = Callable[[Report], None]
+"""Called after the first failed scene, with the report to show if a later scene runs out of time."""
 OnProgress = Callable[[str], None]
 """Called with a line that says how far the search for failures is."""
 
@@ -61,10 +67,11 @@ def check_node(
     first_seed: int = 1,
     scenes: Sequence[NodeScene] = SCENES,
     on_progress: OnProgress = lambda text: None,
+    on_failure: OnFailure | None = None,
 ) -> Report:
-    """Check a student's node."""
+    """Check a student's node. With `on_failure`, the check may leave out scenes, so its report is not for a grade."""
     with capturing():
-        check = NodeCheck(program, scenes)
+        check = NodeCheck(program, scenes, on_failure)
         check.play_all(seeds, first_seed, on_result, on_progress=on_progress)
         return check.report()
 
@@ -72,7 +79,10 @@ def check_node(
 class NodeCheck:
     """Plays scenes, and keeps their failures by the title of the scene against which they count."""
 
-    def __init__(self, program: NodeProgram, scenes: Sequence[NodeScene]) -> None:
+    def __init__(self, program: NodeProgram, scenes: Sequence[NodeScene], on_failure: OnFailure | None = None) -> None:
+        self._on_failure = on_failure
+        self._early_report: Report | None = None
+        self._left_out: Sequence[NodeScene] = ()
         self._program = program
         self._scenes = scenes
         self._failures: dict[str, list[RunFailure]] = {}
@@ -103,11 +113,18 @@ class NodeCheck:
         on_progress: OnProgress = lambda text: None,
     ) -> None:
         """Play the scenes and random clusters, and search if all scenes pass. `stops_early` stops at any failure."""
-        for scene in self._scenes:
+        for played, scene in enumerate(self._scenes, 1):
             self.play_scene(scene)
             on_result(scene.title, scene.title not in self._failures)
             if stops_early and scene.title in self._failures:
                 return
+            if self._on_failure:
+                self._left_out = self._scenes[played:]
+                if self._early_report is None and scene.title in self._failures:
+                    self._early_report = self.report()
+                    self._on_failure(self._early_report)
+                if self._ends_unwritten_milestone(scene):
+                    return
         self._seeds = seeds
         for number in range(seeds):
             if self._has_seen_enough(stops_early):
@@ -123,6 +140,11 @@ class NodeCheck:
             self._search(FailureSearch(has_snapshots=False), stops_early, on_progress)
             if any(scene.milestone is Milestone.SNAPSHOTS for scene in self._scenes):
                 self._search(FailureSearch(has_snapshots=True), stops_early, on_progress)
+
+    def _ends_unwritten_milestone(self, scene: NodeScene) -> bool:
+        titles = [other.title for other in self._scenes if other.milestone is scene.milestone]
+        passed = sum(title not in self._failures for title in titles)
+        return scene.title == titles[-1] and passed < NEARLY_ALL * len(titles)
 
     def _has_seen_enough(self, stops_early: bool) -> bool:
         """Whether further runs cannot change the grade, or would take too long."""
@@ -158,11 +180,13 @@ class NodeCheck:
         return _clearest(failures) if failures else None
 
     def report(self) -> Report:
-        """The result so far. It takes a few more runs."""
+        """The result so far. It takes a few more runs. Scenes that were left out count as failed."""
+        if self._fatal and self._early_report:
+            return self._early_report
         titles = [scene.title for scene in self._scenes]
         first = self.first
         failures = self._in_order()
-        cost = None if self._fatal else write_cost(self._program)
+        cost = None if self._fatal or self._left_out else write_cost(self._program)
         not_shown = tuple(sorted(what for what, is_shown in self._shows.items() if not is_shown))
         passing = Report(
             passed=titles,
@@ -176,7 +200,11 @@ class NodeCheck:
         )
         if first is None:
             return passing
-        failed = titles if self._fatal else self._failed
+        failed = [
+            scene.title
+            for scene in self._scenes
+            if self._fatal or scene.title in self._failed or scene in self._left_out
+        ]
         failure = self._explained(first)
         rules = [failure.mistake.rule, first.finding.rule]
         rules += [other.finding.rule for other in failures]

@@ -136,10 +136,21 @@ def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, options
 
     try:
         if code.command and isinstance(step, FinalStep):
+            on_failure = None if options.as_json else lambda report: None
             with CommandProgram(code.command, build=code.build) as program:
-                return check_node(program, seeds, first_seed=first_seed, scenes=step.scenes, on_progress=show)
+                return check_node(
+                    program, seeds, first_seed=first_seed, scenes=step.scenes, on_progress=show, on_failure=on_failure
+                )
         limit_s = options.time_limit_s
-        return check_apart(step, code.path, seeds, first_seed=first_seed, time_limit_s=limit_s, on_progress=show)
+        return check_apart(
+            step,
+            code.path,
+            seeds,
+            first_seed=first_seed,
+            time_limit_s=limit_s,
+            on_progress=show,
+            needs_grade=options.as_json,
+        )
     finally:
         status.clear()
 

@@ -10,6 +10,7 @@ from tfraft.course.final.network import TICK_MS, Handled
 from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.symptoms import (
     DELETES_MATCHING,
+    FOLLOWER_APPENDS,
     KEEPS_CONFLICT,
     NO_REPAIR,
     NOT_APPENDED,
@@ -22,7 +23,8 @@ from tfraft.course.server import CANDIDATE
 def copy_logs(world: DirectedNetwork) -> None:
     """Entries reach healthy followers, then a follower that lags behind, and then one with conflicting entries.
 
-    Finally, old requests reach a follower, and heartbeats reach a candidate."""
+    Then old requests reach a follower, and heartbeats a candidate. Finally, a conflict lies before the new entries,
+    and a client asks a follower."""
     world.elect("s1", *world.names)
     for _ in range(3):
         if world.request("s1", ms=RETRY_MS).is_answered:
@@ -43,6 +45,33 @@ def copy_logs(world: DirectedNetwork) -> None:
     if not any(call.is_answered for call in world.calls):
         _require_kept_entries(world, "s2", "s3")
         _require_stepping_down(world)
+        _require_comparing_terms(world)
+        _require_only_leader_appends(world, "s1")
+
+
+def _require_comparing_terms(world: DirectedNetwork) -> None:
+    """The log of s1 is as long as that of the new leader, so only the term of the previous entry shows the conflict."""
+    world.settle()
+    world.strand("s1", 2)
+    world.elect("s2", "s3")
+    for _ in range(2):
+        world.request("s2", ms=RETRY_MS)
+    world.elect("s3", "s2")
+    world.request("s3", ms=RETRY_MS)
+    world.connect(world.names)
+    world.narrate("Tell", None, "all links work again")
+    if world.run(ATTEMPT_MS, lambda: world.leaders == ["s3"]):
+        _require_copies(world, "s3", "s1", advice=KEEPS_CONFLICT)
+
+
+def _require_only_leader_appends(world: DirectedNetwork, follower: str) -> None:
+    world.connect()  # A follower may forward the request, and would then get the entry from its leader.
+    world.settle()
+    before = _shown_terms(world, follower) or []
+    world.request(follower, ms=TICK_MS)
+    if follower not in world.leaders and len(_shown_terms(world, follower) or []) > len(before):
+        facts = f"{follower} is not the leader, but appends a client's request to its log"
+        raise world.stalled(NOT_REPLICATED, facts, FOLLOWER_APPENDS)
 
 
 def _require_kept_entries(world: DirectedNetwork, leader: str, follower: str) -> None:
