@@ -171,3 +171,12 @@ def test_a_line_that_is_too_long_fails_and_the_next_is_answered(tmp_path: Path) 
     code, stdout, stderr = run(b"SET a 12345678901\nDBSIZE\n", tmp_path, max_line_bytes=10)
     assert (code, stdout) == (ExitCode.COMMAND_FAILED, b"0\n")
     assert stderr.startswith("error line 1: a line can have at most ")
+
+
+def test_an_ambiguous_hset_is_explained_on_standard_error(tmp_path):
+    assert run(b"HSET u name:Ada Lovelace\nhset links user:1 http://a.b\n", tmp_path) == (
+        ExitCode.OK,
+        b"1\n2\n",
+        'note line 1: Read as field "name:Ada" = "Lovelace". Quote a field:value pair with spaces.\n'
+        'note line 2: Read as fields "user" = "1", "http" = "//a.b". HMSET does not split at colons.\n',
+    )

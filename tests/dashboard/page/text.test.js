@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { commandOf, wordsOf } from "../../../src/tfraft/dashboard/static/model/command_progress.js";
+import { commandOf, hsetNote, wordsOf } from "../../../src/tfraft/dashboard/static/model/command_progress.js";
 import { bestReach, hasQuorum } from "../../../src/tfraft/dashboard/static/model/quorum.js";
 import { RoundTrips, percentile } from "../../../src/tfraft/dashboard/static/model/statistics.js";
 import { TraceError, readTrace } from "../../../src/tfraft/dashboard/static/model/trace.js";
@@ -180,4 +180,12 @@ test("a percentile is read off the buckets as they grew", () => {
 test("HSET takes pairs with colons, as at the prompt", () => {
   assert.deepEqual(commandOf("hset u name:Ada site:a://b none:"), "hset u name Ada site a://b none ".split(" "));
   assert.deepEqual(commandOf("HSET u a:b c"), ["HSET", "u", "a:b", "c"]);
+});
+
+test("HSET gets a note only if its other form may have been meant", () => {
+  assert.match(hsetNote("HSET u name:Ada Lovelace"), /^Read as field "name:Ada" = "Lovelace"/);
+  assert.match(hsetNote("hset u user:1 http://a.b"), /^Read as fields "user" = "1", "http" = "..a.b"/);
+  assert.match(hsetNote("HSET u user:1 user:2"), /^Read as fields/);
+  for (const line of ["HSET u name:Ada born:1815", "HSET u url http://a.b", "HSET u a:b", "HMSET u a:b c"])
+    assert.equal(hsetNote(line), "");
 });

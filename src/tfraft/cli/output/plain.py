@@ -34,12 +34,20 @@ def raw(reply: Reply) -> list[bytes]:
 
 
 class PlainOutput:
-    """The `Output` for a pipe. `write` takes bytes, `fail_line` the sentence of a failure."""
+    """The `Output` for a pipe. `write` takes bytes, `fail_line` the sentence of a failure, `hint_line` a hint."""
 
-    def __init__(self, write: Callable[[bytes], None], fail_line: Callable[[str], None], *, escape: bool) -> None:
+    def __init__(
+        self,
+        write: Callable[[bytes], None],
+        fail_line: Callable[[str], None],
+        *,
+        escape: bool,
+        hint_line: Callable[[str], None] | None = None,
+    ) -> None:
         self._write = write
         self._fail_line = fail_line
         self._escape = escape
+        self._hint_line = hint_line
 
     def reply(self, reply: Reply, took_s: float) -> None:
         for line in raw(reply):
@@ -56,7 +64,8 @@ class PlainOutput:
         pass
 
     def hint(self, sentence: str) -> None:
-        pass
+        if self._hint_line:
+            self._hint_line(safe(sentence))
 
     def fail(self, failure: Failure) -> None:
         self._fail_line(safe(failure.text))

@@ -14,7 +14,7 @@ from tfraft.cli.prompt import explain
 from tfraft.cli.prompt.known_keys import KnownKeys
 from tfraft.cli.prompt.suggestions import unknown_command
 from tfraft.cli.prompt.tokens import split
-from tfraft.cli.prompt.translate import StoreCommand, to_store_command
+from tfraft.cli.prompt.translate import StoreCommand, hset_note, to_store_command
 from tfraft.cli.prompt.verb import Context, Verb
 from tfraft.clusters import health
 from tfraft.errors import CommandError, TfRaftError
@@ -87,6 +87,8 @@ class UserSession:
             usages.update((verb.name, verb.usage) for verb in self.context.verbs.values())
             raise CommandError(unknown_command(name, usages))
         await self._run_store_command(command)
+        if note := hset_note(words):
+            self.context.output.hint(note)
 
     async def _run_verb(self, verb: Verb, args: list[str]) -> None:
         if not verb.takes(len(args)):

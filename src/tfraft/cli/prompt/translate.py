@@ -1,12 +1,19 @@
 """Converts the words of a line to a command of the store, or to an error that says what to type instead."""
 
+import re
+
 from tfraft.client.waiting import timeout_of
 from tfraft.errors import CommandError
 from tfraft.record import record
 from tfraft.store import Command, check_limits, colon_pairs
 from tfraft.store.registry import find
+from tfraft.terminal.escapes import quoted
 
 IN_QUOTES = '(use quotes for an argument with spaces: "two words")'
+
+_PLAIN_PAIR = re.compile(rb"(?!localhost:|mailto:|tel:|urn:)[a-zA-Z_\x80-\xff][\w\x80-\xff -]*:(?!//|\\|:)")
+"""Matches name:Ada, but not a value that has its own colon: a URL, an address, a time, a Windows path or JSON."""
+_SHOWN_LENGTH = 30
 
 
 @record
@@ -45,6 +52,30 @@ def to_store_command(words: list[bytes]) -> StoreCommand | None:
         raise CommandError(arity_error(command, len(args) - 1))
     check_limits(args)
     return StoreCommand(command, args)
+
+
+def hset_note(words: list[bytes]) -> str:
+    """How a valid HSET was read, if the user may have meant its other form; otherwise empty.
+
+    The dashboard has the same rules in `model/command_progress.js`."""
+    args = words[2:]
+    if words[0].upper() != b"HSET" or len(args) % 2:
+        return ""
+    is_split = all(b":" in word for word in args)
+    names = [word.partition(b":")[0] for word in args]
+    repeats_a_field = len(set(names)) < len(names)
+    for first, second in zip(args[::2], args[1::2], strict=True):
+        if not is_split and b":" in first:
+            return f"Read as field {_assignment([first, second])}. Quote a field:value pair with spaces."
+        if is_split and (repeats_a_field or not _PLAIN_PAIR.match(second)):
+            fields = ", ".join(_assignment(word.split(b":", 1)) for word in (first, second))
+            return f"Read as fields {fields}. HMSET does not split at colons."
+    return ""
+
+
+def _assignment(pair: list[bytes]) -> str:
+    texts = [quoted(word) for word in pair]
+    return " = ".join(text if len(text) <= _SHOWN_LENGTH else f'{text[: _SHOWN_LENGTH - 2]}…"' for text in texts)
 
 
 def arity_error(command: Command, count: int) -> str:

@@ -91,3 +91,29 @@ export function commandOf(line) {
   if (words[0]?.toUpperCase() !== "HSET" || !pairs.every((pair) => pair.includes(":"))) return words;
   return [...words.slice(0, 2), ...pairs.flatMap((pair) => pair.split(/:(.*)/s, 2))];
 }
+
+/** Matches name:Ada, but not a value that has its own colon: a URL, an address, a time, a Windows path or JSON. */
+const PLAIN_PAIR = /^(?!localhost:|mailto:|tel:|urn:)[a-zA-Z_\x80-\uffff][\w\x80-\uffff -]*:(?!\/\/|\\|:)/;
+
+/**
+ * How a valid HSET was read, if the user may have meant its other form. The prompt has the same rules in `hset_note`.
+ *
+ * @param {string} line
+ */
+export function hsetNote(line) {
+  const [name, , ...args] = wordsOf(line);
+  if (name?.toUpperCase() !== "HSET" || args.length % 2) return "";
+  const isSplit = args.every((word) => word.includes(":"));
+  const repeatsAField = new Set(args.map((word) => word.split(":")[0])).size < args.length;
+  const assignment = (/** @type {string[]} */ pair) => pair.map((word) => JSON.stringify(word)).join(" = ");
+  for (let at = 0; at < args.length; at += 2) {
+    const [first, second] = args.slice(at, at + 2);
+    if (!isSplit && first.includes(":"))
+      return `Read as field ${assignment([first, second])}. Quote a field:value pair with spaces.`;
+    if (isSplit && (repeatsAField || !PLAIN_PAIR.test(second))) {
+      const fields = [first, second].map((word) => assignment(word.split(/:(.*)/s, 2)));
+      return `Read as fields ${fields.join(", ")}. HMSET does not split at colons.`;
+    }
+  }
+  return "";
+}

@@ -3,7 +3,7 @@
  * @import {Refusal, Scene} from "./scene.js"
  */
 
-import { CommandProgress, commandOf } from "../model/command_progress.js";
+import { CommandProgress, commandOf, hsetNote } from "../model/command_progress.js";
 import { DELAY_S } from "../model/player.js";
 import { ENTRIES_KEPT } from "../model/world.js";
 import { Refused, ask } from "../server/api.js";
@@ -140,7 +140,8 @@ export class CommandLineView {
     await shownFirst;
     try {
       const { reply, took_ms } = await ask("POST", "v1/commands", { command: words });
-      request.answer = shown(reply);
+      const note = hsetNote(text);
+      request.answer = note ? `${shown(reply)}  · ${note}` : shown(reply);
       request.took = took_ms === undefined ? "" : `  · ${formatDuration(took_ms / 1000)}`;
     } catch (error) {
       request.failed = true;
