@@ -19,8 +19,10 @@ _ALL: Final = (
     Section(
         "2.1",
         "Achieving fault tolerance with replicated state machines",
-        "Every server executes the same commands in the same order, so all of them reach the same state. Raft keeps "
-        "the logs equal that hold these commands.",
+        "Raft keeps the same log of commands on several servers, which execute it in order and so reach the same "
+        "state. The servers elect a leader, which copies each command to the others and commits it once a majority "
+        "has stored it. Raft survives crashes and lost messages as long as a majority can communicate, but not "
+        "servers that lie (Byzantine faults).",
     ),
     Section(
         "3.3",
@@ -199,6 +201,8 @@ PAPER: Final = {
 """Where the same topic is in the paper "In Search of an Understandable Consensus Algorithm (Extended Version)"."""
 
 TERMS: Final = {
+    **dict.fromkeys(("raft", "consensus", "crash", "crashes", "fault tolerance"), "2.1"),
+    **dict.fromkeys(("byzantine", "byzantine fault", "bft", "lie", "lies", "lying", "lying server"), "2.1"),
     "candidate": "3.4",
     "commit": "3.6.2",
     "committed": "3.6.2",
@@ -251,7 +255,7 @@ def citation(text: str) -> str:
 
 def sections_of(word: str) -> list[Section]:
     """The sections that explain `word`: a Raft term, in singular or plural and any case, or a section number."""
-    name = " ".join(word.lower().split())
+    name = " ".join(word.lower().rstrip("?").split())
     singular = name[:-3] + "y" if name.endswith("ies") else name.removesuffix("s")
     number = TERMS.get(name) or TERMS.get(singular)
     return [SECTIONS[number]] if number else sections_in(word)

@@ -18,6 +18,16 @@ def test_a_raft_term_is_explained(shell: Shell, line: str) -> None:
     assert "Time is divided into terms" in shell.type(line)
 
 
+@pytest.mark.parametrize("line", ["WHY raft", "why Raft?", "WHY Byzantine faults", "WHY lying servers", "HELP raft"])
+def test_raft_is_explained_with_its_limit(shell, line):
+    assert "but not servers that lie" in " ".join(shell.type(line).split())
+
+
+def test_why_alone_refers_to_the_explanation_of_raft(shell):
+    shell.type("KILL n1")
+    assert shell.type("WHY").splitlines()[-1].startswith("WHY raft ")
+
+
 def test_a_term_of_two_words_is_explained(shell: Shell) -> None:
     assert shell.type("HELP election timeout").startswith("§3.4 Leader election")
 
@@ -38,7 +48,7 @@ def test_why_explains_each_section_of_the_latest_election_once(shell: Shell) -> 
     ("line", "complaint"),
     [
         ("WHY trem", "there is no explanation of trem. Did you mean WHY term?"),
-        ("WHY §9.9", "there is no explanation of §9.9. Try: WHY term, WHY quorum, WHY §3.4"),
+        ("WHY §9.9", "there is no explanation of §9.9. Try: WHY raft, WHY quorum, WHY §3.4"),
     ],
 )
 def test_an_unknown_term_is_refused_with_suggestions(shell: Shell, line: str, complaint: str) -> None:

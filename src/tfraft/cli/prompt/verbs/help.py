@@ -35,7 +35,7 @@ _FIRST_SCREEN: Final = {
     "SLOW n2 200": "Delay the messages of a node by 200 ms.",
     "HEAL": "Repair the network.",
     "ADD": "Add a node. REMOVE n4 removes it.",
-    "WHY": "Explain the latest election, or a term: WHY quorum",
+    "WHY": "Explain the latest election, or a term: WHY raft",
     "EXIT": "Leave.",
 }
 """What HELP shows without an argument. With the closing lines and two prompts, it fills a terminal of 24 lines."""

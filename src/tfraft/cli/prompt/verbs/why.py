@@ -18,8 +18,9 @@ async def why(context: Context, args: list[str]) -> None:
         return
     sections = sections_in(" ".join(event.section for event in context.watcher.latest))
     if not sections:
-        raise CommandError("there has been no election yet. Try: WHY term")
+        raise CommandError("there has been no election yet. Try: WHY raft, WHY term")
     explain(context, sections)
+    context.output.say("WHY raft explains what Raft does, and which faults it survives.")
 
 
 def find_sections(words: str) -> list[Section]:
@@ -27,7 +28,7 @@ def find_sections(words: str) -> list[Section]:
     if sections := sections_of(words):
         return sections
     meant = most_similar(words, [term.upper() for term in TERMS])
-    advice = f"Did you mean WHY {meant.lower()}?" if meant else "Try: WHY term, WHY quorum, WHY §3.4"
+    advice = f"Did you mean WHY {meant.lower()}?" if meant else "Try: WHY raft, WHY quorum, WHY §3.4"
     raise CommandError(f"there is no explanation of {safe(words)}. {advice}")
 
 

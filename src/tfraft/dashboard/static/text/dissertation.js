@@ -4,7 +4,7 @@ export const SECTIONS = [
     number: "2.1",
     paper: "§2",
     title: "Achieving fault tolerance with replicated state machines",
-    idea: "Every server executes the same commands in the same order, so all of them reach the same state. Raft keeps the logs equal that hold these commands.",
+    idea: "Raft keeps the same log of commands on several servers, which execute it in order and so reach the same state. The servers elect a leader, which copies each command to the others and commits it once a majority has stored it. Raft survives crashes and lost messages as long as a majority can communicate, but not servers that lie (Byzantine faults).",
   },
   {
     number: "3.3",
