@@ -52,7 +52,7 @@ def test_paused_node_can_be_stopped_and_started(kind: str) -> None:
         async with make(kind) as cluster:
             node = others(cluster)[0]
             await cluster.pause_node(node)
-            with pytest.raises(SettingError, match="is paused, not running"):
+            with pytest.raises(SettingError, match="is paused; resume it first"):
                 await cluster.pause_node(node)
             await cluster.stop_node(node)
             assert state_of(cluster, node) is NodeState.STOPPED

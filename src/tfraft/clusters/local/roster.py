@@ -15,6 +15,15 @@ from tfraft.node.reporting.status import Event, EventKind
 
 ALIVE: Final = (NodeState.RUNNING, NodeState.PAUSED)
 
+_REFUSALS: Final = {
+    NodeState.RUNNING: "is already running",
+    NodeState.PAUSED: "is paused; resume it first",
+    NodeState.STOPPED: "is not running: it was stopped",
+    NodeState.KILLED: "is not running: it was killed",
+    NodeState.FAILED: "is not running: it has failed",
+}
+"""The error for an action that needs a node in another state, by its current state."""
+
 logger = logging.getLogger(__name__)
 
 
@@ -71,8 +80,7 @@ class Roster:
             raise SettingError(f"there is no node {server_id}; the nodes are {' '.join(self._members)}")
         if states and member.state not in states:
             detail = f" ({member.detail})" if member.detail else ""
-            allowed = " or ".join(state.value for state in states)
-            raise SettingError(f"{server_id} is {member.state.value}{detail}, not {allowed}")
+            raise SettingError(f"{server_id} {_REFUSALS[member.state]}{detail}")
         return member
 
     def next_name(self, removed: Iterable[ServerId] = ()) -> ServerId:
