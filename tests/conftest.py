@@ -6,7 +6,6 @@ import faulthandler
 import gc
 import logging
 import os
-import shlex
 import signal
 import socket
 import sys
@@ -23,6 +22,7 @@ from hypothesis.internal.conjecture import providers
 from tests.support.systems import IS_WINE
 from tfraft.clusters.local import ports, redis_ports
 from tfraft.store.scripting.runtime import has_lua
+from tfraft.system.shell import command_line
 
 # `ci` and `quick` use the same examples on every machine, and no example fails because a busy machine is slow.
 settings.register_profile(
@@ -150,7 +150,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     failed = [*terminalreporter.stats.get("failed", ()), *terminalreporter.stats.get("error", ())]
     for test, report in {report.nodeid: report for report in failed}.items():
         marker = ["-m", "campaign"] if "campaign" in getattr(report, "keywords", ()) else []
-        terminalreporter.line(f"repeat: {shlex.join([*command, *marker, test])}")
+        terminalreporter.line(f"repeat: {command_line([*command, *marker, test])}")
 
 
 @pytest.hookimpl(wrapper=True)
