@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from tfraft.cli.commands.start import StartSettings
-from tfraft.cli.commands.table import SUMMARIES, runs_here
+from tfraft.cli.commands.table import SUMMARIES, load, runs_here
 from tfraft.cli.exit_codes import ExitCode, exit_code_of
 from tfraft.cli.main import main
 from tfraft.cli.state_files import history_file
@@ -82,8 +82,8 @@ def test_invalid_argument_is_reported_on_one_line_with_exit_code_2(
 
 def test_the_list_of_commands_has_a_complete_sentence_for_each(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--help"]) == 0
-    listed = capsys.readouterr().out.partition("Commands:\n")[2].partition("\n\n")[0].splitlines()
-    assert len(listed) > 20
+    listed = re.findall(r"(?m)^ .*", capsys.readouterr().out.partition("Start here:")[2].partition("Options:")[0])
+    assert len(listed) == len(SUMMARIES)
     assert [line for line in listed if not re.fullmatch(r"  [a-z-]+ +\S.*[^.]\.", line)] == []
 
 
@@ -127,6 +127,7 @@ def test_shell_completion_offers_the_matching_words(
         (["memory"], {}, StartSettings("memory", None)),
         (["--resp-port", "OFF"], {}, StartSettings(None, None, redis_port=None)),
         (["--resp-port", "65435"], {}, StartSettings(None, None, redis_port=65435)),
+        (["--python-port", "off"], {}, StartSettings(None, None, python_port=None)),
         (["RPC", "5"], {}, StartSettings("rpc", 5)),
         (["Rpc", "15"], {}, StartSettings("rpc", 15)),
         (["MEMORY", "1", "--allow-small"], {}, StartSettings("memory", 1)),
@@ -269,6 +270,31 @@ def test_command_loads_no_other_command(args, loaded):
 def test_help_of_a_command_has_its_summary(name, capsys):
     assert main([name, "--help"]) == 0
     assert SUMMARIES[name] in " ".join(capsys.readouterr().out.split())
+
+
+def help_pages():
+    yield []
+    for name in filter(runs_here, SUMMARIES):
+        yield [name]
+        for subcommand in getattr(load(name), "commands", ()):
+            yield [name, subcommand]
+
+
+@pytest.mark.parametrize("columns", ["80", "200"])
+def test_every_help_page_fits_80_columns(columns, capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", columns)
+    for words in help_pages():
+        assert main([*words, "--help"]) == 0
+    assert [line for line in capsys.readouterr().out.splitlines() if len(line) > 80] == []
+
+
+@pytest.mark.parametrize(
+    ("words", "first"), [([], ["start", "learn"]), (["serve"], ["--id", "--data-dir", "--bootstrap", "--join"])]
+)
+def test_help_begins_with_what_a_new_user_needs(words, first, capsys):
+    main([*words, "--help"])
+    listed = re.findall(r"(?m)^  (\S+)", capsys.readouterr().out.partition(":\n")[2])
+    assert listed[: len(first)] == first
 
 
 @pytest.mark.parametrize("code", ExitCode)

@@ -33,7 +33,7 @@ _LOGIN_IN_URL: Final = re.compile(r"([?&]password=).+|(://).+(@)")
 app = typer.Typer(
     cls=CommandGroup,
     rich_markup_mode=None,
-    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+    context_settings={"help_option_names": ["-h", "--help"]},
 )
 
 
@@ -143,19 +143,9 @@ def tf_raft(
     A replicated key-value store on a cluster of Raft servers, with a prompt to use it, inject faults and look inside.
 
     \b
-    tf-raft start                          three nodes in this process
-    tf-raft start TCP 5                    five processes
-    tf-raft start TCP 5 --data ./demo      the same, with data kept after a restart
-    echo 'GET a' | tf-raft start           commands from a script
-    tf-raft serve --id n1 --data-dir ./n1 --bootstrap      a single server, which others can join
-    tf-raft prompt --connect 127.0.0.1:7001                a prompt on such a cluster
-    tf-raft doctor --connect 127.0.0.1:7001                find problems, and suggest solutions
-    tf-raft bench 127.0.0.1:7379                           measure its performance
-    tf-raft simulate                                       a hundred simulated clusters with faults
-    tf-raft chaos                                          faults in real processes, disks and networks
-    tf-raft replay demo.trace                              play a trace in the browser
-    tf-raft museum                                         bugs of real systems, and how they are found
-    tf-raft learn                                          write your own Raft, step by step
+    tf-raft start          three nodes in this process, with a prompt
+    tf-raft start TCP 5    five processes
+    tf-raft start --help   the options of a command, with examples
     """
     if context.invoked_subcommand is None:
         typer.echo(context.get_help())

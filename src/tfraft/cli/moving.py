@@ -43,7 +43,8 @@ EXIT_CODES: Final = """
 \b
 Exit codes:
   0 success    2 wrong arguments    3 no answer, or a refused login
-  4 something was not carried, or differs    7 the target has data, or the source is incomplete
+  4 something was not carried, or differs
+  7 the target has data, or the source is incomplete
 """
 
 _MAX_LISTED: Final = 1000

@@ -23,12 +23,13 @@ EPILOG = """
 \b
 Examples:
   tf-raft backup ./monday.backup
-  tf-raft backup s3://bucket/monday.backup --connect 10.0.0.1:7001,10.0.0.2:7001
+  tf-raft backup s3://bucket/monday.backup --connect 10.0.0.1:7001
   tf-raft restore --check ./monday.backup
 
 \b
 Exit codes:
-  0 success    1 the backup cannot be written    2 wrong arguments    3 no server can provide one
+  0 success    1 the backup cannot be written    2 wrong arguments
+  3 no server can provide one
 """
 
 

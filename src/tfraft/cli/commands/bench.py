@@ -31,27 +31,27 @@ EPILOG = """
 \b
 Examples:
   tf-raft bench 127.0.0.1:7379
-  tf-raft bench 10.0.0.1:7379,10.0.0.2:7379 --clients 256 --reads 0.9 --fill --duration 1m --html load.html
+  tf-raft bench 10.0.0.1:7379,10.0.0.2:7379 --clients 256 --reads 0.9 --fill
+  tf-raft bench 127.0.0.1:7379 --duration 1m --html load.html
   tf-raft bench 127.0.0.1:7379 --rate 5000 --json
 
-\b
 The benchmark is one process and uses up to one core. If it runs on the machine of a node, the two share that core, and
 the figures include both.
 
-\b
 Each client waits for a reply before it sends the next request. With --rate, requests are sent at fixed intervals, and
 latency is measured from the time when a request was due. Ctrl-C ends the load and prints the figures so far. The keys,
 which all start with bench:, are then removed, unless you press Ctrl-C again.
 
 \b
-Failed requests are counted by the error code of the server, or by one of these:
+Failed requests are counted by the server's error code, or by one of these:
   LOST         the connection was closed before the reply
   UNANSWERED   there was no reply within 10 s after the end
   NOT_REDIS    the reply was not in the Redis protocol
 
 \b
 Exit codes:
-  0 done, although requests may have failed    2 wrong arguments    3 no server answers in the Redis protocol
+  0 done, although requests may have failed    2 wrong arguments
+  3 no server answers in the Redis protocol
   4 every request failed, or the connection was refused    130 ended by Ctrl-C
 """
 

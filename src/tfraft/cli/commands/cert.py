@@ -15,12 +15,14 @@ from tfraft.user_text import items_in
 EPILOG = """
 \b
 Examples:
-  tf-raft cert n1 n2 n3                             for three servers on this machine
-  tf-raft cert n1 --host 10.0.0.1,n1.example        for a server that clients reach at these addresses
-  tf-raft cert --client ada                         for a client, if servers require a certificate
-  tf-raft serve --id n1 --tls-ca certs/ca.crt --tls-cert certs/n1.crt --tls-key certs/n1.key …
+  tf-raft cert n1 n2 n3         for three servers on this machine
+  tf-raft cert n1 --host 10.0.0.1,n1.example
+                                for a server that clients reach at these
+                                addresses
+  tf-raft cert --client ada     for a client, if servers require a certificate
+  tf-raft serve --id n1 --tls-ca certs/ca.crt --tls-cert certs/n1.crt \\
+      --tls-key certs/n1.key …
 
-\b
 The first call also creates the certificate authority, ca.crt and ca.key. With ca.key anyone can create a valid server,
 so keep it away from the servers. A repeated call for the same name renews the certificate, and keeps its hosts
 unless --host gives others. That needs ca.key again, and the old certificate. Running servers load the new one.

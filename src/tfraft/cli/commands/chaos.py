@@ -31,18 +31,19 @@ from tfraft.testing.load.progress import progress_on_stderr
 EPILOG = """
 \b
 Examples:
-  tf-raft chaos                                     one minute, with all faults that can be injected here
+  tf-raft chaos
+      one minute, with all faults that can be injected here
   tf-raft chaos --minutes 30 --nodes 5 --html chaos.html
-  tf-raft chaos --faults kill,partition,power       only these; --faults list shows all
+  tf-raft chaos --faults kill,partition,power
+      only these; --faults list shows all
 
-\b
 It starts its own servers, in a temporary directory and on free ports of 127.0.0.1. Afterwards it removes all processes,
 mounts and files, unless it has found an error. Ctrl-C ends the run early, and checks the operations so far.
 
 \b
 Exit codes:
-  0 no errors    2 wrong arguments    3 the servers did not form a cluster    6 a property was violated
-  130 ended by Ctrl-C
+  0 no errors    2 wrong arguments    3 the servers did not form a cluster
+  6 a property was violated    130 ended by Ctrl-C
 """
 
 LEAST_PER_MINUTE: Final = 600

@@ -25,17 +25,19 @@ from tfraft.testing.judge.timeline import page_of
 EPILOG = """
 \b
 Examples:
-  tf-raft check history.jsonl                       check whether the history is linearizable
-  tf-raft check history.jsonl --html history.html   and draw a violation, if there is one
+  tf-raft check history.jsonl                       check whether the history
+                                                    is linearizable
+  tf-raft check history.jsonl --html history.html   and draw a violation, if
+                                                    there is one
   tf-raft check store/latest/history.edn            a history of Jepsen
 
-\b
 `tf-raft simulate` and `tf-raft chaos` write a history when they find a violation. docs/histories.md describes the
 format, so that clients of any store can write one.
 
 \b
 Exit codes:
-  0 linearizable    2 wrong arguments, or no history    5 undecided after --steps    6 not linearizable
+  0 linearizable    2 wrong arguments, or no history
+  5 undecided after --steps    6 not linearizable
 """
 
 

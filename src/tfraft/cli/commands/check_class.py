@@ -42,8 +42,9 @@ Examples:
 
 \b
 Exit codes:
-  0 safe    2 wrong arguments    3 no server answers    4 the cluster refuses the read
-  5 the object has no data    6 data would be dropped    7 a migration is needed, or fails
+  0 safe    2 wrong arguments    3 no server answers
+  4 the cluster refuses the read    5 the object has no data
+  6 data would be dropped    7 a migration is needed, or fails
 """
 
 _EXIT_CODES: Final = {

@@ -25,13 +25,16 @@ from tfraft.system import loops
 EPILOG = """
 \b
 Examples:
-  tf-raft doctor --connect 10.0.0.1:7001                 query this server and all other members
-  tf-raft doctor --data-dir ./n1 --data-dir ./n2         check the data of stopped servers
+  tf-raft doctor --connect 10.0.0.1:7001
+      query this server and all other members
+  tf-raft doctor --data-dir ./n1 --data-dir ./n2
+      check the data of stopped servers
   tf-raft doctor --connect 10.0.0.1:7001 --data-dir ./n3 --json
 
 \b
 Exit codes:
-  0 no problems    2 wrong arguments    3 no server answers    5 problems found    7 DIR is not a data directory
+  0 no problems    2 wrong arguments    3 no server answers
+  5 problems found    7 DIR is not a data directory
 """
 
 DataDirs = Annotated[

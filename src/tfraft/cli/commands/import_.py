@@ -32,8 +32,8 @@ EPILOG = f"""
 \b
 Examples:
   tf-raft import redis://10.0.0.9:6379 --connect 10.0.0.1:7001
-  tf-raft import rediss://ada@cache.example:6380 --redis-password-file ./password --flush
-  tf-raft import ./dump.rdb
+  tf-raft import rediss://ada@cache:6380 --redis-password-file ./password
+  tf-raft import ./dump.rdb --flush
   tf-raft import /var/lib/redis/appendonlydir
 {moving.EXIT_CODES}"""
 

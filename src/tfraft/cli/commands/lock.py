@@ -38,13 +38,17 @@ MAX_GRACE_S: Final = 10.0
 EPILOG = """
 \b
 Examples:
-  tf-raft lock backup -- ./backup.sh --full        wait for the lock, then run the script
-  tf-raft lock backup --wait 0 -- ./backup.sh      run it only if no other machine does now
-  tf-raft lock job --wait 0 --at-least 30 -- ./job  in each machine's crontab: run it on one of them
+  tf-raft lock backup -- ./backup.sh --full
+      wait for the lock, then run the script
+  tf-raft lock backup --wait 0 -- ./backup.sh
+      run it only if no other machine does now
+  tf-raft lock job --wait 0 --at-least 30 -- ./job
+      in each machine's crontab: run it on one of them
 
 \b
 Exit codes: that of the command, or
-  2 wrong arguments    3 no server answers    4 the cluster refused, or the lock was lost and the command stopped
+  2 wrong arguments    3 no server answers
+  4 the cluster refused, or the lock was lost and the command stopped
   75 the lock was not free in time    127 the command cannot be run
 """
 

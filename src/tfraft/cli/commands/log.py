@@ -21,10 +21,11 @@ _OFFLINE: Final = ("verify", "show")
 EPILOG = f"""
 \b
 Examples:
-  tf-raft log n1 5..                                     of a node in a running cluster
-  tf-raft log verify --data-dir ./n1                     check the files of a stopped server
+  tf-raft log n1 5..                       of a node in a running cluster
+  tf-raft log verify --data-dir ./n1       check the files of a stopped server
   tf-raft log show --data-dir ./n1 --first 5 --last 9
-{VERB_EXITS.rstrip()}    7 (verify, show) the log is damaged, or in use
+{VERB_EXITS.rstrip()}
+  7 (verify, show) the log is damaged, or in use
 """
 
 

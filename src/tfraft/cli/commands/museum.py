@@ -28,20 +28,26 @@ from tfraft.testing.simulator.trace import Trace
 EPILOG = """
 \b
 Examples:
-  tf-raft museum                                     the bugs, by chapter
-  tf-raft museum show any-log-is-good-enough         the explanation, and the system that had it
-  tf-raft museum run any-log-is-good-enough          find it with random seeds, and print the shortest run
-  tf-raft museum run any-log-is-good-enough --script     run its script, which always shows it
-  tf-raft museum run any-log-is-good-enough --script --trace bug.trace     write each step, for tf-raft replay
-  tf-raft museum run --all                           find all bugs: the number of seeds, and what breaks
+  tf-raft museum
+      the bugs, by chapter
+  tf-raft museum show any-log-is-good-enough
+      the explanation, and the system that had it
+  tf-raft museum run any-log-is-good-enough
+      find it with random seeds, and print the shortest run
+  tf-raft museum run any-log-is-good-enough --script
+      run its script, which always shows it
+  tf-raft museum run any-log-is-good-enough --script --trace bug.trace
+      write each step, for tf-raft replay
+  tf-raft museum run --all
+      find all bugs: the number of seeds, and what breaks
 
-\b
 A bug is active only during the search, and only in this process. Each failed run is repeated with the correct code,
 which must not fail.
 
 \b
 Exit codes:
-  0 found    2 wrong arguments    6 a bug was not found, or the correct code fails
+  0 found    2 wrong arguments
+  6 a bug was not found, or the correct code fails
 """
 
 

@@ -24,7 +24,8 @@ Examples:
 
 \b
 Exit codes:
-  0 success    2 wrong arguments    3 no server answers    4 a command of a script failed
+  0 success    2 wrong arguments    3 no server answers
+  4 a command of a script failed
 """
 
 

@@ -22,7 +22,6 @@ EPILOG = """
 Example:
   HEALTHCHECK CMD ["tf-raft", "ready"]         in a Dockerfile
 
-\b
 It uses the settings of `tf-raft serve`, from variables and the file, and requests /readyz from http_listen.
 
 \b

@@ -24,7 +24,8 @@ Example:
 
 \b
 Exit codes:
-  0 success, or cancelled    1 the data cannot be written    2 wrong arguments    7 the data cannot be used
+  0 success, or cancelled    1 the data cannot be written    2 wrong arguments
+  7 the data cannot be used
 """
 
 

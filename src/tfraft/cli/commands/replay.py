@@ -18,9 +18,10 @@ from tfraft.trace.step import read_header
 EPILOG = """
 \b
 Examples:
-  tf-raft start --trace demo.trace                       record a cluster
-  tf-raft simulate --seed 7 --trace seed-7.trace         record a simulated cluster
-  tf-raft replay demo.trace                              show the recording step by step
+  tf-raft start --trace demo.trace                  record a cluster
+  tf-raft simulate --seed 7 --trace seed-7.trace    record a simulated cluster
+  tf-raft replay demo.trace                         show the recording step by
+                                                    step
 """
 
 

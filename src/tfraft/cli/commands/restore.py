@@ -36,12 +36,13 @@ Advertise = Annotated[
 EPILOG = """
 \b
 Examples:
-  tf-raft restore ./monday.backup --id n1 --data-dir ./n1 --advertise 10.0.0.1:7001
-  tf-raft restore ./monday.backup --check
+  tf-raft restore ./my.backup --id n1 --data-dir n1 --advertise 10.0.0.1:7001
+  tf-raft restore ./my.backup --check
 
 \b
 Exit codes:
-  0 success    1 DIR cannot be written    2 wrong arguments    7 the backup is damaged, or DIR is not empty
+  0 success    1 DIR cannot be written    2 wrong arguments
+  7 the backup is damaged, or DIR is not empty
 """
 
 

@@ -25,22 +25,26 @@ EPILOG = """
 \b
 Examples:
   tf-raft serve --id n1 --data-dir ./n1 --bootstrap
-  tf-raft serve --id n2 --data-dir ./n2 --listen 127.0.0.1:7002 --join 127.0.0.1:7001
+  tf-raft serve --id n2 --data-dir ./n2 --listen 127.0.0.1:7002 \\
+      --join 127.0.0.1:7001
   tf-raft serve --config n3.toml
 
-\b
 Each option is also a key in the file of --config (--data-dir is data_dir there) and a variable (TFRAFT_DATA_DIR).
 Options take precedence over variables, and variables over the file.
 
 \b
 Exit codes:
-  0 stopped by a signal, or removed from its cluster    1 the disk failed    2 wrong settings, or refused by the cluster
-  7 the data cannot be used    75 a port, an address or the disk is not available yet: start it again
+  0 stopped by a signal, or removed from its cluster    1 the disk failed
+  2 wrong settings, or refused by the cluster    7 the data cannot be used
+  75 a port, an address or the disk is not available yet: start it again
 """
 
 
 def command(context: typer.Context, config: str | None, **options: object) -> int:
-    """It logs to standard error, as text on a terminal and otherwise as JSON."""
+    """Every server needs --id and --data-dir. Start the first one with --bootstrap, and the others with --join. Each
+    needs its own address in --listen.
+
+    It logs to standard error, as text on a terminal and otherwise as JSON."""
     read = partial(settings_of, context, config, options)
     return serve(read(), config_path(config, os.environ), read)
 
@@ -70,11 +74,14 @@ def _parameter(setting: Setting) -> Parameter:
 
 Config = Annotated[str | None, typer.Option("--config", metavar="FILE", help="Read settings from this TOML file.")]
 
+_FIRST_IN_HELP = ("id", "data_dir", "bootstrap", "join", "listen", "advertise")
+
 command.__signature__ = Signature(  # type: ignore[attr-defined]
     [
         Parameter("context", Parameter.KEYWORD_ONLY, annotation=typer.Context),
+        *(_parameter(SETTINGS[key]) for key in _FIRST_IN_HELP),
         Parameter("config", Parameter.KEYWORD_ONLY, default=None, annotation=Config),
-        *map(_parameter, SETTINGS.values()),
+        *(_parameter(setting) for key, setting in SETTINGS.items() if key not in _FIRST_IN_HELP),
     ]
 )
 

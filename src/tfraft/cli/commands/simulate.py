@@ -50,15 +50,18 @@ T = TypeVar("T", bound=StrEnum)
 EPILOG = """
 \b
 Examples:
-  tf-raft simulate                              100 seeds, on all cores
+  tf-raft simulate                  100 seeds, on all cores
   tf-raft simulate --seeds 1..2000 --until-failure
-  tf-raft simulate --seed 7 --nodes 5 --faults crash,split --trace seed-7.trace
-  tf-raft simulate --workload counters,transactions      only these client operations
-  tf-raft simulate --seeds 1..20000 --shard 2/8          one of eight parts, for eight machines
-  tf-raft simulate --seeds 1..20000 --dask tcp://scheduler:8786    on the workers of a Dask cluster
-  tf-raft simulate --replay seed-7.json         repeat a failed run, in its shortened form
+  tf-raft simulate --seed 7 --nodes 5 --faults crash,split --trace 7.trace
+  tf-raft simulate --workload counters,transactions
+                                    only these client operations
+  tf-raft simulate --seeds 1..20000 --shard 2/8
+                                    one of eight parts, for eight machines
+  tf-raft simulate --seeds 1..20000 --dask tcp://scheduler:8786
+                                    on the workers of a Dask cluster
+  tf-raft simulate --replay seed-7.json
+                                    repeat a failed run, in its shortened form
 
-\b
 A seed determines everything: the size of the cluster, its settings, network conditions, its mix of features, the
 requests of clients, and the faults with their times. Options such as --locks add a feature to every mix; --faults and
 --workload leave out all that they do not name. The same seed gives the same run on every machine. A run that violates a
@@ -66,7 +69,8 @@ property is shortened as far as possible, and saved to a file for --replay.
 
 \b
 Exit codes:
-  0 no errors    2 wrong arguments    6 a property was violated, or a rare state never reached
+  0 no errors    2 wrong arguments
+  6 a property was violated, or a rare state never reached
 """
 
 

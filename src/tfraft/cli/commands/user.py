@@ -27,19 +27,21 @@ _ADD_EPILOG = """
 \b
 Examples:
   tf-raft user add ada --role admin                 asks for the password
-  tf-raft user add web --role write < web.secret    reads it from the first line of standard input
+  tf-raft user add web --role write < web.secret    reads it from the first
+                                                    line of standard input
   tf-raft serve --users users.toml …
 
-\b
 Running servers reload the file when it changes. Each server needs its own copy: copy it to every machine.
 """
 
 _CHANGE_EPILOG = """
 \b
 To change a password without an outage:
-  tf-raft user add-password web       both passwords work; copy the file to every server
+  tf-raft user add-password web
+      both passwords work; copy the file to every server
   (give all programs the new password)
-  tf-raft user remove-password web    only the new one works; copy the file again
+  tf-raft user remove-password web
+      only the new one works; copy the file again
 """
 
 

@@ -28,9 +28,11 @@ NEEDS_A_SESSION: Final = frozenset({"VERBOSE", "CONSISTENCY", "HELP", "WHY", "EX
 VERB_EXITS = """
 \b
 Exit codes:
-  0 success    2 wrong arguments    3 no server answers    4 the command failed    5 (status) there is no leader
+  0 success    2 wrong arguments    3 no server answers
+  4 the command failed
 """
 _STATUS_EXITS: Final = """\
+  5 there is no leader
   7 a migration has failed, or a class does not fit its data
   75 a migration is pending or running
 """
