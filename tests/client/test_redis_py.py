@@ -1,7 +1,6 @@
 """Programs written for redis-py work with this client, with the same results.
 
-This covers the methods for strings, hashes, sets and keys. Differences are in the tables here, and in
-docs/reference/client.md.
+Differences and missing methods are in the tables here, and in docs/reference/client.md.
 """
 
 import inspect
@@ -9,6 +8,7 @@ from datetime import timedelta
 
 import pytest
 import redis.asyncio
+from redis.commands import core
 
 from tests.support.cluster_lab import run
 from tfraft import AsyncClient, Client, MemoryCluster
@@ -24,11 +24,8 @@ CLIENTS = [Client, AsyncClient, BlockingPipeline, AsyncPipeline, BlockingTransac
 NAMES = {"DEL": "delete", "MEMORY USAGE": "memory_usage", "OBJECT ENCODING": "object"}
 OF_OTHER_DATABASES = {"MOVE", "SWAPDB"}
 """The Python client supports only the first database."""
-COMPARED = [
-    one
-    for one in COMMANDS.values()
-    if one.group in ("string", "hash", "set", "list", "sorted set", "key") and one.name not in OF_OTHER_DATABASES
-]
+GROUPS_LEFT_OUT = {"stream", "geo", "script"}
+COMPARED = [one for one in COMMANDS.values() if one.group not in GROUPS_LEFT_OUT and one.name not in OF_OTHER_DATABASES]
 METHODS = sorted({NAMES.get(one.name, one.name.lower()) for one in COMPARED}.intersection(dir(redis.Redis)))
 
 NOT_HERE = {
@@ -69,9 +66,32 @@ def test_methods_accept_the_arguments_of_redis_py_by_name_and_position(name):
 
 
 @pytest.mark.parametrize("client", [Client, AsyncClient])
-@pytest.mark.parametrize("name", ["scan_iter", "hscan_iter", "sscan_iter"])
+@pytest.mark.parametrize("name", ["scan_iter", "hscan_iter", "sscan_iter", "zscan_iter"])
 def test_scan_methods_are_iterators_as_in_redis_py(client, name):
     assert list(parameters_of(getattr(client, name))) == list(parameters_of(getattr(redis.Redis, name)))
+
+
+LEFT_OUT = {
+    "move",  # Needs another database.
+    "unwatch",  # A transaction watches its own keys.
+    # The store does not have these commands.
+    "blmovem",
+    "digest",
+    "digest_local",
+    "himport_discard_all_internal",
+    "himport_discard_internal",
+    "himport_prepare_internal",
+    "himport_set",
+    "lmovem",
+    "stralgo",
+}
+
+
+@pytest.mark.parametrize("client", [Client, AsyncClient])
+@pytest.mark.parametrize("group", ["BasicKey", "Hash", "Set", "List", "SortedSet", "Hyperlog", "Scan"])
+def test_client_has_all_methods_of_redis_py_for_its_types(client, group):
+    theirs = {name for name in vars(getattr(core, f"{group}Commands")) if not name.startswith("_")}
+    assert theirs - set(dir(client)) == theirs & LEFT_OUT
 
 
 CALLS = [
@@ -284,6 +304,10 @@ CALLS = [
     ("memory_usage", ("s",), {"samples": 0}),
     ("object", ("encoding", "s"), {}),
     ("object", ("refcount", "s"), {}),
+    ("pfadd", ("visitors", "a"), {}),
+    ("pfadd", ("visitors", "c", 1), {}),
+    ("pfcount", ("visitors", "nil"), {}),
+    ("pfmerge", ("new", "visitors"), {}),
 ]
 
 OTHER_RESULTS = [
@@ -309,6 +333,7 @@ async def fill(client):
     await client.rpush("l", "a", "b", "c")
     await client.zadd("z", {"a": 1, "b": 2})
     await client.zadd("one-member-zset", {"a": 1})
+    await client.pfadd("visitors", "a", "b")
 
 
 async def results_of(cluster, decode_responses, calls):
@@ -362,6 +387,7 @@ async def use(client, transaction):
     await client.mset({f"k{number}": number for number in range(25)})
     await client.hset("h", mapping={"a": 1, "b": 2})
     await client.sadd("s", *range(25))
+    await client.zadd("z", {f"m{number}": number for number in range(200)})
     pipeline = client.pipeline(transaction=transaction)
     pipeline.set("x", 1)
     pipeline.incr("x")
@@ -372,6 +398,8 @@ async def use(client, transaction):
         {key async for key in client.scan_iter("k*", count=5)} == {b"k%d" % number for number in range(25)},
         {field async for field in client.hscan_iter("h")},
         {member async for member in client.sscan_iter("s", "*4")},
+        {pair async for pair in client.zscan_iter("z", "*4", count=50)},
+        await client.ping(),
         await client.bitfield("b", "SAT").set("u8", 0, 255).incrby("u8", 0, 1).get("u4", "#1").execute(),
         await pipeline.execute(),
         await pipeline.execute(),

@@ -351,6 +351,8 @@ def test_blocking_client_supports_iteration_and_indexing_like_redis_py() -> None
         client.hset("h", mapping={"a": 1})
         client.sadd("s", "a")
         assert set(client.scan_iter("k*", count=5)) == {b"k%d" % number for number in range(25)}
+        client.zadd("z", {"a": 1})
+        assert list(client.zscan_iter("z")) == [(b"a", 1.0)]
         assert [*client.hscan_iter("h"), *client.hscan_iter("h", no_values=True)] == [(b"a", b"1"), b"a"]
         assert list(client.sscan_iter("s")) == [b"a"]
         assert client.bitfield("b").incrby("u8", 0, 3).execute() == [3]

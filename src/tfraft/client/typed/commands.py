@@ -4,6 +4,7 @@ from tfraft.client.typed.bits import BitCommands
 from tfraft.client.typed.blocking_pops import BlockingPopCommands
 from tfraft.client.typed.hash_fields import HashFieldCommands
 from tfraft.client.typed.hashes import HashCommands
+from tfraft.client.typed.hyperloglogs import HyperLogLogCommands
 from tfraft.client.typed.keys import KeyCommands
 from tfraft.client.typed.lists import ListCommands
 from tfraft.client.typed.sets import SetCommands
@@ -20,6 +21,7 @@ class Commands(
     ListCommands,
     SortedSetCommands,
     BlockingPopCommands,
+    HyperLogLogCommands,
     KeyCommands,
 ):
     """The typed methods; subclasses define how they are sent."""

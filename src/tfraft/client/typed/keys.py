@@ -85,6 +85,11 @@ class KeyCommands:
         return Request(["DBSIZE"], as_int)
 
     @command
+    def ping(self) -> Request[bool]:
+        """True if the cluster answers a read. Otherwise raises `Unavailable`."""
+        return Request(["DBSIZE"], lambda _: True)
+
+    @command
     def flushdb(self, asynchronous: bool = False, *, once: Text | None = None) -> Request[bool]:
         """Delete all keys."""
         words = ["FLUSHDB", "ASYNC"] if asynchronous else ["FLUSHDB"]

@@ -6,6 +6,7 @@ from typing import Any
 from tfraft.client.conversion import Text
 from tfraft.client.request import Awaiting, Blocking
 from tfraft.client.typed.commands import Commands
+from tfraft.client.typed.sorted_sets import Convert
 
 
 class BlockingScans(Commands, Blocking):
@@ -35,6 +36,15 @@ class BlockingScans(Commands, Blocking):
         while cursor != 0:
             cursor, found = self.hscan(name, cursor or 0, match, count, no_values)
             yield from found if no_values else found.items()
+
+    def zscan_iter(
+        self, name: Text, match: Text | None = None, count: int | None = None, score_cast_func: Convert = float
+    ) -> Iterator[tuple[bytes, Any]]:
+        """All members of a sorted set that match, as (member, score)."""
+        cursor = None
+        while cursor != 0:
+            cursor, found = self.zscan(name, cursor or 0, match, count, score_cast_func)
+            yield from found
 
 
 class AwaitedScans(Commands, Awaiting):
@@ -67,3 +77,13 @@ class AwaitedScans(Commands, Awaiting):
             cursor, found = await self.hscan(name, cursor or 0, match, count, no_values)
             for field in found if no_values else found.items():
                 yield field
+
+    async def zscan_iter(
+        self, name: Text, match: Text | None = None, count: int | None = None, score_cast_func: Convert = float
+    ) -> AsyncIterator[tuple[bytes, Any]]:
+        """All members of a sorted set that match, as (member, score)."""
+        cursor = None
+        while cursor != 0:
+            cursor, found = await self.zscan(name, cursor or 0, match, count, score_cast_func)
+            for pair in found:
+                yield pair
