@@ -18,8 +18,9 @@ from tfraft.adapters.network.wire.identity import LeaderInfo
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.errors import Unavailable
 
-REDIS = "that port is for Redis clients: tf-raft clients must use the port of --listen"
-WEB = "a web server answers there, maybe the dashboard: clients must use the port of --listen"
+ADVICE = 'use the address that tf-raft start prints after "python", or the --listen address of tf-raft serve'
+REDIS = f"that port is for Redis clients: {ADVICE}"
+WEB = f"a web server answers there, maybe the dashboard: {ADVICE}"
 
 
 @asynccontextmanager

@@ -3,6 +3,8 @@
 --listen         for servers, and for clients of tf-raft
 --resp-listen    for Redis clients
 --http-listen    for browsers: the dashboard
+
+`tf-raft start` has other options, and prints its addresses.
 """
 
 import asyncio
@@ -23,23 +25,33 @@ _HTTP: Final = re.compile(rb"[A-Z]+ \S* ?(HTTP|$)|[A-Z]+ /")
 _PROBE: Final = b"PING\r\n\r\n"
 """A valid Redis command, and an invalid HTTP request."""
 
-NOT_FOR_REDIS: Final = b"-ERR this port is for browsers: Redis clients must use the port of --resp-listen\r\n"
+_ONLY_PYTHON: Final = "this port of tf-raft start is only for tfraft.connect"
+_ADVICE: Final = 'use the address that tf-raft start prints after "python", or the --listen address of tf-raft serve'
+
+NOT_FOR_REDIS: Final = (
+    b"-ERR this port is for browsers: "
+    b'use the port that tf-raft start prints after "redis", or the --resp-listen port of tf-raft serve\r\n'
+)
 
 
-def error_for_client(received: bytes, redis: str = "") -> bytes:
+def error_for_client(received: bytes, redis: str = "", *, is_client_port: bool = False) -> bytes:
     """The error for a client of another protocol at the port of --listen; empty if the protocol is unknown.
 
     `received` are its first bytes. `redis` is the address for Redis clients, if it may be disclosed."""
     if _HTTP.match(received):
         text = f"{_OUR_ERROR}: the dashboard has its own port (--http-listen)\n"
+        if is_client_port:
+            text = f'{_ONLY_PYTHON}: open the address that is printed after "dashboard"\n'
         head = f"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: {len(text)}\r\n"
         return f"{head}Connection: close\r\n\r\n{text}".encode()
     if received.startswith((b"*", b"PING")):
+        if is_client_port:
+            return f'-ERR {_ONLY_PYTHON}: use the port that is printed after "redis"\r\n'.encode()
         return f"-ERR {_OUR_ERROR}: Redis clients must use {redis or 'the port of --resp-listen'}\r\n".encode()
     return b""
 
 
-async def identify_service(address: str, credentials: Credentials) -> str:
+async def identify_service(address: str, credentials: Credentials, *, needs_grpc: bool = False) -> str:
     """A hint about what is listening at `address` instead of our server; empty if nothing, or if unknown."""
     if address_fault(address):
         return ""
@@ -51,10 +63,12 @@ async def identify_service(address: str, credentials: Credentials) -> str:
                 answer = await probe(address, tls)
         if _OUR_ERROR.encode() in answer:
             return ""
+        if _ONLY_PYTHON.encode() in answer:
+            return f"{_ONLY_PYTHON}: type commands at the prompt of tf-raft start" if needs_grpc else ""
         if answer.startswith(b"HTTP/"):
-            return "a web server answers there, maybe the dashboard: clients must use the port of --listen"
+            return f"a web server answers there, maybe the dashboard: {_ADVICE}"
         if answer.startswith((b"+", b"-")):
-            return "that port is for Redis clients: tf-raft clients must use the port of --listen"
+            return f"that port is for Redis clients: {_ADVICE}"
     return ""
 
 

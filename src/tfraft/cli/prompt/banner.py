@@ -69,6 +69,11 @@ def redis_lines(members: Sequence[Member]) -> list[str]:
     return [f"redis      redis-cli -p {first}{more}"]
 
 
+def python_line(address: str) -> str:
+    """The line with the call that connects a Python client."""
+    return f'python     tfraft.connect("{address}")'
+
+
 def who_leads(members: Sequence[Member], leader: Event | None, started_s: float) -> str:
     """The running nodes and the leader, with the time of the election and the votes."""
     running = " ".join(member.server_id for member in members if member.state is NodeState.RUNNING)

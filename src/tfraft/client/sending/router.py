@@ -122,6 +122,7 @@ class Router:
         """The number of requests that are pausing until a leader is found."""
         self._rotation = ReadRotation()
         self._closed = False
+        self.closed_reason = "the client is closed"
         self.cluster_id = ""
         """Empty if this client never follows another cluster."""
 
@@ -163,6 +164,10 @@ class Router:
         if server in self._peers:
             _, peer = self._peers.pop(server)
             self._retired_peers.append(peer)
+
+    async def ask_once(self, server: ServerId, request: NodeRequest, timeout_s: float) -> Answer:
+        """The answer of `server`, without retries. A request that may be repeated times out when the leader changes."""
+        return await self._peer(server).request(request, timeout_s)
 
     async def _ask_all(
         self, requests: Sequence[ClientCall], deadline: Deadline, cluster_id: str | None, revise: Revise | None = None
@@ -361,7 +366,7 @@ class Router:
     def _timeout_reason(self, deadline: Deadline) -> str:
         """The reason when there was no answer in time."""
         if self._closed:
-            return "the client is closed"
+            return self.closed_reason
         if deadline.timeout_s <= 0:
             return "the deadline has passed"
         return f"no answer in {deadline.timeout_s:g} s: {self._reachability()}"

@@ -5,9 +5,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from tfraft.adapters.state.files import Files, as_data_error
-from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.cluster_file import ClusterKind, decode
 from tfraft.clusters.local.data_directory import CLUSTER_FILE
+from tfraft.clusters.local.managed_cluster import ManagedCluster
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import IN_PROCESS, RaftConfig
 from tfraft.errors import SettingError
@@ -25,7 +25,7 @@ def open_cluster(
     lease_reads: bool = False,
     redis_port: int | None = None,
     objects: Sequence[type[ReplicatedBase]] = (),
-) -> Cluster:
+) -> ManagedCluster:
     """A cluster with these settings, not started yet. None means: as recorded in `data`, or else the default.
 
     `kind` is `memory`, `tcp` or `rpc` in any case, `state` is `memory`, `json` or `wal`. `lease_reads` allows reads by

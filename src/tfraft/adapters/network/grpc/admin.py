@@ -298,7 +298,7 @@ class AdminClient:
             raise
         except Unavailable:
             if not self._has_answered:
-                other_service = await identify_service(self._address, self._credentials)
+                other_service = await identify_service(self._address, self._credentials, needs_grpc=True)
                 if other_service:
                     raise NotLetIn(f"{self._address}: {other_service}") from None
             raise

@@ -90,6 +90,8 @@ class ServerContext:
     announcements: Announcements
     budget: RequestBudget
     reply_budget: ReplyBudget
+    is_client_port: bool = False
+    """Whether this is the port of `tf-raft start` for Python clients, which belongs to no node."""
 
 
 class ProtocolDetector(asyncio.Protocol):
@@ -166,7 +168,7 @@ class ProtocolDetector(asyncio.Protocol):
         elif not (GREETING.startswith(greeting) or GRPC_GREETING.startswith(greeting)):
             # If a password is needed, do not disclose the address for Redis clients.
             redis = "" if self._context.guard.is_needed else self._context.identity.leader_info().redis
-            self.transport.write(error_for_client(self._received, redis))
+            self.transport.write(error_for_client(self._received, redis, is_client_port=self._context.is_client_port))
             self.transport.close()
 
     def connection_lost(self, exc: Exception | None) -> None:
