@@ -124,19 +124,30 @@ class IncomingSnapshot:
     written: int = 0
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, kw_only=True)
 class RaftState:
     """The complete state of one server. Only `roles.py` changes `role`, and only the methods below change the log."""
 
+    # Figure 3.1, persistent on all servers. Changes are saved before any message that depends on them is sent.
+    current_term: int
+    voted_for: ServerId | None
+    log: Log
+
+    # Figure 3.1, volatile on all servers.
+    commit_index: int = 0
+    last_applied: int = 0
+
+    # Figure 3.1, volatile on leaders.
+    progress: dict[ServerId, Progress] = field(default_factory=dict)
+    """nextIndex and matchIndex of all other members, of new servers that are catching up, and of removed ones."""
+
+    # The figure ends here. Next are this server's settings, id, randomness and time.
     config: RaftConfig
     server_id: ServerId
     rng: Random
     now: float
 
-    # Persistent on all servers. Changes are saved before any message that depends on them is sent.
-    current_term: int
-    voted_for: ServerId | None
-    log: Log
+    # The members of the cluster, according to the log.
     configurations: list[tuple[int, Configuration]]
     """The configuration at the base, and each one in the log, with their indexes (§4.1)."""
     configuration: Configuration = field(init=False)
@@ -151,8 +162,6 @@ class RaftState:
     # Volatile on all servers.
     role: Role = Role.FOLLOWER
     leader_id: ServerId | None = None
-    commit_index: int = 0
-    last_applied: int = 0
     election_deadline: float = 0.0
     skips_first_timeout: bool = False
     """This is the first server of a new cluster. Until the first term, it starts elections without delay."""
@@ -169,8 +178,6 @@ class RaftState:
 
     # Volatile on candidates and leaders.
     votes_granted: set[ServerId] = field(default_factory=set)
-    progress: dict[ServerId, Progress] = field(default_factory=dict)
-    """nextIndex and matchIndex of all other members, of new servers that are catching up, and of removed ones."""
     heartbeat_deadline: float = 0.0
     broadcast_due: bool = False
     """A message must be sent to all other servers in this turn, with or without entries."""
