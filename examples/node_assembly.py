@@ -7,14 +7,12 @@ a node that is still catching up never starts an election.
 """
 
 import asyncio
-from contextlib import AsyncExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tfraft import (
-    IN_PROCESS,
-    STORE_CODEC,
     AddServer,
+    AsyncClient,
     ClusterClient,
     LocalStateManager,
     MemoryNetwork,
@@ -25,26 +23,30 @@ from tfraft import (
 
 
 async def main(directory: str) -> None:
-    """Start NODE, NODE0 and NODE1, which keep their state in `directory`, and use them."""
+    """Start three nodes that keep their state in `directory`, and use them."""
     network = MemoryNetwork()
-    connect = peer_factory("MEMORY", network)
+    peers = peer_factory("MEMORY", network)
+    addresses = {"NODE": "NODE", "NODE0": "NODE0", "NODE1": "NODE1"}
 
-    async def start(name: str, *, leader: bool = False) -> RaftNode:
-        server, state = MemoryServer(), LocalStateManager(name, directory, codec=STORE_CODEC)
-        network.add(name, server)
-        return await RaftNode.create(name, server, state, connect, leader=leader, config=IN_PROCESS)
+    nodes = []
+    for name, address in addresses.items():
+        server = MemoryServer()
+        network.add(address, server)
+        state = LocalStateManager(name, directory)
+        nodes.append(await RaftNode.create(name, server, state, peers, leader=name == "NODE"))
 
-    async with AsyncExitStack() as nodes:
-        await nodes.enter_async_context(await start("NODE", leader=True))
-        client = ClusterClient(connect, {"NODE": "NODE", "NODE0": "NODE0", "NODE1": "NODE1"})
-        nodes.push_async_callback(client.close)
-        for name in ("NODE0", "NODE1"):
-            await nodes.enter_async_context(await start(name))
-            answer = await client.ask(AddServer(new_server=name, address=name), timeout_s=5.0)
-            print(f"AddServer {name}: {answer.status.name}")
+    peer = peers("NODE", addresses["NODE"])
+    for name, address in addresses.items():
+        if name not in nodes[0].status().voters:  # A second run finds its members on disk.
+            answer = await peer.request(AddServer(name, address), timeout_s=10)
+            print(f"AddServer {name}: {answer.status.name}", answer.reason)
 
-        print(await client.execute([b"SET", b"greeting", b"hello world"]))
-        print(await client.execute([b"GET", b"greeting"]))
+    async with AsyncClient(ClusterClient(peers, addresses)) as client:
+        await client.set("greeting", "hello world")
+        print(await client.get("greeting"))  # b'hello world'
+
+    for node in nodes:
+        await node.stop(hand_over=False)
 
 
 if __name__ == "__main__":

@@ -59,5 +59,5 @@ def check_peers(argument: str, peers: object) -> None:
     if getattr(peers, "__name__", "") == "peer_factory" and getattr(peers, "__module__", "").startswith("tfraft."):
         raise SettingError(f'{argument} must be the result of peer_factory: write peer_factory("TCP"), for example')
     if fault := call_fault(peers, ("server_id", "address")):
-        hint = ": write network.connect" if hasattr(peers, "connect") else ""
+        hint = ": write network.connect" if hasattr(peers, "connect") else ": pass the result of peer_factory"
         raise SettingError(f"{argument} {fault}{hint}")

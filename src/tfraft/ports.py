@@ -14,7 +14,7 @@ accepts the callback returns.
 
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
-from typing import Any, Final, Protocol, runtime_checkable
+from typing import Any, Final, Protocol, Self, runtime_checkable
 
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import ServerId
@@ -118,8 +118,19 @@ def notify_when_gone(connection: PeerConnection, on_gone: Callable[[], None]) ->
         connection.notify_when_gone(on_gone)
 
 
-PeerFactory = Callable[[ServerId, str], PeerConnection]
-"""Creates the connection to a server, given its id and address."""
+class PeerFactory(Protocol):
+    """The type of a function `(server_id, address) -> PeerConnection`. `peer_factory` returns one for our networks."""
+
+    def __call__(self, server_id: ServerId, address: str, /) -> PeerConnection:
+        """Create the connection to a server."""
+
+    def __new__(cls, *args: object, **kwargs: object) -> Self:
+        if cls is PeerFactory:  # In the TypeScript tf-raft, this is the name of the function.
+            raise TypeError(
+                'PeerFactory is only a type: write peers = peer_factory("MEMORY", network) or peer_factory("RPC"), '
+                "then peers(server_id, address)"
+            )
+        return super().__new__(cls)
 
 
 class StateManager(Protocol):

@@ -263,7 +263,30 @@ def test_a_follower_refuses_a_change_with_not_leader() -> None:
     raft = server(term=1)
     raft.change_membership(AddServer("d"), "add")
     raft.change_membership(RemoveServer("c"), "remove")
-    assert raft.take_effects() == effects(settled=[not_leader("add"), not_leader("remove")])
+    reason = "there is no leader now among the voters a b c"
+    assert raft.take_effects() == effects(settled=[not_leader(token, reason=reason) for token in ("add", "remove")])
+
+
+def test_a_follower_that_refuses_a_change_names_its_leader() -> None:
+    """Figure 4.1: the reply contains a leader hint."""
+    raft = server(term=1)
+    raft.state.leader_id = "b"
+    raft.change_membership(AddServer("d"), "add")
+    assert raft.take_effects().settled == [not_leader("add", "b", "the leader is b")]
+
+
+def test_a_server_without_a_cluster_says_so_when_it_refuses_a_change() -> None:
+    """§4.4: a new server has an empty configuration."""
+    raft = server()
+    raft.state.configuration = Configuration.of({})
+    raft.change_membership(AddServer("d"), "add")
+    assert "has not founded a cluster" in raft.take_effects().settled[0].answer.reason
+
+
+def test_the_new_server_must_be_given_by_its_id() -> None:
+    """Figure 4.1: the argument of AddServer is a single server."""
+    with pytest.raises(ValueError, match="expected the id of a server"):
+        AddServer({"newServer": "d"})
 
 
 def test_a_change_that_is_not_in_the_log_is_refused_when_its_leader_is_deposed() -> None:
@@ -419,7 +442,7 @@ def test_a_follower_refuses_every_membership_change() -> None:
     """§4.1: changes are entries of the leader's log."""
     raft = server()
     raft.change_membership(RemoveServer("c"), "change")
-    assert raft.take_effects().settled == [not_leader("change")]
+    assert raft.take_effects().settled == [not_leader("change", reason="there is no leader now among the voters a b c")]
 
 
 # --- Removed servers ---

@@ -16,6 +16,7 @@ from tfraft.adapters.state.json_format import decode as decode_document
 from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.segments_on_disk import METADATA_NAME, LogFiles, segment_name
 from tfraft.adapters.state.snapshots_on_disk import checked, snapshots_in
+from tfraft.adapters.state.store_codec import STORE_CODEC
 from tfraft.adapters.state.wal_check import LogReport, read_log
 from tfraft.adapters.state.wal_check import verify as verify_wal
 from tfraft.clusters.cluster_file import decode as decode_cluster
@@ -27,7 +28,7 @@ from tfraft.core.entry import EntryKind
 from tfraft.errors import CorruptSnapshot, CorruptState, DataError, SettingError, TfRaftError
 from tfraft.node.reporting.status import KIND_NAMES
 from tfraft.record import record
-from tfraft.server.node_storage import STORE_CODEC, StateKind
+from tfraft.server.node_storage import StateKind
 from tfraft.server.server_directory import SERVER_FILE
 from tfraft.server.server_directory import decode as decode_server
 from tfraft.store import codec

@@ -40,10 +40,15 @@ class AsyncClient(AwaitedScans):
     `Unavailable` if it was not executed, and `OutcomeUnknown` if a write may or may not take effect."""
 
     def __init__(
-        self, cluster: ClusterClient, settings: CallSettings, close: Callable[[], Awaitable[object]] | None = None
+        self,
+        cluster: ClusterClient,
+        settings: CallSettings | None = None,
+        close: Callable[[], Awaitable[object]] | None = None,
     ) -> None:
+        if not isinstance(settings, CallSettings) and not isinstance(cluster, ClusterClient):
+            raise TypeError("write AsyncClient(ClusterClient(peers, {server_id: address})), or await aconnect(address)")
         self.cluster = cluster
-        self.settings = settings
+        self.settings = settings or CallSettings()
         self._close = close or cluster.close
 
     async def send(self, request: Request[T]) -> T:

@@ -31,7 +31,7 @@ LAST_HEARTBEATS = 3
 def change_membership(raft: RaftState, request: MembershipChange, token: Token) -> None:
     """Start a membership change. The result is returned when it is committed, or at once if it is refused."""
     if raft.role is not Role.LEADER:
-        raft.settle(token, AnswerStatus.NOT_LEADER)
+        raft.settle(token, AnswerStatus.NOT_LEADER, not_leader_reason(raft))
     elif not (raft.has_committed_in_term or configuration_is_stable(raft)):
         # The last change is probably committed, but a leader only knows that with its first own entry (§3.6.2).
         raft.delayed_changes.append((request, token))
@@ -44,6 +44,15 @@ def change_membership(raft: RaftState, request: MembershipChange, token: Token) 
         raft.settle(token, AnswerStatus.REFUSED, reason)
     else:
         start_change(raft, request, token)
+
+
+def not_leader_reason(raft: RaftState) -> str:
+    """Why this server, which is not the leader, cannot change the membership."""
+    if raft.leader_id is not None:
+        return f"the leader is {raft.leader_id}"
+    if not raft.configuration.members:
+        return f"{raft.server_id} has not founded a cluster (leader=True), and no leader has added it to one"
+    return f"there is no leader now among the voters {' '.join(raft.configuration.ids)}"
 
 
 def in_progress_reason(raft: RaftState) -> str:

@@ -10,6 +10,7 @@ from dataclasses import field
 from enum import IntEnum
 
 from tfraft.core.configuration import ServerId
+from tfraft.errors import SettingError
 from tfraft.record import record
 
 
@@ -147,6 +148,10 @@ class AddServer:
     learner: bool = False
     configuration_index: int = 0
     force: bool = False
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.new_server, str):
+            raise SettingError(f'expected the id of a server, as in AddServer("n4"), not {self.new_server!r}')
 
 
 @record

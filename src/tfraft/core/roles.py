@@ -102,7 +102,9 @@ def leave_leadership(raft: RaftState) -> None:
 def on_leader_contact(raft: RaftState, term: int, leader_id: ServerId) -> None:
     """Process the contact with the leader of `term`, which must not be lower than the current one (§3.4)."""
     if term > raft.current_term or leader_id != raft.leader_id:
-        assert raft.role is not Role.LEADER or term > raft.current_term, "two leaders in one term"
+        assert raft.role is not Role.LEADER or term > raft.current_term, (
+            "two leaders in one term: was more than one node created with leader=True?"
+        )
         become_follower(raft, term, leader_id)
     raft.leader_heard_at = raft.now
     raft.leader_failure = None

@@ -203,8 +203,8 @@ class RaftNode:
         server: Server,
         state: StateManager,
         peers: PeerFactory,
-        *,
         leader: bool = False,
+        *,
         configuration: Configuration | None = None,
         machine: StateMachine | None = None,
         config: RaftConfig | None = None,
@@ -219,10 +219,9 @@ class RaftNode:
     ) -> Self:
         """Start a server from the data in `state` and `snapshots`. It then accepts connections at `server.address`.
 
-        Without data, there are three ways to start. With `leader`, the server bootstraps a cluster of which it is the
-        only member; others join with `AddServer`. With `configuration`, it is one of these voters, which must all be
+        Without data, there are three ways to start. With `leader`, the server founds a cluster, and is elected before
+        this returns; others join with `AddServer`. With `configuration`, it is one of these voters, which must all be
         started with the same one. With neither, it starts no election until a leader has added it (§4.4).
-
         Without `snapshots`, the log grows without limit. With `repair`, a damaged log is set aside, and the server
         restores its data from the others before it votes again; this is impossible for the only server of a cluster.
 
@@ -256,7 +255,21 @@ class RaftNode:
             await listener.attach(node, node.raft.state)
         node.start(opened.damage)
         node.service.start()
+        await node._elect_founder(listener, is_founder=leader)
         return node
+
+    async def _elect_founder(self, listener: ListeningServer, *, is_founder: bool) -> None:
+        """If a founder is still the only voter, start its election now, and wait until it accepts `AddServer`."""
+        if not is_founder or self.raft.state.configuration.ids != (self.server_id,):
+            return
+        self.raft.skip_first_timeout()
+        if self._loop is not asyncio.get_running_loop():  # Another scheduler may not run while we wait.
+            return
+        try:
+            await listener.wait_until_leading(self.raft.state, self._shutdown.halted)
+        except asyncio.CancelledError:
+            await self._stop()
+            raise
 
     @property
     def machine(self) -> StateMachine:

@@ -36,6 +36,8 @@ _ALONE: Final = (
 MAX_CHECKS: Final = 1_000
 """How often a sole server checks, once per heartbeat interval, whether it has become leader and can update its
 address."""
+ELECTION_CHECK_S: Final = 0.005
+"""The pause between the checks for which `RaftNode.create` waits."""
 
 
 @record
@@ -112,6 +114,14 @@ class ListeningServer:
         if may_correct and raft.configuration.members == (raft.server_id,):
             self._accepts_new_servers = raft.configuration.address_of(raft.server_id) == self._server.address
             self._correct_address(raft, MAX_CHECKS)
+
+    async def wait_until_leading(self, raft: RaftState, halted: asyncio.Event) -> None:
+        """Wait until the node leads and accepts new servers, or has stopped. Gives up if its disk takes seconds."""
+        for _ in range(MAX_CHECKS):
+            is_ready = raft.role is Role.LEADER and self._accepts_new_servers
+            if is_ready or halted.is_set():
+                return
+            await asyncio.sleep(ELECTION_CHECK_S)
 
     async def close(self) -> None:
         """Stop listening, if that was started before the node existed."""

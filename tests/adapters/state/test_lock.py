@@ -28,7 +28,7 @@ def test_second_lock_in_the_same_process_is_refused(tmp_path: Path) -> None:
         DirectoryLock(tmp_path)
     assert str(refusal.value) == (
         f"{tmp_path} is in use by this same process {os.getpid()} (lock LOCK): "
-        "stop that process first, or choose another directory"
+        "stop the node that uses it, or choose another directory"
     )
     lock.release()
 

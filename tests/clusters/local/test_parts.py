@@ -15,6 +15,7 @@ from tests.support.cluster_lab import run
 from tests.support.systems import not_under_wine
 from tfraft.adapters.network.links import LinkFaults, link_faults
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
+from tfraft.adapters.state.store_codec import STORE_CODEC
 from tfraft.clusters.faults import FAULTS, LastingFault
 from tfraft.clusters.leadership import Leadership
 from tfraft.clusters.local import ports as local_ports
@@ -28,7 +29,7 @@ from tfraft.errors import CorruptState, SettingError
 from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
 from tfraft.server.config.transports import peer_factory
-from tfraft.server.node_storage import STORE_CODEC, StateKind, state_file
+from tfraft.server.node_storage import StateKind, state_file
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.transactions import together

@@ -2,13 +2,14 @@
 
 from collections.abc import Callable
 
+from tfraft.adapters.network.hints import Hinting
 from tfraft.adapters.network.wire.identity import Identity, LeaderInfo, Versions
 from tfraft.adapters.network.wire.names import address_fault, invalid_name_reason
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 
 
-class BaseServer:
+class BaseServer(Hinting):
     """A network server at `host` and `port`; port 0 selects a free port on start.
 
     Other nodes connect to `advertise`, if given, for example because of a proxy. Calls from other clusters, or for a

@@ -12,13 +12,15 @@ An address is the name under which a server was added. The event loop only needs
 
 import asyncio
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
 from tfraft.adapters.network.futures import settle
+from tfraft.adapters.network.hints import NETWORK_HINTS, Hinting, MissingStaticMethod
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
-from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.core.requests import Answer, AnswerStatus, MembershipChange, NodeRequest
 from tfraft.errors import SettingError
 from tfraft.ports import Handler, PeerConnection
 
@@ -29,7 +31,21 @@ _NOT_DELIVERED = Answer(AnswerStatus.NOT_LEADER)
 _UNKNOWN = Answer(AnswerStatus.TIMEOUT)
 
 
-class MemoryServer:
+def _not_running(address: str, request: NodeRequest) -> Answer:
+    """Reads and writes get no reason: their client tries other servers, and then reports on all of them."""
+    if isinstance(request, MembershipChange):
+        return Answer(AnswerStatus.NOT_LEADER, reason=f"no node runs at {address!r} in this network")
+    return _NOT_DELIVERED
+
+
+def _with_leader_address(answer: Answer) -> Answer:
+    """A leader that was added without an address is reached by its id. Clients follow only hints with an address."""
+    if answer.leader_hint and not answer.leader_address:
+        return replace(answer, leader_address=answer.leader_hint)
+    return answer
+
+
+class MemoryServer(Hinting):
     """The Server of a node in this process; `MemoryNetwork.add` sets its address."""
 
     def __init__(self) -> None:
@@ -51,7 +67,9 @@ class MemoryServer:
     async def start(self, handler: Handler) -> None:
         """Pass everything that arrives to `handler` from now on. Raises `SettingError` if it has no address yet."""
         if not self._address:
-            raise SettingError("a MemoryServer must be added to a MemoryNetwork before it starts")
+            raise SettingError(
+                "a MemoryServer must be added to a MemoryNetwork before it starts: write network.add(server_id, server)"
+            )
         assert not self.running, "the server is already running"
         self._handler = handler
 
@@ -79,7 +97,7 @@ class MemoryServer:
         if answer.done():
             return
         if self._handler is None:
-            settle(answer, _NOT_DELIVERED)
+            settle(answer, _not_running(self._address, request))
             return
         self._pending.add(answer)
         answer.add_done_callback(self._pending.discard)
@@ -94,8 +112,12 @@ class MemoryServer:
             self._handler.receive(message)
 
 
-class MemoryNetwork:
+class MemoryNetwork(Hinting):
     """Connects the servers that are added to it. Several networks in one process are independent."""
+
+    _hints = NETWORK_HINTS
+    get_network = MissingStaticMethod()
+    getNetwork = MissingStaticMethod()
 
     def __init__(self) -> None:
         self._servers: dict[str, MemoryServer] = {}
@@ -109,7 +131,7 @@ class MemoryNetwork:
         self._servers[name] = server
         server.named(name)
 
-    def connect(self, server_id: ServerId, address: str) -> PeerConnection:
+    def connect(self, server_id: ServerId, address: str = "") -> PeerConnection:
         """A connection to the server at `address`; if that is empty, to the server named `server_id`."""
         return _MemoryConnection(self._servers, address or server_id)
 
@@ -118,7 +140,7 @@ class MemoryNetwork:
         return self.connect(server_id, "")
 
 
-class _MemoryConnection:
+class _MemoryConnection(Hinting):
     """A connection that looks up the server named `address` for each message."""
 
     def __init__(self, servers: Mapping[str, MemoryServer], address: str) -> None:
@@ -133,16 +155,20 @@ class _MemoryConnection:
             server.post(message)
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
+        if not isinstance(request, NodeRequest):
+            raise SettingError(f'expected a request such as AddServer("n4"), not {request!r}')
         server = self._servers.get(self._address)
-        if server is None or self._closed:
+        if self._closed:
             return _NOT_DELIVERED
+        if server is None:
+            return _not_running(self._address, request)
         loop = asyncio.get_running_loop()
         answer: asyncio.Future[Answer] = loop.create_future()
         self._pending.add(answer)
         loop.call_soon(server.ask, request, answer)
         deadline = loop.call_at(loop.time() + timeout_s, settle, answer, _UNKNOWN)
         try:
-            return await answer
+            return _with_leader_address(await answer)
         finally:
             deadline.cancel()
             self._pending.discard(answer)

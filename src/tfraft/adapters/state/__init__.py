@@ -1,7 +1,7 @@
 """Persistent state: term, vote, log (Figure 3.1) and snapshots (ch. 5), in memory or on disk.
 
 memory                  all state in an object; lost when the process ends
-json                    state in a human-readable file
+json, store_codec       state in a human-readable file
 wal                     state in a write-ahead log; its docstring lists the parts
 wal_check, new_cluster  offline tools: check a log, recover from a lost quorum
 snapshots               snapshot files, used with either

@@ -19,6 +19,7 @@ from tfraft.adapters.state.files import (
 )
 from tfraft.adapters.state.json_format import Codec, Document, decode
 from tfraft.adapters.state.lock import DirectoryLock
+from tfraft.adapters.state.store_codec import STORE_CODEC
 from tfraft.core.base import Base
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
@@ -60,7 +61,7 @@ class LocalStateManager:
         directory: str | Path,
         *,
         cluster_id: str = "",
-        codec: Codec | None = None,
+        codec: Codec | None = STORE_CODEC,
         files: Files | None = None,
     ) -> None:
         self._path = state_path(Path(directory), server_id)

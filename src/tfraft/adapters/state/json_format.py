@@ -234,7 +234,7 @@ def _decode_with_codec(row: _Row, codec: Codec | None) -> bytes:
     try:
         return codec.from_json(row.json)
     except Exception as error:  # The codec is user code, and the file may have been edited.
-        raise ValueError(f"its json is not valid for the codec: {error}") from error
+        raise ValueError(f"its json is not valid for the codec; use the codec that wrote it: {error}") from error
 
 
 # --- The whole text ---

@@ -58,12 +58,18 @@ def peer_factory(protocol: str, network: MemoryNetwork | None = None) -> PeerFac
         case "memory", MemoryNetwork():
             return network.connect
         case "memory", _:
-            raise SettingError('the peers of "memory" need a network: peer_factory("memory", network)')
+            raise SettingError(
+                'the peers of "memory" need a network: write peers = peer_factory("memory", network), '
+                "then peers(server_id, address)"
+            )
         case "tcp", None:
             return client_of(Transport.TCP)
         case "rpc", None:
             return client_of(Transport.GRPC)
         case (("tcp" | "rpc"), _):
-            raise SettingError(f"the peers of {protocol} use addresses, and accept no network")
+            raise SettingError(
+                f"the peers of {protocol} use addresses, and accept no network: "
+                f'write peers = peer_factory("{protocol}"), then peers(server_id, address)'
+            )
         case _:
             raise SettingError(f'"{protocol}" is not a network. Choose memory, TCP or RPC')

@@ -296,7 +296,7 @@ class NetworkContract:
             peer = self.connect("n2", await unused_address(self))
             for request in REQUESTS:
                 async with asyncio.timeout(20):
-                    assert await peer.request(request, 10) == Answer(AnswerStatus.NOT_LEADER)
+                    assert (await peer.request(request, 10)).status is AnswerStatus.NOT_LEADER
             await peer.close()
 
         self.run(scenario())
