@@ -24,14 +24,15 @@ from tfraft.client.typed.commands import Commands
 FIRST = ("aconnect", "connect", "AsyncClient", "Client")
 """Most readers look for these."""
 CONNECTING = "Connecting"
+OF_LOCAL_CLUSTERS = ("as_client", "blocking", "client", "picture", "start", "stop", "wait_for_leader")
 ONLY_MEMBERS = {
     "ClusterClient": {"apply", "apply_all", "ask", "close", "execute", "query", "query_all", "set_members"},
     "Configuration": {"address_of", "decode", "encode", "ids", "is_joint", "is_learner", "members", "of"},
-    "GrpcCluster": {"as_client", "client", "pids"},
-    "MemoryCluster": {"as_client", "client", "machine_of"},
+    "GrpcCluster": {*OF_LOCAL_CLUSTERS, "pids"},
+    "MemoryCluster": {*OF_LOCAL_CLUSTERS, "machine_of"},
     "MemoryDisk": set(),
     "RaftNode": {"create", "log", "machine", "read_snapshot", "status", "stop", "take_snapshot", "wait_stopped"},
-    "TcpCluster": {"as_client", "client", "pids"},
+    "TcpCluster": {*OF_LOCAL_CLUSTERS, "pids"},
 }
 """The members that are shown of classes whose other members are for tf-raft itself."""
 RETURNED_BY_CALLS = {
@@ -40,6 +41,8 @@ RETURNED_BY_CALLS = {
     "AsyncLease",
     "AsyncLock",
     "AsyncWatcher",
+    "BlockingCluster",
+    "BlockingDashboard",
     "BlockingElection",
     "BlockingLock",
     "Client",
@@ -110,7 +113,7 @@ def ports_of(kind: type) -> list[str]:
     ports = []
     for name in sorted(tfraft.__all__):
         port = getattr(tfraft, name)
-        if port is kind or Protocol not in getattr(port, "__bases__", ()):
+        if port in (kind, tfraft.PeerFactory) or Protocol not in getattr(port, "__bases__", ()):
             continue
         if all(hasattr(kind, member) for member, _ in methods_of(port)):
             ports.append(name)

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from tfraft.adapters.state.memory import MemorySnapshotStore as MemorySnapshotStore
     from tfraft.adapters.state.memory import MemoryStateManager as MemoryStateManager
     from tfraft.adapters.state.snapshots import FileSnapshotStore as FileSnapshotStore
+    from tfraft.adapters.state.store_codec import STORE_CODEC as STORE_CODEC
     from tfraft.adapters.state.wal import WalStateManager as WalStateManager
     from tfraft.client.asynchronous import AsyncClient as AsyncClient
     from tfraft.client.blocking import Client as Client
@@ -48,6 +49,7 @@ if TYPE_CHECKING:
     from tfraft.clusters.cluster import ClusterInfo as ClusterInfo
     from tfraft.clusters.cluster import Member as Member
     from tfraft.clusters.cluster import NodeState as NodeState
+    from tfraft.clusters.local.blocking import BlockingCluster as BlockingCluster
     from tfraft.clusters.local.memory import MemoryCluster as MemoryCluster
     from tfraft.clusters.local.open import open_cluster as open_cluster
     from tfraft.clusters.local.processes import GrpcCluster as GrpcCluster
@@ -77,6 +79,7 @@ if TYPE_CHECKING:
     from tfraft.core.requests import RemoveServer as RemoveServer
     from tfraft.core.requests import TransferLeadership as TransferLeadership
     from tfraft.core.requests import UpdateServer as UpdateServer
+    from tfraft.dashboard.page_server import BlockingDashboard as BlockingDashboard
     from tfraft.dashboard.page_server import Dashboard as Dashboard
     from tfraft.embedded.node import EmbeddedNode as EmbeddedNode
     from tfraft.embedded.replicated import Replicated as Replicated
@@ -129,7 +132,6 @@ if TYPE_CHECKING:
     from tfraft.ports import StateManager as StateManager
     from tfraft.server.config.transports import peer_factory as peer_factory
     from tfraft.server.durable_node import start_node as start_node
-    from tfraft.server.node_storage import STORE_CODEC as STORE_CODEC
     from tfraft.store.store import Store as Store
 
 _MODULES = {
@@ -142,6 +144,7 @@ _MODULES = {
     "tfraft.adapters.state.json": ["LocalStateManager"],
     "tfraft.adapters.state.memory": ["MemoryDisk", "MemorySnapshotStore", "MemoryStateManager"],
     "tfraft.adapters.state.snapshots": ["FileSnapshotStore"],
+    "tfraft.adapters.state.store_codec": ["STORE_CODEC"],
     "tfraft.adapters.state.wal": ["WalStateManager"],
     "tfraft.client.asynchronous": ["AsyncClient"],
     "tfraft.client.blocking": ["Client"],
@@ -152,6 +155,7 @@ _MODULES = {
     "tfraft.client.sending.routing": ["ClusterClient"],
     "tfraft.client.watchers": ["AsyncWatcher", "Watcher"],
     "tfraft.clusters.cluster": ["Cluster", "ClusterInfo", "Member", "NodeState"],
+    "tfraft.clusters.local.blocking": ["BlockingCluster"],
     "tfraft.clusters.local.memory": ["MemoryCluster"],
     "tfraft.clusters.local.open": ["open_cluster"],
     "tfraft.clusters.local.processes": ["GrpcCluster", "TcpCluster"],
@@ -175,7 +179,7 @@ _MODULES = {
         "TransferLeadership",
         "UpdateServer",
     ],
-    "tfraft.dashboard.page_server": ["Dashboard"],
+    "tfraft.dashboard.page_server": ["BlockingDashboard", "Dashboard"],
     "tfraft.embedded.node": ["EmbeddedNode"],
     "tfraft.embedded.replicated": ["Replicated"],
     "tfraft.errors": [
@@ -224,7 +228,6 @@ _MODULES = {
         "StateManager",
     ],
     "tfraft.server.durable_node": ["start_node"],
-    "tfraft.server.node_storage": ["STORE_CODEC"],
     "tfraft.server.config.transports": ["peer_factory"],
     "tfraft.store.store": ["Store"],
 }

@@ -23,7 +23,8 @@ def record(cls: type[T]) -> type[T]:
     equals, hash_of = _equality([field.name for field in fields(value) if field.compare])
     value.__eq__ = equals
     value.__hash__ = hash_of
-    value.__repr__ = _representation([field.name for field in fields(value) if field.repr])
+    if "__repr__" not in vars(cls):
+        value.__repr__ = _representation([field.name for field in fields(value) if field.repr])
     made: type[T] = value
     return made
 

@@ -64,7 +64,7 @@ def test_request_that_outlasts_the_cluster_says_so(kind, monkeypatch):
                 monkeypatch.setattr(cluster.client, "ask", refuse)
                 await has_asked.wait()
             may_continue.set()
-            assert (await add).document["detail"] == "the cluster has ended"
+            assert (await add).document["detail"] == "the cluster has been stopped"
 
     async def refuse(request, timeout_s):
         return Answer(AnswerStatus.NOT_LEADER)

@@ -110,15 +110,16 @@ class _Tasks:
 class BackgroundLoop:
     """A running event loop that other threads can use."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, use_uvloop: bool = True) -> None:
         self._process_id = os.getpid()
         self._lock = threading.Lock()
         self._closed = False
+        self.closed_reason = "the client is closed"
         self._started = threading.Event()
         self._tasks: _Tasks
         self._end: asyncio.Event
         self._thread = threading.Thread(
-            target=self._run_loop, args=(_loop_factory(),), name="tf-raft client", daemon=True
+            target=self._run_loop, args=(_loop_factory(use_uvloop),), name="tf-raft client", daemon=True
         )
         self._thread.start()
         self._started.wait()
@@ -136,7 +137,7 @@ class BackgroundLoop:
             )
         with self._lock:
             if self._closed:
-                raise Unavailable("the client is closed")
+                raise Unavailable(self.closed_reason)
             handover = _Handover(self._tasks, work)
         if self._resume is not None:
             self._resume.set()
@@ -235,10 +236,12 @@ def _loop_for_green_threads() -> asyncio.AbstractEventLoop:
     return cast(asyncio.AbstractEventLoop, loop)
 
 
-def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
+def _loop_factory(use_uvloop: bool) -> Callable[[], asyncio.AbstractEventLoop] | None:
     """uvloop, if it is available: it makes a call a third cheaper."""
     if "gevent.monkey" in sys.modules or "eventlet.patcher" in sys.modules:  # uvloop would block all green threads.
         return _loop_for_green_threads
+    if not use_uvloop:
+        return None
     try:
         import uvloop
     except ModuleNotFoundError:

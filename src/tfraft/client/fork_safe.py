@@ -26,7 +26,8 @@ Connect: TypeAlias = Callable[[ClusterClient | None], Coroutine[Any, Any, Connec
 class ForkSafeConnection:
     """A ClusterClient and its background loop. Connects on construction, and raises the same errors as `connect`."""
 
-    def __init__(self, connect: Connect) -> None:
+    def __init__(self, connect: Connect, *, use_uvloop: bool = True) -> None:
+        self._use_uvloop = use_uvloop
         self._connect = connect
         self._parent: ClusterClient | None = None
         self._process_id = os.getpid()
@@ -73,7 +74,7 @@ class ForkSafeConnection:
             background.close_soon(self._close_client)
 
     def _connect_in_this_process(self) -> tuple[ClusterClient, BackgroundLoop]:
-        background = BackgroundLoop()
+        background = BackgroundLoop(use_uvloop=self._use_uvloop)
         try:
             client, self._close_client = background.run(lambda: self._connect(self._parent))
             return client, background

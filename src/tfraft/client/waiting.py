@@ -184,7 +184,7 @@ class WaitingCall:
 
     def _check_not_closed(self) -> None:
         if self._is_given_back:
-            raise Unavailable("the client is closed")
+            raise Unavailable(self._cluster.closed_reason)
 
     def _give_back(self) -> None:
         """Leave the waiters, and let the store put back any item that it has assigned to this call."""

@@ -35,6 +35,7 @@ from tfraft.server.serve import LOCK_RETRY_S, run_server
 from tfraft.server.server_directory import ServerDirectory
 from tfraft.server.shutdown import STOP_TIMEOUT_S, Lifetime
 from tfraft.system import node_loop
+from tfraft.system.loops import log_exception
 from tfraft.user_text import items_in
 
 logger = logging.getLogger(__name__)
@@ -154,7 +155,7 @@ class NodeThread:
         """Run the server until it is stopped or removed. Restart it after errors that may be temporary."""
         loop = asyncio.get_running_loop()
         loop.set_default_executor(_ExecutorUntilExit())
-        loop.set_exception_handler(_log_exception)
+        loop.set_exception_handler(log_exception)
         while True:
             lifetime = Lifetime(self._set_ready)
             self._request_stop = partial(loop.call_soon_threadsafe, lifetime.request)
@@ -246,13 +247,3 @@ class _ExecutorUntilExit(ThreadPoolExecutor):
         done: Future[Any] = Future()
         done.set_result(work(*args, **kwargs))
         return done
-
-
-def _log_exception(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """Log errors as usual, except a harmless one of gRPC.
-
-    If a process uses gRPC in several event loops, each event wakes all loops, and all but one get a BlockingIOError."""
-    is_blocking = isinstance(context.get("exception"), BlockingIOError)
-    is_idle_wakeup = is_blocking and "PollerCompletionQueue" in context["message"]
-    if not is_idle_wakeup:
-        loop.default_exception_handler(context)

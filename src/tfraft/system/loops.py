@@ -64,3 +64,13 @@ def run(work: Coroutine[Any, Any, T]) -> T:
     """Like `asyncio.run`, with a loop that can serve ports on every system."""
     with asyncio.Runner(loop_factory=LOOP_FACTORY) as runner:
         return runner.run(work)
+
+
+def log_exception(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """Log errors as usual, except a harmless one of gRPC.
+
+    If a process uses gRPC in several event loops, each event wakes all loops, and all but one get a BlockingIOError."""
+    is_blocking = isinstance(context.get("exception"), BlockingIOError)
+    is_idle_wakeup = is_blocking and "PollerCompletionQueue" in context["message"]
+    if not is_idle_wakeup:
+        loop.default_exception_handler(context)

@@ -81,7 +81,7 @@ class Acquisition:
         """Wait until a contender owns the lock, and return it."""
         while not self._is_withdrawn:
             if self._cluster.is_closed:
-                raise Unavailable("the client is closed")
+                raise Unavailable(self._cluster.closed_reason)
             contender = Contender(self._cluster, self._call, self._request.key, self._request.ttl_s)
             self._contender = contender
             try:

@@ -1,5 +1,7 @@
 """The data directory of a local cluster: one chosen by the user, or a temporary one that is deleted at the end."""
 
+import atexit
+import os
 import shutil
 import tempfile
 from collections.abc import Iterable
@@ -64,6 +66,8 @@ class ClusterDirectory:
         self._directory = directory
         self.temporary = temporary
         self.remarks: list[str] = []
+        if temporary:
+            atexit.register(self._close_at_exit, os.getpid())
 
     @classmethod
     def open(cls, settings: DirectorySettings) -> "ClusterDirectory":
@@ -152,7 +156,13 @@ class ClusterDirectory:
         """Release the directory, or delete it if it is temporary. May be called more than once."""
         self._directory.close()
         if self.temporary:
+            atexit.unregister(self._close_at_exit)
             shutil.rmtree(self.path, ignore_errors=True)
+
+    def _close_at_exit(self, owner_pid: int) -> None:
+        """Delete the directory of a cluster that was never stopped, but not when a forked child ends."""
+        if os.getpid() == owner_pid:
+            self.close()
 
     def _record_new_nodes(self, settings: DirectorySettings) -> None:
         """Record the nodes of a new cluster. Raises SettingError if an existing one has a different number."""

@@ -115,6 +115,9 @@ class FaultInjection:
         """Add an action of the user to the trace, with the resulting faults."""
 
     async def partition(self, groups: Iterable[Iterable[ServerId]]) -> None:
+        groups = list(groups)
+        if any(isinstance(group, str) for group in groups):
+            raise SettingError('each side of a partition is a list of nodes: write partition([["n1"], ["n2", "n3"]])')
         new_groups = [list(group) for group in groups]
         self._require(chain.from_iterable(new_groups))
         self._faults.partition(new_groups)

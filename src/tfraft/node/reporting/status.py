@@ -147,6 +147,12 @@ class NodeStatus:
     unreached_s: dict[ServerId, float] = field(default_factory=dict)
     uptime_s: float = 0.0
 
+    def __repr__(self) -> str:
+        """Only the main fields: all of them would fill a screen."""
+        names = ("server_id", "role", "current_term", "voted_for", "leader_id", "last_index", "commit_index")
+        shown = ", ".join(f"{name}={getattr(self, name)!r}" for name in names)
+        return f"NodeStatus({shown}, ...)"
+
 
 @inspected
 @record

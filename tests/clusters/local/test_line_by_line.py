@@ -1,0 +1,127 @@
+"""A local cluster without `async with`: its start, its end, and its picture."""
+
+import asyncio
+
+import pytest
+
+from tests.support.cluster_lab import QuickCluster, run
+from tests.support.recorder import run_virtually
+from tfraft import Dashboard, MemoryCluster, SettingError, TransferLeadership, Unavailable
+
+
+async def lock(cluster):
+    async with cluster.as_client().lock("a"):
+        pass
+
+
+async def pipeline(cluster):
+    async with cluster.as_client().pipeline() as commands:
+        commands.set("a", 1)
+
+
+OPERATIONS = {
+    "add": lambda cluster: cluster.add(),
+    "ask": lambda cluster: cluster.ask(TransferLeadership("n1")),
+    "blpop": lambda cluster: cluster.blpop(["a"]),
+    "change": lambda cluster: cluster.change(["n1"]),
+    "get": lambda cluster: cluster.get("a"),
+    "heal": lambda cluster: cluster.heal(),
+    "kill_node": lambda cluster: cluster.kill_node("n1"),
+    "lock": lock,
+    "partition": lambda cluster: cluster.partition([["n1"]]),
+    "picture": lambda cluster: cluster.picture(),
+    "pipeline": pipeline,
+    "set": lambda cluster: cluster.set("a", 1),
+    "sets": lambda cluster: asyncio.gather(*(cluster.set(key, 1) for key in "abc")),
+    "status": lambda cluster: cluster.status("n1"),
+    "take_snapshot": lambda cluster: cluster.take_snapshot("n1"),
+    "wait_for_leader": lambda cluster: cluster.wait_for_leader(),
+}
+
+
+@pytest.mark.parametrize("name", OPERATIONS)
+@pytest.mark.parametrize("state", ["not been started", "been stopped"])
+def test_operation_says_at_once_that_the_cluster_does_not_run(name, state):
+    async def main():
+        cluster = MemoryCluster(1)
+        if state == "been stopped":
+            await cluster.start()
+            await cluster.stop()
+        with pytest.raises((SettingError, Unavailable), match=f"the cluster has {state}"):
+            await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
+
+    run_virtually(main())
+
+
+def test_start_and_stop_can_be_repeated():
+    async def main():
+        cluster = MemoryCluster(1)
+        await cluster.stop()
+        assert repr(cluster) == "<MemoryCluster: not started>"
+        await asyncio.gather(cluster.start(), cluster.start())
+        assert repr(cluster) == "<MemoryCluster: n1, n1 leads term 1>"
+        await asyncio.gather(cluster.stop(), cluster.stop())
+        assert repr(cluster) == "<MemoryCluster: stopped>"
+
+    run_virtually(main())
+
+
+def test_wait_for_leader_ignores_a_leader_that_is_cut_off():
+    async def main():
+        async with MemoryCluster(3) as cluster:
+            old = await cluster.wait_for_leader()
+            await cluster.partition([[old]])
+            assert await cluster.wait_for_leader() != old
+
+    run_virtually(main())
+
+
+def test_wait_for_leader_says_why_there_is_none():
+    async def main():
+        async with MemoryCluster(2) as cluster:
+            await cluster.kill_node("n1")
+            with pytest.raises(Unavailable, match="n1 not running"):
+                await cluster.wait_for_leader(1)
+
+    run_virtually(main())
+
+
+def test_picture_separates_the_sides_of_a_partition():
+    async def main():
+        async with MemoryCluster(3) as cluster:
+            await cluster.partition([["n2"]])
+            lines = str(await cluster.picture()).splitlines()
+            assert [line.strip("-").split()[0] for line in lines[1:-1]] == ["n1", "n3", "partition", "n2"]
+
+    run_virtually(main())
+
+
+def test_picture_shows_the_last_log_of_a_killed_node_as_text():
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            await cluster.set("a", "<script>")
+            await cluster.kill_node("n1")
+            assert "SET a &lt;script&gt;" in cluster._repr_html_()
+
+    run_virtually(main())
+
+
+def test_picture_links_to_a_dashboard_while_that_runs():
+    async def main():
+        async with QuickCluster(1) as cluster:
+            dashboard = await Dashboard(cluster, "127.0.0.1:0").start()
+            await dashboard.start()
+            assert cluster._repr_html_().count(f'href="{dashboard.url}"') == 1
+            await dashboard.stop()
+            await dashboard.stop()
+            assert "href" not in cluster._repr_html_()
+
+    run(main())
+
+
+def test_status_prints_briefly():
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            assert len(repr(await cluster.status("n1"))) < 150
+
+    run_virtually(main())
