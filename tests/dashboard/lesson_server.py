@@ -39,7 +39,7 @@ class StartedTfRaft:
 
 @contextmanager
 def started_tf_raft(folder, python=PYTHON):
-    command = [*python, "-m", "tfraft", "start", "--resp-port", "off"]
+    command = [*python, "-m", "tfraft", "start", "--resp-port", "off", "--python-port", "off"]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, cwd=folder, stdin=pipe, stdout=pipe, stderr=pipe, encoding="utf-8") as process:
         try:

@@ -5,16 +5,18 @@
 
 import secrets
 from contextlib import suppress
+from mimetypes import guess_type
+from pathlib import Path
 from typing import Final
 
 from starlette.applications import Starlette
 from starlette.requests import ClientDisconnect, Request
-from starlette.responses import HTMLResponse, Response, StreamingResponse
-from starlette.routing import Mount, Route
+from starlette.responses import HTMLResponse, PlainTextResponse, Response, StreamingResponse
+from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from tfraft.dashboard.guard import HttpGuard
-from tfraft.dashboard.page_files import PageFiles, without_caching
+from tfraft.dashboard.page_files import STATIC, without_caching
 from tfraft.dashboard.responses import json_response
 from tfraft.lessons.page import TAB, lessons_page, meta
 from tfraft.lessons.worker_pool import WorkerPool
@@ -44,16 +46,31 @@ def lessons_app(workers: WorkerPool) -> ASGIApp:
             workers.write(request.path_params["name"], await request.body())
         return Response(status_code=204)
 
+    # From memory: the page has 100 files, and `StaticFiles` needs several turns of a thread for each.
+    files = _contents(STATIC, STATIC) | _contents(TAB, TAB.parent)
+
+    async def file(request: Request) -> Response:
+        path = request.path_params["path"]
+        if path not in files:
+            return PlainTextResponse("There is no such page. The lessons are at /learn/.", 404)
+        media_type, _ = guess_type(path)
+        return Response(files[path], media_type=media_type)
+
     routes = [
         Route("/", lambda request: HTMLResponse(page)),
         Route("/workers/{name}", WorkerEndpoint(workers), methods=["POST"]),
         Route("/workers/{name}/messages", pass_messages, methods=["POST"]),
         Route("/bugs/index.json", lambda request: json_response({})),  # Only the site describes the museum's bugs.
-        Mount("/tab", PageFiles("no-cache", TAB)),
-        Mount("/", PageFiles("no-cache")),
+        Route("/{path:path}", file),
     ]
     guarded = HttpGuard(Starlette(routes=routes), token, hosts=())
     return without_caching(guarded)
+
+
+def _contents(folder: Path, root: Path) -> dict[str, bytes]:
+    """The files in a folder, by their paths from `root`. The HTML files are only templates."""
+    paths = [path for path in folder.rglob("*") if path.is_file() and path.suffix != ".html"]
+    return {path.relative_to(root).as_posix(): path.read_bytes() for path in paths}
 
 
 class WorkerEndpoint:

@@ -13,6 +13,12 @@ const NO_ANSWER = "tf-raft does not answer. If it has quit, first start it again
 /** @returns {Worker} */
 export const newWorker = () => /** @type {any} */ (new RemoteWorker());
 
+/** Wait until the page is loaded and visible. On two cores, a process that starts earlier delays the first picture. */
+async function pageShown() {
+  if (document.readyState !== "complete") await new Promise((done) => addEventListener("load", done));
+  await new Promise(requestAnimationFrame);
+}
+
 /** A worker process, with what the page uses of a `Worker`. */
 class RemoteWorker extends EventTarget {
   #address = new URL(`../workers/${crypto.getRandomValues(new Uint32Array(2)).join("")}`, import.meta.url).href;
@@ -23,8 +29,7 @@ class RemoteWorker extends EventTarget {
 
   constructor() {
     super();
-    // A tab that is opened in the background gets no frames, and needs no process yet.
-    const started = new Promise(requestAnimationFrame).then(() => this.#post(this.#address));
+    const started = pageShown().then(() => this.#post(this.#address));
     this.#sent = started;
     started.then((response) => this.#read(response)).catch(() => this.#deliver({ ended: NO_ANSWER }));
     // A browser may keep a page for its Back button.
