@@ -9,7 +9,6 @@ from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.trace.feed import Feed
 from tfraft.core.configuration import ServerId
-from tfraft.errors import SettingError
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.server.access import NO_GUARDS, Guards
@@ -78,10 +77,7 @@ class OwnCluster:
 
     async def local_statuses(self) -> Statuses:
         names = [member.server_id for member in self._cluster.members]
-        try:
-            statuses = await asyncio.gather(*map(self._cluster.status, names))
-        except SettingError:  # The cluster has been stopped.
-            return dict.fromkeys(names)
+        statuses = await asyncio.gather(*map(self._cluster.status, names))
         return dict(zip(names, statuses, strict=True))
 
     async def end_streams(self) -> None:

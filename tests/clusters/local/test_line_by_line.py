@@ -33,7 +33,6 @@ OPERATIONS = {
     "pipeline": pipeline,
     "set": lambda cluster: cluster.set("a", 1),
     "sets": lambda cluster: asyncio.gather(*(cluster.set(key, 1) for key in "abc")),
-    "status": lambda cluster: cluster.status("n1"),
     "take_snapshot": lambda cluster: cluster.take_snapshot("n1"),
     "wait_for_leader": lambda cluster: cluster.wait_for_leader(),
 }
@@ -49,6 +48,15 @@ def test_operation_says_at_once_that_the_cluster_does_not_run(name, state):
             await cluster.stop()
         with pytest.raises((SettingError, Unavailable), match=f"the cluster has {state}"):
             await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
+
+    run_virtually(main())
+
+
+def test_nodes_of_a_stopped_cluster_have_no_status():
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            pass
+        assert await cluster.status("n1") is None
 
     run_virtually(main())
 
