@@ -10,10 +10,11 @@ from sphinx.application import Sphinx
 from website.frame import navigation, stylesheet
 
 TREE: Final = {
-    "Learn": "README lessons learn node-protocol tutorial/index prompt dashboard teaching site systems",
-    "Build": "client outcomes watch locks objects fields changing-a-class embedded library redis queues commands",
+    "Learn": "README lessons learn node-protocol tutorial/index prompt dashboard from-typescript teaching site systems",
+    "Build": "install client outcomes watch locks objects fields changing-a-class embedded library notebooks "
+    "redis queues commands",
     "Run": "operations deploy replace security limits overload backup move upgrades",
-    "Reference": "reference/index CHANGELOG",
+    "Reference": "index reference/index CHANGELOG",
     "Internals": "reading-the-code architecture testing simulator chaos histories trace SECURITY benchmarks comparison "
     "CONTRIBUTING",
 }

@@ -123,8 +123,8 @@ def test_wheel_contains_all_files_of_the_dashboard(dashboard: str) -> None:
         assert b"<title>" in answer.read()
 
 
-def test_commands_of_the_readme_install_the_program(tmp_path):
-    script = the_block("README.md", "python3 -m venv").typed({"~": str(tmp_path)}).line
+def test_commands_of_the_manual_install_the_program(tmp_path):
+    script = the_block("docs/install.md", "python3 -m venv").typed({"~": str(tmp_path)}).line
     environ = {**os.environ, "PATH": os.defpath, "PIP_COMPILE": "false"}  # Compiling takes half of the time.
     script = f"{script}\ncommand -v tf-raft".replace("python3", sys.executable)
     printed = subprocess.check_output(["sh", "-c", script], cwd=ROOT, env=environ, text=True, timeout=PATIENCE_S)

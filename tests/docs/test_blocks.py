@@ -25,7 +25,7 @@ from tfraft.trace.step import read_header
 
 SHOWN = {
     "README.md": ("n2★ t1> ",),
-    "docs/architecture.md": ("cli → ",),
+    "docs/architecture.md": ("┌",),
     "docs/chaos.md": ("run  ",),
     "docs/dashboard.md": ("$ token=",),
     "docs/histories.md": ("$ tf-raft check",),
@@ -93,8 +93,8 @@ def test_the_spans_in_the_page_are_those_that_are_told() -> None:
 
 def test_the_layers_in_the_page_are_those_that_are_held() -> None:
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
-    layers = " → ".join(contracts[0]["layers"][1:])
-    assert the_block("docs/architecture.md", "cli").text == f"{layers}\n"
+    drawn = re.findall("│.*│(.*)│", the_block("docs/architecture.md", "┌").text)
+    assert [" | ".join(line.split()) for line in drawn] == contracts[0]["layers"][1:]
 
 
 def test_data_in_a_page_can_be_read(tmp_path: Path) -> None:

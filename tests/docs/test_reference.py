@@ -8,6 +8,7 @@ import pytest
 from tests.docs.blocks import PAGES
 from tests.support.project import ROOT, source_files
 from tests.support.systems import needs_unix
+from tfraft.clusters.local.client_port import DEFAULT_PORT
 from website.reference import GENERATED, current
 
 
@@ -52,9 +53,13 @@ def test_the_index_of_the_reference_links_to_all_of_its_pages():
     assert {index, *(path for path, _ in links_in(index))} == {page for page in PAGES if "/reference/" in page}
 
 
-def test_the_readme_links_to_every_guide():
+def test_the_index_links_to_every_guide():
     guides = {page for page in PAGES if re.fullmatch(r"docs/[^/]+\.md", page)}
-    assert guides - {path for path, _ in links_in("README.md")} == set()
+    assert guides - {path for path, _ in links_in("docs/index.md")} == {"docs/index.md"}
+
+
+def test_the_readme_connects_to_the_default_port_of_start():
+    assert f'tfraft.connect("127.0.0.1:{DEFAULT_PORT}")' in PAGES["README.md"]
 
 
 def test_the_guides_stay_short():

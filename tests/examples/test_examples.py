@@ -16,11 +16,12 @@ PRINTED = {
     "node_assembly.py": [
         "AddServer NODE0: OK",
         "AddServer NODE1: OK",
-        r"b'+OK\r\n'",
+        "b'hello world'",
         "NODE.json NODE0.json NODE1.json",
     ],
     "client_async.py": ["apples: b'1'", "pears: b'4'", "colours: [b'green', b'red']"],
     "durable_account.py": ["durable_account.py serve n1"],
+    "first_program.py": ["b'hello world'"],
     "safe_retries.py": ["jobs: 1000", "orders: 1", "orders: 1"],
     "client_sync.py": [
         "b'hello world' {b'name': b'Ada', b'born': b'1815'}",
