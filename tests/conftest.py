@@ -103,6 +103,9 @@ QUICK = "not campaign and not slow and not process and not ci"
 
 def pytest_configure(config: pytest.Config) -> None:
     """Run only the quick tests unless the command names a path or has its own `-m`."""
+    # Not in pyproject.toml, which also applies to a user's own tests in this folder, without the plugin.
+    if config.option.timeout is None:
+        config.option.timeout = 300
     names_a_path = config.args_source is pytest.Config.ArgsSource.ARGS
     if not names_a_path and config.option.markexpr == "not campaign":
         config.option.markexpr = QUICK
