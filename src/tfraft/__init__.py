@@ -240,6 +240,8 @@ if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
         """Import a public name when it is first used (PEP 562)."""
+        if name in ("gRPCCluster", "gRPCServer"):  # `from … import` would hide the text of an AttributeError.
+            raise ImportError(f"tfraft has no {name}: write {name.replace('gRPC', 'Grpc')}")
         if name not in _MODULE_OF:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         value = getattr(import_module(_MODULE_OF[name]), name)

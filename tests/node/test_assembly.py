@@ -125,3 +125,8 @@ def test_a_state_file_shows_commands_as_words_by_default(tmp_path):
 def test_a_literal_translation_says_what_to_write(call, advice):
     with pytest.raises((AttributeError, TypeError, SettingError), match=re.escape(advice)):
         call()
+
+
+def test_import_in_the_spelling_of_the_original_names_ours():
+    with pytest.raises(ImportError, match="write GrpcCluster"):
+        from tfraft import gRPCCluster  # noqa: F401

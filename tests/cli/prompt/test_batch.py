@@ -55,7 +55,7 @@ def test_a_failed_line_is_reported_with_its_number_and_the_script_continues(tmp_
         ExitCode.COMMAND_FAILED,
         b"OK\n1\n",
         "error line 3: unknown command BAD. HELP lists the commands.\n"
-        "error line 4: GET command requires a key argument, not 0. Usage: GET key\n",
+        "error line 4: GET command requires a key argument (0 given). Usage: GET key\n",
     )
 
 

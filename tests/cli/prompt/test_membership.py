@@ -108,3 +108,8 @@ def test_a_refused_change_shows_the_reason(shell: Shell, line: str, told: str) -
 def test_a_change_without_an_answer_has_an_unknown_outcome(shell: Shell) -> None:
     shell.cluster.change_answer = Answer(AnswerStatus.TIMEOUT)
     assert shell.type("ADD") == ("(error) UNKNOWN outcome: no answer in time. The change may still happen: see STATUS.")
+
+
+def test_add_counts_the_voters_that_are_down(shell):
+    shell.type("KILL n3")
+    assert shell.type("ADD").endswith("1 of the voters is already down or cut off.")

@@ -62,10 +62,10 @@ def test_exit_and_quit_end_the_session(shell: Shell, line: str) -> None:
         ("bad", "(error) unknown command bad. HELP lists the commands."),
         ("\x1b[2J", r"(error) unknown command \x1b[2J. HELP lists the commands."),
         ('SET a "b', '(error) the quote at column 7 is not closed: "b'),
-        ("GET", "(error) GET command requires a key argument, not 0. Usage: GET key"),
+        ("GET", "(error) GET command requires a key argument (0 given). Usage: GET key"),
         ("KILL", "(error) KILL has wrong arguments. Usage: KILL node   (such as KILL n2)"),
         ("HEAL all", "(error) HEAL has wrong arguments. Usage: HEAL   (such as HEAL)"),
-        ("HGET user", "(error) HGET command requires hash and field arguments, not 1. Usage: HGET hash field"),
+        ("HGET user", "(error) HGET command requires hash and field arguments (1 given). Usage: HGET hash field"),
     ],
 )
 def test_an_invalid_line_is_explained_and_the_session_continues(shell: Shell, line: str, told: str) -> None:

@@ -32,20 +32,20 @@ def test_words_are_translated_to_a_command_with_unchanged_arguments(line: str, a
 @pytest.mark.parametrize(
     ("line", "told"),
     [
-        ("APPEND k", "APPEND command requires key and value arguments, not 1. Usage: APPEND key value"),
+        ("APPEND k", "APPEND command requires key and value arguments (1 given). Usage: APPEND key value"),
         (
             "APPEND k two words",
-            "APPEND command requires key and value arguments, not 3. Usage: APPEND key value"
+            "APPEND command requires key and value arguments (3 given). Usage: APPEND key value"
             '   (use quotes for an argument with spaces: "two words")',
         ),
-        ("GET", "GET command requires a key argument, not 0. Usage: GET key"),
-        ("DEL", "DEL command requires a key argument, not 0. Usage: DEL key [key …]"),
-        ("HGET h", "HGET command requires hash and field arguments, not 1. Usage: HGET hash field"),
-        ("HDEL h", "HDEL command requires hash and field arguments, not 1. Usage: HDEL hash field [field …]"),
-        ("SSET s", "SSET command requires set and value arguments, not 1. Usage: SSET set value [value …]"),
-        ("SHAS s", "SHAS command requires set and value arguments, not 1. Usage: SHAS set value"),
-        ("SDEL s", "SDEL command requires set and value arguments, not 1. Usage: SDEL set value [value …]"),
-        ("DBSIZE now", "DBSIZE command takes no arguments, not 1. Usage: DBSIZE"),
+        ("GET", "GET command requires a key argument (0 given). Usage: GET key"),
+        ("DEL", "DEL command requires a key argument (0 given). Usage: DEL key [key …]"),
+        ("HGET h", "HGET command requires hash and field arguments (1 given). Usage: HGET hash field"),
+        ("HDEL h", "HDEL command requires hash and field arguments (1 given). Usage: HDEL hash field [field …]"),
+        ("SSET s", "SSET command requires set and value arguments (1 given). Usage: SSET set value [value …]"),
+        ("SHAS s", "SHAS command requires set and value arguments (1 given). Usage: SHAS set value"),
+        ("SDEL s", "SDEL command requires set and value arguments (1 given). Usage: SDEL set value [value …]"),
+        ("DBSIZE now", "DBSIZE command takes no arguments (1 given). Usage: DBSIZE"),
     ],
 )
 def test_a_wrong_number_of_arguments_is_reported_with_the_usage(line: str, told: str) -> None:

@@ -62,3 +62,10 @@ def test_program_that_never_calls_stop_ends_quietly_and_leaves_no_files(cluster,
         command, env={**os.environ, "TMPDIR": str(tmp_path)}, cwd=tmp_path, capture_output=True, timeout=100
     )
     assert (done.returncode, done.stderr, list(tmp_path.glob("tf-raft-*"))) == (0, b"", [])
+
+
+@pytest.mark.parametrize("kind", [MemoryCluster, TcpCluster])
+def test_log_without_bounds_is_the_whole_log(kind):
+    with kind(1).blocking() as cluster:
+        cluster.set("a", 1)
+        assert [entry.index for entry in cluster.log("n1")] == list(range(1, cluster.status("n1").last_index + 1))

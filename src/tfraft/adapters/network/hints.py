@@ -9,6 +9,7 @@ _CLIENT: Final = "client = AsyncClient(ClusterClient(peers, {server_id: address}
 REQUEST_HINTS: Final = {
     "addserver": f"await peer.request(AddServer(server_id, address), timeout_s=10), {_PEER}",
     "removeserver": f"await peer.request(RemoveServer(server_id), timeout_s=10), {_PEER}",
+    "ask": "await peer.request(request, timeout_s=10)",
     "clientrequest": _CLIENT,
     "clientquery": _CLIENT,
     "set": _CLIENT,

@@ -91,4 +91,4 @@ def arity_error(command: Command, count: int) -> str:
             rule = "takes no arguments"
     too_many = command.max_args is not None and count > command.max_args > 0
     advice = f"   {IN_QUOTES}" if too_many else ""
-    return f"{command.name} command {rule}, not {count}. Usage: {command.usage}{advice}"
+    return f"{command.name} command {rule} ({count} given). Usage: {command.usage}{advice}"

@@ -21,7 +21,10 @@ SHOWN_ENTRIES: Final = 8
 LONGEST_TEXT: Final = 32
 COLOURS: Final = ("#77aadd", "#ee8866", "#44bb99", "#eedd88", "#ffaabb", "#bbcc33", "#99ddff", "#c3a6d8")
 """The colours of the terms in the dashboard."""
-LEGEND: Final = "t1: an entry of term 1. (t1): the node does not know it to be committed."
+LEGEND: Final = (
+    "t1: an entry of term 1. (t1): the node does not know it to be committed. "
+    "Each leader begins with a no-op, and each client with a session."
+)
 _KINDS: Final = {name: kind for kind, name in KIND_NAMES.items()}
 _LEFT: Final = 'style="text-align:left;white-space:nowrap"'
 

@@ -71,6 +71,15 @@ async def remove(context: Context, args: list[str]) -> None:
 
 
 def _voters(quorum: Quorum) -> str:
+    """The size of the cluster, and how many voters are already missing."""
+    missing = len(quorum.voters) - len(quorum.connected)
+    if not missing:
+        return _size(quorum)
+    verb = "is" if missing == 1 else "are"
+    return f"{_size(quorum)} {missing} of the voters {verb} already down or cut off."
+
+
+def _size(quorum: Quorum) -> str:
     """The size of the cluster, with a remark if it tolerates fewer failures than one might expect."""
     count = len(quorum.voters)
     tolerated = count - quorum.majority
