@@ -162,7 +162,7 @@ def test_start_prints_the_redis_ports_and_clients_can_use_them(tmp_path: Path) -
         assert process.stdin is not None
         assert process.stdout is not None
         assert process.stderr is not None
-        assert [process.stderr.readline().split()[0] for _ in range(2)] == ["data", "dashboard"]
+        assert [process.stderr.readline().split()[0] for _ in range(3)] == ["data", "dashboard", "lessons"]
         words = process.stderr.readline().split()
         assert words[:3] == ["redis", "redis-cli", "-p"]
         ports = [words[3], *words[4:6]]
