@@ -35,8 +35,35 @@ values; these exceptions are only raised by the public interface.
 """
 
 from collections.abc import Callable
+from enum import IntEnum
 from typing import Any
 
+
+class Cause(IntEnum):
+    """Why a request was not executed, where code has to tell the cases apart. The numbers are those of raft.proto."""
+
+    OTHER = 1
+    """None of the following, or the request was executed."""
+    TOO_LATE = 2
+    """The request could not begin within its timeout."""
+    OVERTAKEN = 3
+    """The write is `in_order`, and a later one of its session has been executed."""
+    SESSION_FULL = 4
+    """The session has too many responses that are not acknowledged."""
+    POSTPONED = 5
+    """The caller has to take earlier replies before it repeats this read."""
+    NO_MEMORY = 6
+    NO_DISK_SPACE = 7
+    ROLE_MISSING = 8
+    OTHER_CLUSTER = 9
+    """The request is meant for another cluster."""
+    ID_REMOVED = 10
+    """The server that is to be added has the id of a removed one."""
+    IN_PROGRESS = 11
+    """A transfer of leadership or a change of the membership has to end first."""
+
+
+# Older releases recognize a cause by these texts, so they must not change.
 OTHER_CLUSTER = "this is a server of cluster"
 """The start of the reason with which a server refuses a call that is meant for another cluster."""
 REQUIRES_ROLE = "this requires the role"

@@ -104,7 +104,7 @@ class Leader:
         if fate == "timeout":
             on_answer(Answer(AnswerStatus.TIMEOUT, reason="the leader was lost"))
         elif fate == "answered":
-            on_answer(Answer(OUTCOMES[outcome.kind], outcome.response, reason=outcome.reason))
+            on_answer(Answer(OUTCOMES[outcome.kind], outcome.response, reason=outcome.reason, cause=outcome.cause))
 
 
 class ReadableLeader(Leader):

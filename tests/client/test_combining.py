@@ -13,7 +13,7 @@ from tfraft.client.conversion import value_of
 from tfraft.client.sending.combining import MAX_BATCH_CALLS
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.errors import CommandError, OutcomeUnknown, Overloaded
+from tfraft.errors import Cause, CommandError, OutcomeUnknown, Overloaded
 from tfraft.node.service.script_stops import TOO_LATE
 from tfraft.node.service.shortage import NO_MEMORY
 from tfraft.store import Store, codec
@@ -335,7 +335,9 @@ def test_retry_ends_with_the_session():
 
 
 def test_retry_moves_to_another_session_if_its_own_is_full():
-    full = Answer(AnswerStatus.REFUSED, reason="2 responses of 1301624 bytes are stored for the session")
+    full = Answer(
+        AnswerStatus.REFUSED, reason="2 responses of 1301624 bytes are stored for the session", cause=Cause.SESSION_FULL
+    )
 
     async def test(cluster):
         b, _ = await unknown_batch(cluster)
@@ -345,7 +347,9 @@ def test_retry_moves_to_another_session_if_its_own_is_full():
 
 
 def test_large_writes_that_a_full_session_has_refused_are_not_sent_again_all_at_once(monkeypatch):
-    full = Answer(AnswerStatus.REFUSED, reason="2 responses of 1301624 bytes are stored for the session")
+    full = Answer(
+        AnswerStatus.REFUSED, reason="2 responses of 1301624 bytes are stored for the session", cause=Cause.SESSION_FULL
+    )
     pauses, sleep = [], asyncio.sleep
 
     async def pause(seconds):

@@ -154,7 +154,7 @@ class StoreGateway:
                 assert_never(request)
         self.applied = self.index
         self.store.feed.publish()
-        return Answer(_STATUS_OF[outcome.kind], outcome.response, reason=outcome.reason)
+        return Answer(_STATUS_OF[outcome.kind], outcome.response, reason=outcome.reason, cause=outcome.cause)
 
 
 class Client:

@@ -98,7 +98,7 @@ async def test_script_may_return_an_error_with_the_same_text():
 async def test_memory_limit_is_reported_as_in_redis():
     async with lab(LIMITS) as one:
         client = await one.client()
-        one.gateway.refusals.append(Answer(AnswerStatus.OVERLOADED, reason=NO_MEMORY.reason))
+        one.gateway.refusals.append(Answer(AnswerStatus.OVERLOADED, reason=NO_MEMORY.reason, cause=NO_MEMORY.cause))
         assert await client.replies_to(requests("SET a 1")) == b"-%b\r\n" % NO_MEMORY.error
 
 

@@ -13,7 +13,6 @@ from tfraft.core.requests import AddServer, Answer, AnswerStatus, RemoveServer
 from tfraft.errors import SettingError
 from tfraft.node.reporting.status import EventKind, NodeStatus
 from tfraft.server.joining.join import (
-    ID_USED_BEFORE,
     JoinProcess,
     belongs_to_cluster,
     excludes,
@@ -122,7 +121,7 @@ def test_leader_refuses_the_id_of_a_removed_server_and_its_join_ends() -> None:
 
             await until(answered)
             assert answers[0].status is AnswerStatus.OK
-            with pytest.raises(SettingError, match=ID_USED_BEFORE):
+            with pytest.raises(SettingError, match="its id cannot be reused"):
                 await joining(hosted, gone).run()
 
     run(main())

@@ -32,10 +32,8 @@ from tfraft.core.requests import (
 )
 from tfraft.errors import (
     AFTER_WRITES,
-    OVERTAKEN,
     REFUSAL_REPLIES,
-    SESSION_FULL,
-    TOO_LATE_TO_BEGIN,
+    Cause,
     CommandError,
     ExecutionFailed,
     OutcomeUnknown,
@@ -179,17 +177,17 @@ def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
 
 def is_session_full(answer: Answer) -> bool:
     """Whether a write was refused because its session has too many responses that are not acknowledged."""
-    return answer.status is AnswerStatus.REFUSED and SESSION_FULL in answer.reason
+    return answer.cause is Cause.SESSION_FULL
 
 
 def is_overtaken(answer: Answer) -> bool:
     """Whether an `in_order` write was refused because a later one came first. None of its attempts is ever executed."""
-    return answer.status is AnswerStatus.REFUSED and answer.reason == OVERTAKEN
+    return answer.cause is Cause.OVERTAKEN
 
 
 def is_late(answer: Answer) -> bool:
     """Whether a request was refused because it could not begin within its timeout."""
-    return answer.status is AnswerStatus.OVERLOADED and answer.reason.startswith(TOO_LATE_TO_BEGIN)
+    return answer.cause is Cause.TOO_LATE
 
 
 def needs_new_number(answer: Answer) -> bool:

@@ -21,6 +21,7 @@ from tfraft.core.requests import (
 )
 from tfraft.core.roles import new_catch_up, new_progress, notify_removed_servers
 from tfraft.core.state import CatchUp, PendingChange, RaftState, Role
+from tfraft.errors import Cause
 
 LAST_HEARTBEATS = 3
 """A removed server is contacted for this many more heartbeats once it has the committed entry that removes it."""
@@ -35,13 +36,16 @@ def change_membership(raft: RaftState, request: MembershipChange, token: Token) 
     elif not (raft.has_committed_in_term or configuration_is_stable(raft)):
         # The last change is probably committed, but a leader only knows that with its first own entry (§3.6.2).
         raft.delayed_changes.append((request, token))
-    elif reason := in_progress_reason(raft) or outdated_reason(raft, request.configuration_index):
+    elif reason := in_progress_reason(raft):
         # Refuse even if the current configuration already contains the requested change: it may still be rolled back.
+        raft.settle(token, AnswerStatus.REFUSED, reason, Cause.IN_PROGRESS)
+    elif reason := outdated_reason(raft, request.configuration_index):
         raft.settle(token, AnswerStatus.REFUSED, reason)
     elif done := already_done_reason(raft.configuration, request):
         raft.settle_as_done(token, done)
     elif reason := invalid_request_reason(raft, request):
-        raft.settle(token, AnswerStatus.REFUSED, reason)
+        was_removed = isinstance(request, AddServer) and request.new_server in raft.configuration.removed
+        raft.settle(token, AnswerStatus.REFUSED, reason, Cause.ID_REMOVED if was_removed else Cause.OTHER)
     else:
         start_change(raft, request, token)
 

@@ -10,7 +10,7 @@ from dataclasses import field
 from enum import IntEnum
 
 from tfraft.core.configuration import ServerId
-from tfraft.errors import SettingError
+from tfraft.errors import Cause, SettingError
 from tfraft.record import record
 
 
@@ -47,6 +47,8 @@ class Answer:
     answers: "tuple[Answer, ...]" = ()
     index: int = field(default=0, compare=False, repr=False)
     """The last log entry that was applied when `response` was made; 0 if it is unknown."""
+    cause: Cause = field(default=Cause.OTHER, compare=False, repr=False)
+    """The code for `reason`. Programs decide by the code; the text is for people."""
 
 
 @record

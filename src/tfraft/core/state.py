@@ -14,6 +14,7 @@ from tfraft.core.messages import PreVote
 from tfraft.core.overlap import Overlap
 from tfraft.core.progress import Progress
 from tfraft.core.requests import Answer, AnswerStatus, MembershipChange
+from tfraft.errors import Cause
 from tfraft.record import record
 
 
@@ -445,7 +446,7 @@ class RaftState:
         else:
             self.reads_waiting.append(AlreadyDone(token, reason))
 
-    def settle(self, token: Token, status: AnswerStatus, reason: str = "") -> None:
+    def settle(self, token: Token, status: AnswerStatus, reason: str = "", cause: Cause = Cause.OTHER) -> None:
         """Return the result of a request. The leader hint is the known leader, or the target of a transfer (§3.10).
 
         If `token` is None, no caller is waiting: the server acted on its own."""
@@ -453,7 +454,7 @@ class RaftState:
             return
         successor = self.transfer.target if self.transfer is not None else ""
         leader = self.leader_id or successor
-        answer = Answer(status, leader_hint=leader, leader_address=self.address_of(leader), reason=reason)
+        answer = Answer(status, leader_hint=leader, leader_address=self.address_of(leader), reason=reason, cause=cause)
         self.settled.append(Settled(token, answer))
 
 

@@ -6,6 +6,7 @@ from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import AnswerStatus, TransferLeadership
 from tfraft.core.roles import PRIORITY_CHECK_TIMEOUTS, become_candidate, become_follower
 from tfraft.core.state import RaftState, Role, Transfer
+from tfraft.errors import Cause
 
 
 def transfer_leadership(raft: RaftState, request: TransferLeadership, token: Token) -> None:
@@ -14,14 +15,15 @@ def transfer_leadership(raft: RaftState, request: TransferLeadership, token: Tok
     if raft.role is not Role.LEADER:
         raft.settle(token, AnswerStatus.NOT_LEADER)
     elif raft.transfer is not None:
-        raft.settle(token, AnswerStatus.REFUSED, f"leadership is already being transferred to {raft.transfer.target}")
+        reason = f"leadership is already being transferred to {raft.transfer.target}"
+        raft.settle(token, AnswerStatus.REFUSED, reason, Cause.IN_PROGRESS)
     elif target == raft.server_id:
         raft.settle_as_done(token, f"{target} is already the leader")
     elif target not in raft.others:
         reason = f"{target} is not a voter" if target else "there is no other voter"
         raft.settle(token, AnswerStatus.REFUSED, reason)
     elif (raft.change is not None and raft.change.is_requested) or raft.configuration.is_joint:
-        raft.settle(token, AnswerStatus.REFUSED, "a change of the membership is in progress")
+        raft.settle(token, AnswerStatus.REFUSED, "a change of the membership is in progress", Cause.IN_PROGRESS)
     else:
         raft.change = None
         raft.transfer = Transfer(target, raft.now + raft.config.election_timeout_s, token)

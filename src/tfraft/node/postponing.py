@@ -12,11 +12,14 @@ from collections.abc import Callable
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, NodeRequest
+from tfraft.errors import Cause
 from tfraft.ports import OnAnswer
 
 MAX_UNSENT_BYTES: Final = 4 * 1024 * 1024
 """Reads are postponed once a connection, or a batch, has replies of this size."""
-POSTPONED: Final = Answer(AnswerStatus.NOT_LEADER, reason="earlier replies have not been read yet")
+POSTPONED: Final = Answer(
+    AnswerStatus.NOT_LEADER, reason="earlier replies have not been read yet", cause=Cause.POSTPONED
+)
 
 
 class Postponable:

@@ -12,12 +12,13 @@ from typing import Final
 from tfraft.core.entry import EntryKind
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.core.state import RaftState
-from tfraft.errors import OVERTAKEN
+from tfraft.errors import OVERTAKEN, Cause
 from tfraft.store.envelope import numbers_in
 from tfraft.store.sessions import Sessions
 
 MAX_REMEMBERED: Final = 10_000
 """The maximum number of sessions in `WriteOrder._highest`."""
+_OVERTAKEN: Final = Answer(AnswerStatus.REFUSED, reason=OVERTAKEN, cause=Cause.OVERTAKEN)
 _UNDECIDED: Final = Answer(AnswerStatus.NOT_LEADER, reason="other requests of the session are not applied yet")
 
 
@@ -45,7 +46,7 @@ class WriteOrder:
                 return _UNDECIDED
             if self._sessions.is_past(client_id, number):
                 is_logged = number in self._unapplied(client_id)  # By a leader of a release without this check.
-                return _UNDECIDED if is_logged else Answer(AnswerStatus.REFUSED, reason=OVERTAKEN)
+                return _UNDECIDED if is_logged else _OVERTAKEN
             if self._highest.get(client_id, number) >= number:
                 self._highest[client_id] = max(self._unapplied(client_id), default=0)
             if self._highest[client_id] > number:  # The later write may yet be refused, or follow a copy of this one.

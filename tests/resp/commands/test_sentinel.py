@@ -10,6 +10,7 @@ from redis.sentinel import Sentinel
 from tests.resp.resp_lab import STATUS, lab, on_both_loops, requests
 from tests.support.redis_py import needs_new_redis_py
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.errors import Cause
 from tfraft.resp.commands.sentinel import LeaderWatch
 from tfraft.resp.redis_addresses import RedisAddresses
 
@@ -124,7 +125,7 @@ async def test_subscribers_receive_a_message_when_the_leader_has_changed(checks,
     ("answer", "reply"),
     [
         (Answer(AnswerStatus.OK), b"+OK"),
-        (Answer(AnswerStatus.REFUSED, reason="leadership is already being transferred to b"), b"-INPROG"),
+        (Answer(AnswerStatus.REFUSED, reason="b is taking over", cause=Cause.IN_PROGRESS), b"-INPROG"),
         (Answer(AnswerStatus.REFUSED, reason="b did not take over in time"), b"-NOGOODSLAVE b did not"),
         (Answer(AnswerStatus.NOT_LEADER), b"-CLUSTERDOWN"),
     ],

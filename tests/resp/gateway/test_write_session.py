@@ -11,10 +11,13 @@ from tests.support.recorder import eventually, run, run_virtually
 from tfraft import TcpCluster
 from tfraft.client.sending.session import IDLE_S, MAX_UNANSWERED
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, RegisterClient
+from tfraft.errors import Cause
 from tfraft.resp.gateway.write_session import STORED_BYTES, PendingRequest, WriteSession
 
 OK = Answer(AnswerStatus.OK)
-FULL = Answer(AnswerStatus.REFUSED, reason="3 responses of 1048576 bytes are stored for the session")
+FULL = Answer(
+    AnswerStatus.REFUSED, reason="3 responses of 1048576 bytes are stored for the session", cause=Cause.SESSION_FULL
+)
 
 
 class OpenedSession:

@@ -809,12 +809,62 @@ Global___ClientCall: _TypeAlias = ClientCall  # noqa: Y015
 class Answer(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    class _Cause:
+        ValueType = _typing.NewType("ValueType", _builtins.int)
+        V: _TypeAlias = ValueType  # noqa: Y015
+
+    class _CauseEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[Answer._Cause.ValueType], _builtins.type):
+        DESCRIPTOR: _descriptor.EnumDescriptor
+        NOT_STATED: Answer._Cause.ValueType  # 0
+        """there is no reason, or the server is older"""
+        OTHER: Answer._Cause.ValueType  # 1
+        """treat unknown numbers like this one"""
+        TOO_LATE: Answer._Cause.ValueType  # 2
+        """the request could not begin within its timeout"""
+        OVERTAKEN: Answer._Cause.ValueType  # 3
+        """the write is in_order, and a later one has been executed"""
+        SESSION_FULL: Answer._Cause.ValueType  # 4
+        """the session has too many responses that are not acknowledged"""
+        POSTPONED: Answer._Cause.ValueType  # 5
+        """take the earlier replies, then repeat the read"""
+        NO_MEMORY: Answer._Cause.ValueType  # 6
+        NO_DISK_SPACE: Answer._Cause.ValueType  # 7
+        ROLE_MISSING: Answer._Cause.ValueType  # 8
+        OTHER_CLUSTER: Answer._Cause.ValueType  # 9
+        ID_REMOVED: Answer._Cause.ValueType  # 10
+        """the server that is to be added has the id of a removed one"""
+        IN_PROGRESS: Answer._Cause.ValueType  # 11
+        """a transfer of leadership or a change of the membership has to end first"""
+
+    class Cause(_Cause, metaclass=_CauseEnumTypeWrapper): ...
+    NOT_STATED: Answer.Cause.ValueType  # 0
+    """there is no reason, or the server is older"""
+    OTHER: Answer.Cause.ValueType  # 1
+    """treat unknown numbers like this one"""
+    TOO_LATE: Answer.Cause.ValueType  # 2
+    """the request could not begin within its timeout"""
+    OVERTAKEN: Answer.Cause.ValueType  # 3
+    """the write is in_order, and a later one has been executed"""
+    SESSION_FULL: Answer.Cause.ValueType  # 4
+    """the session has too many responses that are not acknowledged"""
+    POSTPONED: Answer.Cause.ValueType  # 5
+    """take the earlier replies, then repeat the read"""
+    NO_MEMORY: Answer.Cause.ValueType  # 6
+    NO_DISK_SPACE: Answer.Cause.ValueType  # 7
+    ROLE_MISSING: Answer.Cause.ValueType  # 8
+    OTHER_CLUSTER: Answer.Cause.ValueType  # 9
+    ID_REMOVED: Answer.Cause.ValueType  # 10
+    """the server that is to be added has the id of a removed one"""
+    IN_PROGRESS: Answer.Cause.ValueType  # 11
+    """a transfer of leadership or a change of the membership has to end first"""
+
     STATUS_FIELD_NUMBER: _builtins.int
     RESPONSE_FIELD_NUMBER: _builtins.int
     LEADER_HINT_FIELD_NUMBER: _builtins.int
     LEADER_ADDRESS_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
     INDEX_FIELD_NUMBER: _builtins.int
+    CAUSE_FIELD_NUMBER: _builtins.int
     status: Global___Status.ValueType
     response: _builtins.bytes
     leader_hint: _builtins.str
@@ -822,6 +872,8 @@ class Answer(_message.Message):
     reason: _builtins.str
     index: _builtins.int
     """the last log entry that was applied when the response was made; 0 if it is unknown"""
+    cause: Global___Answer.Cause.ValueType
+    """the code for the reason"""
     def __init__(
         self,
         *,
@@ -831,10 +883,11 @@ class Answer(_message.Message):
         leader_address: _builtins.str = ...,
         reason: _builtins.str = ...,
         index: _builtins.int = ...,
+        cause: Global___Answer.Cause.ValueType = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["index", b"index", "leader_address", b"leader_address", "leader_hint", b"leader_hint", "reason", b"reason", "response", b"response", "status", b"status"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cause", b"cause", "index", b"index", "leader_address", b"leader_address", "leader_hint", b"leader_hint", "reason", b"reason", "response", b"response", "status", b"status"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -7,7 +7,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.errors import OTHER_CLUSTER
+from tfraft.errors import Cause
 
 FIRST_PAUSE_S: Final = 0.002
 MAX_PAUSE_S: Final = 0.05
@@ -25,7 +25,7 @@ AVOIDED_S: Final = 10.0
 
 def is_foreign(answer: Answer) -> bool:
     """Whether this is the refusal of a server that belongs to another cluster."""
-    return answer.status is AnswerStatus.REFUSED and answer.reason.startswith(OTHER_CLUSTER)
+    return answer.cause is Cause.OTHER_CLUSTER
 
 
 class Deadline:

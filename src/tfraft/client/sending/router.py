@@ -51,6 +51,7 @@ from tfraft.core.requests import (
     ClientRequest,
     NodeRequest,
 )
+from tfraft.errors import Cause
 from tfraft.ports import PeerConnection, PeerFactory
 
 _SINGLE_CALLS: Final = (ClientQuery, ClientRequest)
@@ -336,7 +337,7 @@ class Router:
         has_other_cause = bool(last.reason) or deadline.left_s > 0
         if has_other_cause and not self._closed:
             reason = last.reason or "the connection to the leader was lost before it answered"
-            return replace(last, status=AnswerStatus.TIMEOUT, reason=reason)
+            return replace(last, status=AnswerStatus.TIMEOUT, reason=reason, cause=Cause.OTHER)
         return Answer(AnswerStatus.TIMEOUT, reason=self._timeout_reason(deadline))
 
     async def _request_unless_outdated(

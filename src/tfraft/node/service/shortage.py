@@ -5,6 +5,7 @@ from functools import partial
 from typing import Final, Literal
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.errors import Cause
 from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store import codec, replies
@@ -20,6 +21,11 @@ class Shortage:
     reason: str
 
     @property
+    def cause(self) -> Cause:
+        """The code for `reason`."""
+        return Cause.NO_MEMORY if self.resource == "memory" else Cause.NO_DISK_SPACE
+
+    @property
     def error(self) -> bytes:
         """The error for Redis clients, such as `OOM command not allowed …`."""
         return (b"OOM " if self.resource == "memory" else b"BUSY ") + self.reason.encode()
@@ -32,7 +38,7 @@ class Shortage:
         parts = apart(request.command)
         are_refused = [adds_data(part, version) for part in parts]
         if is_refused_as_a_whole(parts, are_refused):
-            on_answer(Answer(AnswerStatus.OVERLOADED, reason=self.reason))
+            on_answer(Answer(AnswerStatus.OVERLOADED, reason=self.reason, cause=self.cause))
             return None
         if not any(are_refused):
             return request, on_answer

@@ -15,6 +15,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.errors import Cause
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.resp.commands.cluster import ClusterNode, is_cut_off, map_of, node_id, reply_about_servers, text
 from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
@@ -138,7 +139,7 @@ def _failover_reply(answer: Answer) -> bytes:
         return replies.OK
     if answer.status is not AnswerStatus.REFUSED:
         return reply_to_write(answer)
-    code = "INPROG" if "already" in answer.reason or "in progress" in answer.reason else "NOGOODSLAVE"
+    code = "INPROG" if answer.cause is Cause.IN_PROGRESS else "NOGOODSLAVE"
     return replies.error(f"{code} {answer.reason}".encode())
 
 

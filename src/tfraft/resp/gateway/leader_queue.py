@@ -42,8 +42,8 @@ from tfraft.core.requests import (
     Witness,
 )
 from tfraft.core.state import Role
+from tfraft.errors import Cause
 from tfraft.node.node import RaftNode
-from tfraft.node.postponing import POSTPONED
 from tfraft.node.service.store_service import StoreService
 from tfraft.ports import OnAnswer, PeerConnection, partial_reads_of
 from tfraft.record import record
@@ -514,7 +514,7 @@ class LeaderQueue:
         if pending.state is RequestState.ANSWERED:  # It was taken back.
             return
         match answer.status:
-            case AnswerStatus.NOT_LEADER if self._postponed is not None and answer.reason == POSTPONED.reason:
+            case AnswerStatus.NOT_LEADER if self._postponed is not None and answer.cause is Cause.POSTPONED:
                 pending.state = RequestState.ANSWERED
                 self._postponed.request(pending.request, pending.on_answer)
             case AnswerStatus.NOT_LEADER:

@@ -10,8 +10,8 @@ from typing import Final
 
 from tfraft.client.retry import WriteOutcome, verdict_of
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.errors import Cause
 from tfraft.store import replies
-from tfraft.store.growth import OUT_OF_MEMORY
 
 
 class OutageError(bytes):
@@ -80,7 +80,7 @@ def _refusal(answer: Answer) -> bytes:
     match answer.status:
         case AnswerStatus.SESSION_EXPIRED:
             return replies.error(b"SESSIONEXPIRED " + reason)
-        case AnswerStatus.OVERLOADED if answer.reason == OUT_OF_MEMORY:
+        case AnswerStatus.OVERLOADED if answer.cause is Cause.NO_MEMORY:
             return replies.error(b"OOM " + reason)
         case AnswerStatus.OVERLOADED:
             return _BusyError(replies.error(b"BUSY " + reason))

@@ -21,7 +21,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, NodeRequest
 from tfraft.core.state import RaftState
-from tfraft.errors import SettingError, Unavailable
+from tfraft.errors import Cause, SettingError, Unavailable
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.ports import OnAnswer, OnReply, PeerFactory
 from tfraft.server.access import Guards
@@ -103,10 +103,6 @@ CHANGE_TIMEOUT_S: Final = 30.0
 """How long the leader may take for one change, since it first brings the server up to date."""
 
 
-ID_USED_BEFORE: Final = "its id cannot be reused"
-"""Part of the leader's reason for refusing the id of a removed server (core/membership.py): retrying is useless."""
-
-
 async def find_cluster(seeds: Sequence[str], server_id: ServerId, credentials: Credentials = NO_CREDENTIALS) -> str:
     """The id of the cluster at `seeds`, which the new server `server_id` can join. Waits until it has a leader.
 
@@ -180,7 +176,7 @@ class JoinProcess:
         if answer.status is AnswerStatus.OK:
             self._retry_pauses.reset()
             logger.info("%s", success_message(request))
-        elif answer.status is AnswerStatus.REFUSED and ID_USED_BEFORE in answer.reason:
+        elif answer.cause is Cause.ID_REMOVED:
             raise SettingError(answer.reason)
         else:
             await self._retry_pauses.next(refusal_reason(answer))

@@ -13,8 +13,8 @@ import ssl
 from typing import Final
 
 from tfraft.adapters.network.wire.identity import Claim
-from tfraft.core.requests import NodeRequest
-from tfraft.errors import Refused
+from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.errors import Cause, Refused
 from tfraft.record import record
 from tfraft.security.login import Login
 from tfraft.security.permissions import minimum_rank, why_forbidden
@@ -105,13 +105,15 @@ class Guard:
         """Whether the user of a client was removed or changed since it has logged in."""
         return admission.user is not None and self.users is not None and not self.users.is_current(admission.user)
 
-    def refusal(self, admission: AccessGrant, request: NodeRequest) -> str:
-        """Why an authenticated client may not make this request; empty if it may."""
+    def refusal(self, admission: AccessGrant, request: NodeRequest) -> Answer | None:
+        """The answer for an authenticated client that may not make this request; None if it may."""
         if admission.rank is Rank.NODE:
-            return ""
+            return None
         if self.is_outdated(admission):
-            return OUTDATED
-        return why_forbidden(admission.rank, minimum_rank(request))
+            return Answer(AnswerStatus.REFUSED, reason=OUTDATED)
+        if reason := why_forbidden(admission.rank, minimum_rank(request)):
+            return Answer(AnswerStatus.REFUSED, reason=reason, cause=Cause.ROLE_MISSING)
+        return None
 
 
 NO_GUARD: Final = Guard()

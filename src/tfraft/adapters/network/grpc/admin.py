@@ -33,10 +33,11 @@ from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.raft_pb2_grpc import AdminServicer, add_AdminServicer_to_server
 from tfraft.adapters.network.tls_probe import tls_problem
+from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.messages import MalformedMessage
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.core.base import Snapshot
-from tfraft.errors import REQUIRES_ROLE, NotLetIn, RoleMissing, Unavailable
+from tfraft.errors import Cause, NotLetIn, RoleMissing, Unavailable
 from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.record import inspected, record
 from tfraft.trace.step import Network, Step
@@ -398,7 +399,7 @@ class AdminClient:
             if error.details() == STILL_STARTING:
                 raise StillStarting(f"{self._address}: {LOADING}") from None
             if why := refusal_reason(error, self._credentials):
-                error_class = RoleMissing if REQUIRES_ROLE in why else NotLetIn
+                error_class = RoleMissing if read_refusal(why).cause is Cause.ROLE_MISSING else NotLetIn
                 raise error_class(f"{self._address}: {why}") from None
             raise Unavailable(f"the node at {self._address} does not answer: {error.details()}") from None
         except (msgspec.MsgspecError, MalformedMessage) as error:

@@ -26,6 +26,7 @@ from tfraft.adapters.network.grpc.channel import (
 )
 from tfraft.adapters.network.outbox import Outbox
 from tfraft.adapters.network.wire import protobuf_requests
+from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.identity import RIVAL_KEY, Claim, Identification
 from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, UnfitRequest
@@ -187,7 +188,7 @@ class GrpcPeerConnection:
                     return await self._call(channel, message)
         except grpc.aio.AioRpcError as error:
             if error.code() in _REFUSALS_OF_CALLS:
-                return Answer(AnswerStatus.REFUSED, reason=_error_text(error))
+                return read_refusal(_error_text(error))
         except (TimeoutError, grpc.RpcError, grpc.aio.UsageError):
             pass
         except asyncio.CancelledError:

@@ -153,7 +153,7 @@ class GuardedService(RaftNodeServicer):
         try:
             request = protobuf_requests.read_request(message)
             if refusal := self._gate.guard.refusal(admission, request):
-                return Answer(AnswerStatus.REFUSED, reason=refusal)
+                return refusal
             self._handler.request(request, partial(settle, answer))
         except UnfitRequest as error:
             settle(answer, Answer(AnswerStatus.REFUSED, reason=str(error)))

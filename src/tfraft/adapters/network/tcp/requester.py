@@ -16,6 +16,7 @@ from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.adapters.network.tcp.frames import MAX_FRAME_BYTES
 from tfraft.adapters.network.tcp.link import UNKNOWN, ConnectionRefused, TcpLink
 from tfraft.adapters.network.tcp.requests import identification_in, write_identify, write_request
+from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.identity import Claim, Identification
 from tfraft.adapters.network.wire.names import address_fault
 from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
@@ -151,7 +152,7 @@ class TcpRequester:
         settle(answer, UNKNOWN if was_sent else self._undelivered())
 
     def _undelivered(self) -> Answer:
-        return Answer(AnswerStatus.REFUSED, reason=self.refusal) if self.refusal else _NOT_DELIVERED
+        return read_refusal(self.refusal) if self.refusal else _NOT_DELIVERED
 
     def keep_connected(self) -> None:
         """Connect now, without waiting for the first request."""

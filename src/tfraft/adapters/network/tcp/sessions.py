@@ -347,7 +347,7 @@ class PeerSession(asyncio.Protocol):
             self._send(number, Answer(AnswerStatus.REFUSED, reason=str(error)))
             return
         if refusal := self._context.guard.refusal(admission, request):
-            self._send(number, Answer(AnswerStatus.REFUSED, reason=refusal))
+            self._send(number, refusal)
             if self._context.guard.is_outdated(admission):
                 self._transport.close()  # The client logs in again, which succeeds if only its role has changed.
         elif may_wait(request) and self._waiting_requests < MAX_WAITING_REQUESTS:
@@ -394,7 +394,7 @@ class PeerSession(asyncio.Protocol):
     def _answer_waiting(self, number: int, admission: AccessGrant, request: NodeRequest, answer: Answer) -> None:
         self._waiting_requests -= 1
         if refusal := self._context.guard.refusal(admission, request):  # The user may have been removed meanwhile.
-            answer = Answer(AnswerStatus.REFUSED, reason=refusal)
+            answer = refusal
         self._send(number, answer)
 
     def _answer(self, number: int, size: int, answer: Answer) -> None:

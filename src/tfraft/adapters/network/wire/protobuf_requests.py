@@ -6,6 +6,7 @@ from itertools import chain
 from typing import Final, TypeAlias, assert_never
 
 from tfraft.adapters.network import raft_pb2 as pb
+from tfraft.adapters.network.wire.causes import cause_in
 from tfraft.adapters.network.wire.identity import Identification
 from tfraft.adapters.network.wire.names import address_fault, invalid_name_reason
 from tfraft.core.configuration import ServerId
@@ -27,6 +28,7 @@ from tfraft.core.requests import (
     UpdateServer,
     Witness,
 )
+from tfraft.errors import Cause
 
 RequestMessage: TypeAlias = (
     pb.RegisterClient
@@ -51,6 +53,7 @@ _STATUS_TO_PROTOBUF = {
     AnswerStatus.FAILED: pb.FAILED,
 }
 _STATUS_FROM_PROTOBUF = {written: status for status, written in _STATUS_TO_PROTOBUF.items()}
+_CAUSE_FROM_PROTOBUF = {cause.value: cause for cause in Cause}
 _CONSISTENCY_TO_PROTOBUF = {
     Consistency.LINEARIZABLE: pb.LINEARIZABLE,
     Consistency.LEASE: pb.LEASE,
@@ -134,22 +137,29 @@ def read_answers(parts: Iterable[pb.Answers]) -> Answer:
 
 def write_answer(answer: Answer) -> pb.Answer:
     """Encode an answer, without the answers to the requests of a batch."""
-    return pb.Answer(
+    message = pb.Answer(
         status=_STATUS_TO_PROTOBUF[answer.status],
         response=answer.response,
         leader_hint=answer.leader_hint,
         leader_address=answer.leader_address,
-        reason=answer.reason,
         index=answer.index,
     )
+    if answer.reason:
+        message.reason = answer.reason
+        message.cause = pb.Answer.Cause.ValueType(answer.cause)
+    return message
 
 
 def read_answer(message: pb.Answer) -> Answer:
     """Decode an answer. An unknown status from a newer node means that the outcome is unknown."""
     status = _STATUS_FROM_PROTOBUF.get(message.status, AnswerStatus.TIMEOUT)
-    return Answer(
-        status, message.response, message.leader_hint, message.leader_address, message.reason, (), message.index
-    )
+    reason = message.reason
+    answer = Answer(status, message.response, message.leader_hint, message.leader_address, reason, (), message.index)
+    if not reason:
+        return answer
+    if message.cause == pb.Answer.NOT_STATED:
+        return replace(answer, cause=cause_in(status, reason))
+    return replace(answer, cause=_CAUSE_FROM_PROTOBUF.get(message.cause, Cause.OTHER))
 
 
 def write_identification(identification: Identification) -> pb.Identification:

@@ -127,4 +127,4 @@ def _is_refused(host: SimulatedHost, command: bytes) -> bool:
     assert host.node is not None
     host.node.request(ClientRequest(command), answers.append)
     shortage = host.service.limits.shortage
-    return shortage is not None and any(answer.reason == shortage.reason for answer in answers)
+    return shortage is not None and any(answer.cause is shortage.cause for answer in answers)

@@ -1,0 +1,42 @@
+"""Finds the cause of a refusal that arrives without a code. No other code looks at the text of a reason. No I/O here.
+
+Answers of older servers have no code. Neither has the refusal of a whole connection, or of a call of gRPC.
+"""
+
+from typing import Final
+
+from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.errors import OTHER_CLUSTER, OVERTAKEN, REQUIRES_ROLE, SESSION_FULL, TOO_LATE_TO_BEGIN, Cause
+
+_CAUSE_OF_TEXT: Final = {
+    AnswerStatus.NOT_LEADER: {"earlier replies have not been read yet": Cause.POSTPONED},
+    AnswerStatus.OVERLOADED: {
+        TOO_LATE_TO_BEGIN: Cause.TOO_LATE,
+        "command not allowed when used memory": Cause.NO_MEMORY,
+        "the disk of ": Cause.NO_DISK_SPACE,
+    },
+    AnswerStatus.REFUSED: {
+        "the state machine raised ": Cause.OTHER,  # Any text may follow.
+        OVERTAKEN: Cause.OVERTAKEN,
+        SESSION_FULL: Cause.SESSION_FULL,
+        REQUIRES_ROLE: Cause.ROLE_MISSING,
+        OTHER_CLUSTER: Cause.OTHER_CLUSTER,
+        "its id cannot be reused": Cause.ID_REMOVED,
+        " being transferred to ": Cause.IN_PROGRESS,
+        " is in progress": Cause.IN_PROGRESS,
+    },
+}
+"""Parts of the reasons that released servers give. Released clients look for them in our reasons, too."""
+
+
+def cause_in(status: AnswerStatus, reason: str) -> Cause:
+    """The cause of an answer that has no code."""
+    for text, cause in _CAUSE_OF_TEXT.get(status, {}).items():
+        if text in reason:
+            return cause
+    return Cause.OTHER
+
+
+def read_refusal(reason: str) -> Answer:
+    """The answer to a request whose connection or call was refused for this reason."""
+    return Answer(AnswerStatus.REFUSED, reason=reason, cause=cause_in(AnswerStatus.REFUSED, reason))
