@@ -60,6 +60,9 @@ class Raft:
 
     It starts from the contents of its disk: `saved`, and the `latest` snapshot, which the state machine has loaded.
 
+    Every method that sets or compares a time takes `now`. Where it is optional, leaving it out means that no time has
+    passed since the previous input. That is for scripted tests; a node always passes it.
+
     A `token` is any value that the caller wants back with the result of a request. Each token is returned exactly once:
     in `Effects.committed` when its entry is committed, in `Effects.reads`, or in `Effects.settled`. A token is not
     returned if the server stops first, or for as long as it is undecided whether the proposal's entry will be
@@ -239,16 +242,19 @@ class Raft:
         """Refuse the reads that wait for a read index from the leader, or for entries to be applied."""
         reads.refuse_reads(self.state)
 
-    def change_membership(self, request: MembershipChange, token: Token) -> None:
+    def change_membership(self, request: MembershipChange, token: Token, now: float | None = None) -> None:
         """Request that a server joins, leaves or changes its address, or a new set of voters (ch. 4)."""
+        self.state.set_time(now)
         membership.change_membership(self.state, request, token)
 
-    def transfer_leadership(self, request: TransferLeadership, token: Token) -> None:
+    def transfer_leadership(self, request: TransferLeadership, token: Token, now: float | None = None) -> None:
         """Request that another server becomes the leader (§3.10)."""
+        self.state.set_time(now)
         transfer.transfer_leadership(self.state, request, token)
 
-    def snapshot_taken(self, taken: Snapshot) -> Base | None:
+    def snapshot_taken(self, taken: Snapshot, now: float | None = None) -> Base | None:
         """Report that our own snapshot is the latest on disk. Returns the new base of the log on disk, if any."""
+        self.state.set_time(now)
         return snapshot.compact(self.state, taken)
 
     def piece_written(self, of: Snapshot, written: int) -> None:
@@ -279,10 +285,11 @@ class Raft:
         for confirmed in unanswered:
             raft.confirmed.append(ReadRound(number=0, read_index=confirmed.read_index, tokens=confirmed.tokens))
 
-    def saved(self, term: int, last_index: int) -> None:
+    def saved(self, term: int, last_index: int, now: float | None = None) -> None:
         """Report that the save returned by `take_effects` is durable; `term` and `last_index` are those of that save.
 
         Entries that were overwritten during the save do not count as durable (see `truncate_log`)."""
+        self.state.set_time(now)
         raft = self.state
         save = raft.save_in_progress
         assert save is not None, "saved() without a save in progress"
@@ -310,8 +317,9 @@ class Raft:
 
     # --- The turn ---
 
-    def take_effects(self) -> Effects:
+    def take_effects(self, now: float | None = None) -> Effects:
         """Apply the rules that depend only on the state, then return all pending effects. Each is returned once."""
+        self.state.set_time(now)
         raft = self.state
         if raft.role is Role.LEADER:
             if raft.commit_index < raft.log.last_index:

@@ -280,9 +280,11 @@ class RaftState:
         for _, configuration in self.configurations:
             self.addresses.update(configuration.learners + configuration.old_voters + configuration.voters)
 
-    def set_time(self, now: float) -> None:
-        """Set the time. A timer fires at least every two election timeouts, so a longer gap means that our process was
-        paused."""
+    def set_time(self, now: float | None) -> None:
+        """Set the time, unless `now` is None. A timer fires at least every two election timeouts, so a longer gap means
+        that our process was paused."""
+        if now is None:
+            return
         if now - self.now > 2 * self.config.election_timeout_s:
             self.woke_at = now
         self.now = now

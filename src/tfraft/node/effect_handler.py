@@ -40,6 +40,7 @@ class EffectHandler:
         self._service = service
         self._peers = service.node.peers
         self._busy = service.node.busy
+        self._time = service.node.loop.time
         self._state = state
         self._applier = applier
         self._repair = repair
@@ -93,7 +94,7 @@ class EffectHandler:
             if error is not None:
                 self._fail(error)
                 return
-            self._node.raft.saved(save.current_term, save.last_index)
+            self._node.raft.saved(save.current_term, save.last_index, self._time())
             self._peers.send(replies)
             self._after_save()
 

@@ -347,11 +347,11 @@ class RaftNode:
                 case RegisterClient():
                     self.service.register(self._applier.encode_registration(), on_answer)
                 case TransferLeadership():
-                    self.raft.transfer_leadership(request, on_answer)
+                    self.raft.transfer_leadership(request, on_answer, self._loop.time())
                 case PubSub():
                     on_answer(Answer(AnswerStatus.REFUSED, reason=f"{self.server_id} has no clients"))
                 case _:
-                    self.raft.change_membership(request, on_answer)
+                    self.raft.change_membership(request, on_answer, self._loop.time())
         except (MemoryError, KeyboardInterrupt, SystemExit) as error:
             self._fail_after_exception(error)
             raise
@@ -402,7 +402,7 @@ class RaftNode:
             return
         try:
             self.service.before_turn(is_stopping=self._shutdown.is_drained)
-            effects = self._effect_handler.handle(self.raft.take_effects())
+            effects = self._effect_handler.handle(self.raft.take_effects(self._loop.time()))
             raft = self.raft.state
             self.service.after_effects()
             self.lag.update(is_expiring=self._machine.is_advancing)
@@ -436,7 +436,7 @@ class RaftNode:
         self.busy.check_save()
         self.raft.tick(now)
         if self._was_leader and self._is_stuck:
-            self.raft.transfer_leadership(TransferLeadership(), None)
+            self.raft.transfer_leadership(TransferLeadership(), None, now)
         if self.lag.is_behind:  # Reads would wait for a long time here, so their clients should try another server.
             self.raft.refuse_reads()
         self.service.tick(now, is_behind=self.lag.is_behind)

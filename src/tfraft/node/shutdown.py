@@ -49,7 +49,7 @@ class GracefulShutdown:
         if state.role is not Role.LEADER or not state.others:
             return
         if state.transfer is None:
-            self._raft.transfer_leadership(TransferLeadership(), lambda answer: None)
+            self._raft.transfer_leadership(TransferLeadership(), lambda answer: None, self._loop.time())
         await self._wait(is_handed_over, timeout_s)
 
     async def drain(self, server: Server | None) -> None:

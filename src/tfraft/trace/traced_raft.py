@@ -114,10 +114,10 @@ class TracedRaft(Raft):
         if self.state.leader_failure is not before:
             self._step("LeaderGone", sentences.on_leader_gone(self.state))
 
-    def saved(self, term: int, last_index: int) -> None:
+    def saved(self, term: int, last_index: int, now: float | None = None) -> None:
         role = self.state.role
         current_term = self.state.current_term
-        super().saved(term, last_index)
+        super().saved(term, last_index, now)
         if self._rate_limit.allows(self.state.now):
             name = self.state.server_id
             what = f"its log through {last_index}" if last_index else f"term {term} and its vote"
@@ -129,13 +129,13 @@ class TracedRaft(Raft):
 
     # --- Effects ---
 
-    def take_effects(self) -> Effects:
+    def take_effects(self, now: float | None = None) -> Effects:
         raft = self.state
         self._report_appended()
         role = raft.role
         term = raft.current_term
         commit_index = raft.commit_index
-        effects = super().take_effects()
+        effects = super().take_effects(now)
         self._report_appended()
         if raft.role is Role.LEADER and raft.commit_index > commit_index and self._rate_limit.allows(raft.now):
             self._step("AdvanceCommitIndex", self._on_commit(commit_index))

@@ -52,6 +52,7 @@ class Compaction:
         self._fail = fail
         self._stopped = False
         self._call_soon = loop.call_soon
+        self._time = loop.time
         self._schedule_turn = schedule_turn
         self._installing: Iterator[None] | None = None
         self.watch = SnapshotWatch(loop.time)
@@ -154,7 +155,7 @@ class Compaction:
         if self._stopped:
             return
         size_before = _size_of(self._raft.state.log)
-        base = self._raft.snapshot_taken(taken)
+        base = self._raft.snapshot_taken(taken, self._time())
         if size_before - _size_of(self._raft.state.log) >= LARGE_BYTES:
             self._call_soon(return_free_memory)
         name = self._raft.state.server_id

@@ -72,10 +72,10 @@ def a_term_comes_with_its_entries(cluster: ScriptedCluster) -> None:
 
 
 @exhibit(Raft, "take_effects", "§3.8", "PySyncObj 84; many others", script=a_new_leader_writes)
-def replies_do_not_wait_for_the_save(self: Raft) -> Effects:
+def replies_do_not_wait_for_the_save(self: Raft, now: float | None = None) -> Effects:
     """Votes and acknowledgements are sent while the disk is still writing. Everything is faster, and all tests pass,
     until a power failure."""
-    effects = correct_take_effects(self)
+    effects = correct_take_effects(self, now)
     early = self.state.replies
     self.state.replies = []
     effects.messages.extend(effects.replies + early)

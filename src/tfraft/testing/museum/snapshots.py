@@ -330,11 +330,11 @@ def a_disk_loses_its_snapshot(self: SimulatedSnapshots) -> Snapshot | None:
 
 
 @exhibit(Raft, "snapshot_taken", "§5.1", CLASSIC, script=a_server_was_away)
-def a_snapshot_is_never_taken_note_of(self: Raft, taken: Snapshot) -> Base | None:
+def a_snapshot_is_never_taken_note_of(self: Raft, taken: Snapshot, now: float | None = None) -> Base | None:
     """The log is compacted, but the leader has not recorded which snapshot contains the removed entries. A server that
     has been away needs it, and receives nothing."""
     before = self.state.snapshot
-    base = correct_snapshot_taken(self, taken)
+    base = correct_snapshot_taken(self, taken, now)
     self.state.snapshot = before
     return base
 

@@ -1,0 +1,49 @@
+"""A disk that is slow, but answers within an election timeout, does not count as hanging."""
+
+import pytest
+
+from tests.support.node_lab import Lab
+from tfraft.core.config import RaftConfig
+from tfraft.core.configuration import Configuration
+from tfraft.core.requests import AddServer, AnswerStatus, RegisterClient, TransferLeadership
+from tfraft.core.state import Role
+
+ALONE = Configuration.of({"a": "a:1"})
+
+
+def finish_save(lab, sync_s):
+    lab.loop.advance(lab.loop.now + sync_s)
+    lab.saved()
+
+
+@pytest.mark.parametrize(("sync_s", "timeout_s"), [(0.33, 0.5), (0.49, 0.5), (1.0, 1.1)])
+def test_a_single_server_with_slow_syncs_serves_after_its_first_election(sync_s, timeout_s):
+    lab = Lab(ALONE, config=RaftConfig(election_timeout_s=timeout_s))
+    lab.time_out()
+    finish_save(lab, sync_s)  # The vote.
+    lab.ask(RegisterClient())
+    finish_save(lab, sync_s)  # The first entry of the term.
+    finish_save(lab, sync_s)
+    assert [answer.status for answer in lab.answers] == [AnswerStatus.OK]
+    assert lab.node.raft.state.role is Role.LEADER
+
+
+def test_a_save_begins_with_its_turn_and_not_with_the_last_heartbeat():
+    lab = Lab().lead()
+    lab.loop.now += 0.09
+    lab.ask(RegisterClient())
+    assert lab.node.raft.state.save_started_at == lab.loop.now
+
+
+def test_a_transfer_gets_a_whole_election_timeout():
+    lab = Lab().lead()
+    lab.loop.now += 0.09
+    lab.ask(TransferLeadership("b"))
+    assert lab.node.raft.state.transfer.deadline == lab.loop.now + lab.config.election_timeout_s
+
+
+def test_a_new_server_begins_to_catch_up_when_it_is_added():
+    lab = Lab().lead()
+    lab.loop.now += 0.09
+    lab.ask(AddServer("d", "d:1"))
+    assert lab.node.raft.state.change.catching_up["d"].round_started_at == lab.loop.now
