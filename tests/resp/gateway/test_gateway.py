@@ -22,8 +22,9 @@ from tfraft.core.requests import (
     Consistency,
     RegisterClient,
 )
+from tfraft.resp.gateway.forwarding import BATCH_BYTES, BATCH_REQUESTS
 from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
-from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, MAX_REPEATS
+from tfraft.resp.gateway.leader_queue import MAX_REPEATS
 from tfraft.store import codec
 from tfraft.store.transactions import together
 
@@ -221,7 +222,7 @@ def test_a_write_without_a_session_stays_with_the_old_leader():
             lab.ask("1", write("1"))
             await lab.batch("b")
             lab.follow("c")
-            lab.gateway._writes._check_forwarded(asyncio.get_running_loop().time())
+            lab.gateway._writes._check(0.0)
             lab.answer("b", done("x"))
             assert await lab.answered("1") == [Answer(AnswerStatus.OK, b"x")]
 
@@ -426,9 +427,9 @@ def test_a_forwarded_read_waits_beyond_its_timeout_while_the_leader_is_busy():
             lab.ask("read", READ)
             await lab.batch("b")
             lab.node.receive(Busy(lab.term, "b", 0.0))
-            [batch] = lab.gateway._reads._in_flight.values()
-            batch.ends_at = 0.0
-            lab.gateway._reads._check_forwarded(asyncio.get_running_loop().time())
+            [batch] = lab.gateway._reads._forwarder.in_flight.values()
+            batch.sent_at -= 100
+            lab.gateway._reads._check(0.0)
             lab.answer("b", done("x"))
             assert await lab.answered("read") == [Answer(AnswerStatus.OK, b"x")]
 
@@ -440,9 +441,10 @@ def test_a_forwarded_read_waits_beyond_its_timeout_while_its_answer_arrives():
         async with follower("b") as lab:
             lab.ask("read", READ)
             await lab.batch("b")
-            [batch] = lab.gateway._reads._in_flight.values()
-            batch.peer.partial_reads, batch.ends_at = 1, 0.0
-            lab.gateway._reads._check_forwarded(asyncio.get_running_loop().time())
+            [batch] = lab.gateway._reads._forwarder.in_flight.values()
+            batch.peer.partial_reads = 1
+            batch.sent_at -= 100
+            lab.gateway._reads._check(0.0)
             lab.answer("b", done("x"))
             assert await lab.answered("read") == [Answer(AnswerStatus.OK, b"x")]
 
@@ -488,8 +490,8 @@ def test_writes_wait_behind_a_batch_while_the_leader_is_busy():
             lab.node.receive(Busy(lab.term, "b", 0.0))
             lab.ask("later", write("2"))
             [(_, later)] = await eventually_waiting(lab)
-            later.deadline = 0.0
-            lab.gateway._writes._retry_waiting(asyncio.get_running_loop().time())
+            later.waits_since -= 100
+            lab.gateway._writes._check(0.0)
             lab.answer("b", done("x"))
             assert await lab.batch("b", 1) == ClientBatch((write("2"),))
 
@@ -506,10 +508,10 @@ def test_a_write_that_a_busy_leader_refuses_at_last_is_sent_again():
             lab.ask("write", write("1"))
             await lab.batch("b")
             queue = lab.gateway._writes
-            [batch] = queue._in_flight.values()
-            batch.requests[0].deadline = 0.0
+            [batch] = queue._forwarder.in_flight.values()
+            batch.requests[0].waits_since -= 100
             lab.node.receive(Busy(lab.term, "b", 0.0))
-            queue._check_forwarded(asyncio.get_running_loop().time())
+            queue._check(0.0)
             lab.node.raft.state.leader_busy_until = 0.0
             lab.answer("b", Answer(AnswerStatus.NOT_LEADER))
             assert await lab.batch("b", 1) == ClientBatch((write("1"),))
@@ -524,8 +526,8 @@ def test_requests_wait_for_a_busy_follower_beyond_their_timeout():
             lab.node.receive(Busy(lab.term, "c", 0.0))
             lab.ask("write", write("1"))
             await eventually(lab.commands)
-            lab.gateway._writes._local[0].ends_at = asyncio.get_running_loop().time()
-            lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time())
+            lab.gateway._writes._local._requests[0].sent_at -= 100
+            lab.gateway._writes._check(0.0)
             assert lab.answers == {}
 
     run_virtually(scenario())
@@ -643,7 +645,7 @@ def test_a_write_that_is_refused_at_once_is_freed_without_the_garbage_collector(
             reference = weakref.ref(client)
             lab.gateway.write([b"large"], client)
             lab.gateway._batcher.flush()
-            lab.gateway._writes._has_local_requests()
+            lab.gateway._writes._local.has_unanswered()
             del client
             assert (statuses, reference()) == ([AnswerStatus.OVERLOADED], None)
 

@@ -8,7 +8,9 @@ from tests.resp.gateway_lab import follower
 from tests.resp.test_order_in_a_cluster import request_of, three_nodes
 from tests.support.recorder import eventually, run_virtually
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
-from tfraft.resp.gateway.leader_queue import BATCH_BYTES, LARGE_BATCHES_AHEAD, LeaderQueue, RequestTimeouts
+from tfraft.resp.gateway.deadlines import RequestTimeouts
+from tfraft.resp.gateway.forwarding import BATCH_BYTES, LARGE_BATCHES_AHEAD
+from tfraft.resp.gateway.leader_queue import LeaderQueue
 
 
 def time_of_timeout(moments, commits_others=False):
@@ -40,7 +42,7 @@ def test_a_write_times_out_after_five_seconds():
 
 
 def test_a_write_waits_a_minute_longer_while_the_leader_commits_others():
-    assert time_of_timeout((step / 2 for step in range(1, 200)), commits_others=True) == (66.0, AnswerStatus.TIMEOUT)
+    assert time_of_timeout((step / 2 for step in range(1, 200)), commits_others=True) == (65.0, AnswerStatus.TIMEOUT)
 
 
 def test_the_timeout_starts_again_after_a_long_command():
@@ -81,20 +83,21 @@ def test_a_write_waits_behind_others_for_as_long_as_the_leader_answers_them(monk
                 create_task=loop.create_task,
             )
             queue = lab.gateway._writes
-            monkeypatch.setattr(queue, "_loop", fake)
+            for part in (queue, queue._forwarder, queue._alarm):
+                monkeypatch.setattr(part, "_loop", fake)
             for name in "xyz":
                 queue.request(ClientRequest(name.encode() * BATCH_BYTES), partial(lab.note, name))
             await lab.sent("b", 0)
             clock.now = 101.0
-            queue._retry_waiting(clock.now)
+            queue._check(0.0)
             lab.answer("b", Answer(AnswerStatus.OK, b"done"))
             await lab.sent("b", 1)
             monkeypatch.setattr(lab.node.lag, "is_behind", True)
             clock.now = 200.0
-            queue._retry_waiting(clock.now)
+            queue._check(0.0)
             assert "z" not in lab.answers
             clock.now = 201.0
-            queue._retry_waiting(clock.now)
+            queue._check(0.0)
             assert lab.answers["z"].status is AnswerStatus.NOT_LEADER
 
     run_virtually(scenario())
@@ -108,10 +111,10 @@ def test_a_follower_pauses_while_it_lacks_its_own_large_writes(monkeypatch):
                 queue.request(ClientRequest(bytes(BATCH_BYTES)), partial(lab.note, number))
                 await lab.sent("b", number)
                 lab.answer("b", Answer(AnswerStatus.OK, b"done", index=100 + number), number)
-            await eventually(lambda: not queue._in_flight)
-            assert not queue._may_send_batch(now)
+            await eventually(lambda: not queue._forwarder.in_flight)
+            assert queue._forwarder.next_batch_at(None, now) > now
             with monkeypatch.context() as patch:
                 patch.setattr(lab.node.raft.state, "last_applied", 100)
-                assert queue._may_send_batch(now)
+                assert queue._forwarder.next_batch_at(None, now) == now
 
     run_virtually(scenario())

@@ -9,7 +9,8 @@ import pytest
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.ports import OnAnswer
-from tfraft.resp.gateway.leader_queue import BATCH_BYTES, BATCH_REQUESTS, LeaderQueue
+from tfraft.resp.gateway.forwarding import BATCH_BYTES, BATCH_REQUESTS
+from tfraft.resp.gateway.leader_queue import LeaderQueue
 from tfraft.resp.gateway.write_batcher import GATHER_S, WriteBatcher
 from tfraft.store import codec
 from tfraft.store.transactions import LEFT_OUT, apart

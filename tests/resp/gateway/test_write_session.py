@@ -159,7 +159,7 @@ async def leader_with_a_write(lab):
     await lab.lead()
     lab.ask("1", ClientRequest(b"1"))
     await eventually(lambda: lab.commands() == [b"1"])
-    lab.gateway._writes._local[0].ends_at = asyncio.get_running_loop().time()
+    lab.gateway._writes._local._requests[0].sent_at -= 20
 
 
 def test_a_write_accepted_as_leader_is_sent_to_the_next_leader_if_its_outcome_stays_unknown():
@@ -168,7 +168,7 @@ def test_a_write_accepted_as_leader_is_sent_to_the_next_leader_if_its_outcome_st
             await leader_with_a_write(lab)
             lab.follow("c")
             await eventually(lambda: lab.node.raft.state.leader_id == "c")
-            lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time())
+            lab.gateway._writes._check(0.0)
             assert await lab.numbers("c") == [(1, 1)]
             lab.answer("c", Answer(AnswerStatus.OK, b"x"))
             assert await lab.answered("1") == [Answer(AnswerStatus.OK, b"x")]
@@ -180,8 +180,8 @@ def test_a_paused_process_waits_again_for_answers_before_it_repeats_writes():
     async def scenario():
         async with follower("b") as lab:
             await leader_with_a_write(lab)
-            lab.gateway._writes._local[0].ends_at -= 5
-            lab.gateway._writes._check_timeouts(asyncio.get_running_loop().time() - 5)
+            lab.gateway._writes._local._requests[0].sent_at -= 5
+            lab.gateway._writes._check(5.0)
             assert lab.answers == {}
 
     run_virtually(scenario())

@@ -7,7 +7,7 @@ import pytest
 from tests.support.systems import TAKES_SECONDS
 from tfraft.node.lag import Lag, _LateAnswers
 from tfraft.node.stale_reads import StaleReads
-from tfraft.resp.gateway.leader_queue import LeaderQueue
+from tfraft.resp.gateway.forwarding import Forwarder
 from tfraft.resp.gateway.write_session import PendingRequest
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
 from tfraft.testing.simulator.drills import Drills
@@ -47,7 +47,7 @@ def test_drill_breaks_no_rule(monkeypatch, drill):
 
 
 def test_gateway_that_waits_for_a_frozen_leader_is_detected(monkeypatch):
-    monkeypatch.setattr(LeaderQueue, "_check_forwarded", lambda queue, due: None)
+    monkeypatch.setattr(Forwarder, "check", lambda forwarder, now: None)
     assert broken_rule(monkeypatch, frozen_leader) == "a healthy server answers promptly"
 
 

@@ -25,7 +25,8 @@ from tfraft.node.service.slow_log import SlowLog
 from tfraft.node.service.store_service import StoreService
 from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.ports import OnAnswer, PeerFactory
-from tfraft.resp.gateway.leader_queue import LeaderQueue, RequestTimeouts
+from tfraft.resp.gateway.deadlines import RequestTimeouts
+from tfraft.resp.gateway.leader_queue import LeaderQueue
 from tfraft.resp.gateway.peer_connections import PeerConnections
 from tfraft.resp.gateway.pubsub_peers import PeerQueries, PeerReply
 from tfraft.resp.gateway.read_batcher import ReadBatcher

@@ -13,7 +13,7 @@ from tfraft.node import batch
 from tfraft.node.service import drafts, large_transactions, limits, scripts
 from tfraft.node.snapshotting import pacing, snapshot_watch, snapshots
 from tfraft.resp import pipelined_writes, reply_queue
-from tfraft.resp.gateway import leader_queue, write_batcher, write_session
+from tfraft.resp.gateway import forwarding, leader_queue, write_batcher, write_session
 from tfraft.store import session
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import RandomStreams
@@ -23,8 +23,8 @@ SMALL_LIMITS: Final[tuple[tuple[ModuleType, str, float], ...]] = (
     (batch, "MAX_CHAINS", 1),
     (drafts, "KEPT_BYTES", 100),
     (drafts, "ROUND_S", 0.005),
-    (leader_queue, "BATCH_BYTES", 200),
-    (leader_queue, "BATCH_REQUESTS", 2),
+    (forwarding, "BATCH_BYTES", 200),
+    (forwarding, "BATCH_REQUESTS", 2),
     (limits, "CHECK_EVERY_BYTES", 200),
     (pacing, "OVERDUE_BYTES", 100),
     (session, "MAX_STORED_BYTES", 250),

@@ -1,0 +1,98 @@
+"""How long a request waits: it times out only after a period without any sign of progress.
+
+That period is `leader_wait_s` while the request is unsent, and `answer_wait_s` once it is sent. The signs are:
+
+* For all requests: an earlier request is answered, a server is busy with a long command, or a large message is in
+  transit.
+* For an unsent request: the leader has earlier requests, whose time runs instead. Or there is a reason for another
+  attempt: a new leader, a renewed session, or the first attempt with an unknown outcome.
+* For a sent request: the leader commits entries, so the request is probably in its backlog. But it may also be lost, so
+  this sign counts only for a limited time.
+
+A node that does not keep up with the leader ignores the leader's work for others, so that its clients move on.
+"""
+
+from math import inf
+from typing import Final
+
+from tfraft.core.busy import leader_is_busy
+from tfraft.node.node import RaftNode
+from tfraft.record import record
+from tfraft.resp.gateway.write_session import PendingRequest
+
+SUSPENSION_S: Final = 1.0
+"""A timer that fires this much too late shows that the process was suspended, or busy with a long command."""
+
+
+@record
+class RequestTimeouts:
+    """How long a request waits for a leader that accepts it, and then for its answer."""
+
+    leader_wait_s: float
+    answer_wait_s: float
+
+
+class Deadlines:
+    """The latest signs of progress for the requests of one queue, and the deadlines that follow from them."""
+
+    def __init__(self, node: RaftNode, timeouts: RequestTimeouts) -> None:
+        self._node = node
+        self._raft = node.raft.state
+        self.timeouts = timeouts
+        self._unsent_progress_at = -inf
+        self._sent_progress_at = -inf
+        self._committed_at = -inf
+        self._commit_index = 0
+
+    def of_unsent(self, pending: PendingRequest) -> float:
+        """When `pending` has waited too long for a leader that accepts it."""
+        return max(pending.waits_since, self._unsent_progress_at) + self.timeouts.leader_wait_s
+
+    def of_sent(self, sent_at: float, backlog_s: float) -> float:
+        """When a request has waited too long for its answer. Commits count as progress for `backlog_s`."""
+        progress_at = max(sent_at, self._sent_progress_at)
+        committed_at = min(self._committed_at, progress_at + backlog_s)
+        return max(progress_at, committed_at) + self.timeouts.answer_wait_s
+
+    def is_leader_committing(self, now: float) -> bool:
+        """Whether the leader has committed an entry within the time that an answer may take."""
+        return now - self._committed_at < self.timeouts.answer_wait_s and not self._node.lag.is_behind
+
+    # --- Signs of progress ---
+
+    def start_observing(self) -> None:
+        """Ignore the entries that were committed while the queue was idle."""
+        self._commit_index = self._raft.commit_index
+
+    def observe(self, now: float, late_s: float) -> None:
+        """Note the signs in the state of the node. `late_s` is the delay of the timer that makes this call."""
+        raft = self._raft
+        if late_s > SUSPENSION_S:
+            self.note_progress(now, for_unsent=raft.leader_id is not None)
+        if not self._node.lag.is_behind:
+            if leader_is_busy(raft):
+                self.note_progress(now)
+            if raft.commit_index > self._commit_index:
+                self._committed_at = now
+        self._commit_index = raft.commit_index
+
+    def note_progress(self, now: float, *, for_unsent: bool = True, for_sent: bool = True) -> None:
+        """Let the time of the requests start again."""
+        if for_unsent:
+            self._unsent_progress_at = now
+        if for_sent:
+            self._sent_progress_at = now
+
+    def note_refusal(self, pending: PendingRequest) -> None:
+        """Do not count the time that `pending` has spent in the backlog of a leader that has now refused it.
+
+        This applies only once, or a leader that commits entries could refuse the request forever."""
+        if not pending.was_refused:
+            pending.was_refused = True
+            pending.waits_since = max(pending.waits_since, self._committed_at)
+
+    def note_unknown_outcome(self, pending: PendingRequest, now: float) -> None:
+        """Give `pending` time for another attempt, but only after the first one that may have been executed."""
+        if not pending.maybe_executed:
+            pending.maybe_executed = True
+            pending.waits_since = now

@@ -1,0 +1,292 @@
+"""Forwards the requests of a queue to another server, in batches. Each takes one task, and one message each way.
+
+On a fast network, only one batch of writes is in flight at a time, while the next one is collected. On a slow network,
+batches overlap. They then form a *chain*, which the leader keeps in order (see `node/batch.py`).
+
+A batch is given up when it times out (see `deadlines.py`), or as soon as another leader is known, since the old leader
+may never answer. If the leader commits entries but does not answer, the batch is either in its backlog or lost. Only a
+copy helps in the second case, and in the first it costs only bandwidth. So the more bytes are in flight, the later the
+batch is given up and sent again.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from heapq import heappop
+from itertools import count, repeat
+from math import inf
+from typing import Final, Protocol
+
+from tfraft.core.busy import LIMIT_S, leader_is_busy
+from tfraft.core.configuration import ServerId
+from tfraft.core.overlap import Overlap
+from tfraft.core.requests import (
+    Answer,
+    AnswerStatus,
+    ClientBatch,
+    ClientCall,
+    ClientQuery,
+    ClientRequest,
+    Witness,
+)
+from tfraft.node.node import RaftNode
+from tfraft.node.service.store_service import StoreService
+from tfraft.ports import PeerConnection, partial_reads_of
+from tfraft.resp.gateway.deadlines import Deadlines
+from tfraft.resp.gateway.peer_connections import PeerConnections
+from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
+from tfraft.version import CHAINS_SINCE
+
+FORWARDED_CHECK_S: Final = 0.05
+"""Interval at which the queue checks whether its batches still have a leader."""
+COPY_BYTES_PER_S: Final = 50_000
+"""The bandwidth for copies of batches that are probably in the leader's backlog."""
+BATCH_REQUESTS: Final = 1024
+BATCH_BYTES: Final = 1024 * 1024
+"""Limits of a batch: the number of requests, and the bytes of their commands. A single larger request is sent alone."""
+LARGE_BYTES: Final = 512 * 1024
+LARGE_BATCHES_AHEAD: Final = 4
+"""A follower stops forwarding when this many of its large writes are answered, but not yet applied locally.
+
+Otherwise a faster majority could leave the follower so far behind that it has to disconnect its clients."""
+
+
+@dataclass(slots=True)
+class Chain:
+    """Overlapping batches for one leader in one term. `sent` counts them."""
+
+    name: str
+    leader: ServerId
+    term: int
+    sent: int = 0
+
+
+@dataclass(slots=True)
+class ForwardedBatch:
+    """Requests that were sent to the `leader` of `term`.
+
+    `requests` is emptied once the batch has an outcome."""
+
+    requests: list[PendingRequest]
+    leader: ServerId
+    term: int
+    sent_at: float
+    size_bytes: int
+    peer: PeerConnection | None = None
+    partial_reads: int = 0
+
+    def is_arriving(self) -> bool:
+        """Whether a part of a large answer or request has crossed the connection to `peer` since the last call."""
+        before = self.partial_reads
+        self.partial_reads = partial_reads_of(self.peer)
+        return self.partial_reads != before
+
+    def take(self) -> list[PendingRequest]:
+        """Remove and return the requests, including those that `LeaderQueue.take_back` has ended."""
+        requests = self.requests
+        self.requests = []
+        return requests
+
+
+class BatchOwner(Protocol):
+    """The queue whose requests are forwarded."""
+
+    def handle_answer(self, pending: PendingRequest, answer: Answer) -> None:
+        """Handle the outcome of an attempt."""
+
+    def handle_silence(self, pending: PendingRequest, batch: ForwardedBatch) -> None:
+        """Handle a request whose batch has timed out."""
+
+    def send_soon(self) -> None:
+        """Send further requests, if any are waiting."""
+
+
+class Forwarder:
+    """The batches in flight: up to `max_batches`, or one chain. If `ordered` is set, they consist of writes."""
+
+    def __init__(
+        self,
+        owner: BatchOwner,
+        node: RaftNode,
+        peers: PeerConnections,
+        loop: asyncio.AbstractEventLoop,
+        *,
+        deadlines: Deadlines,
+        ordered: bool,
+        max_batches: int,
+    ) -> None:
+        self._owner = owner
+        self._raft = node.raft.state
+        self._version = StoreService.of(node.service).version
+        self._peers = peers
+        self._loop = loop
+        self._deadlines = deadlines
+        self._ordered = ordered
+        self._max_batches = max_batches
+        self.in_flight: dict[asyncio.Task[None], ForwardedBatch] = {}
+        """Oldest first."""
+        self._chain_numbers = count()
+        self._overlap = Overlap(self._raft.config.overlap_from_s)
+        self._chain: Chain | None = None
+        """The chain of the batches in flight, unless one of their requests has to be sent again."""
+        self._catch_up_until = 0.0
+        """The latest time until which forwarding may pause for `LARGE_BATCHES_AHEAD`."""
+        self._large_indexes = deque([0], maxlen=LARGE_BATCHES_AHEAD)
+        """The log indexes of the latest large batches of writes."""
+
+    def has_unfailed_batch(self) -> bool:
+        """Whether the current leader has a batch that has not failed yet."""
+        for batch in self.in_flight.values():
+            is_at_leader = batch.leader == self._raft.leader_id and batch.term == self._raft.current_term
+            if is_at_leader and batch.requests and not batch.requests[0].failures:
+                return True
+        return False
+
+    def end_chain(self) -> None:
+        """Let no further batch overlap with those in flight."""
+        self._chain = None
+
+    def cancel(self) -> list[PendingRequest]:
+        """Cancel the tasks of all batches, and return their requests."""
+        for task in self.in_flight:
+            task.cancel()
+        return [pending for batch in self.in_flight.values() for pending in batch.take()]
+
+    # --- Sending ---
+
+    def next_batch_at(self, session: WriteSession | None, now: float) -> float:
+        """When the next batch may be sent; infinite if that depends on an event. May renew the session."""
+        raft = self._raft
+        if now < self._catch_up_until and raft.last_applied < self._large_indexes[0]:
+            return inf
+        if len(self.in_flight) < self._max_batches:
+            return now if session is None or session.renew() else inf
+        chain = self._chain
+        if chain is None or (chain.leader, chain.term) != (raft.leader_id, raft.current_term):
+            return inf
+        if session is None or session.must_pause:
+            return inf
+        return self._overlap.next_at(len(self.in_flight))
+
+    def send_batch(
+        self, waiting: list[tuple[int, PendingRequest]], leader: ServerId, session: WriteSession | None
+    ) -> None:
+        """Remove the first requests from the heap `waiting`, and send them to `leader`."""
+        if not self.in_flight:
+            self._chain = self._new_chain(leader, session)
+        batch: list[PendingRequest] = []
+        requests: list[ClientCall] = []
+        size = 0
+        while waiting and len(batch) < BATCH_REQUESTS:
+            _, pending = waiting[0]
+            size_with_next = size + size_of(pending.request)
+            is_full = size_with_next > BATCH_BYTES or (session is not None and session.must_pause)
+            if batch and is_full:
+                break
+            heappop(waiting)
+            size = size_with_next
+            pending.state = RequestState.REMOTE
+            batch.append(pending)
+            call = pending.without_session() if session is None else session.request_for(pending)
+            requests.append(self._with_witness(call))
+        request = ClientBatch(tuple(requests))
+        if self._chain is not None:
+            request = ClientBatch(request.requests, self._chain.name, self._chain.sent)
+            self._chain.sent += 1
+        now = self._loop.time()
+        self._overlap.started_at = now
+        forwarded = ForwardedBatch(batch, leader, self._raft.current_term, now, size)
+        forward = self._forward(forwarded, request, self._raft.address_of(leader))
+        task = self._loop.create_task(forward, name=f"a batch for {leader}")
+        self.in_flight[task] = forwarded
+        task.add_done_callback(self._batch_done)
+
+    def _new_chain(self, leader: ServerId, session: WriteSession | None) -> Chain | None:
+        """The chain that the next batch starts; None if no batch is to overlap with it."""
+        if session is None or not self._overlap.is_on or self._version.allowed < CHAINS_SINCE:
+            return None
+        return Chain(f"{session.client_id}.{next(self._chain_numbers)}", leader, self._raft.current_term)
+
+    def _with_witness(self, request: ClientCall) -> ClientCall:
+        """On a slow network, add this server's term to a read.
+
+        The term confirms the leadership as a reply to a heartbeat would, so the leader may need no heartbeat round."""
+        if not self._overlap.is_on or type(request) is not ClientQuery:
+            return request
+        raft = self._raft
+        return replace(request, witness=Witness(raft.server_id, raft.current_term, raft.incarnation))
+
+    async def _forward(self, batch: ForwardedBatch, client_batch: ClientBatch, address: str) -> None:
+        # Over gRPC a single request takes 0.2 ms less than a batch of one.
+        is_single = len(client_batch.requests) == 1 and not client_batch.chain
+        request = client_batch.requests[0] if is_single else client_batch
+        sent_at = self._loop.time()
+        # A leader with cluster version 1 or 2 would not check the commands.
+        answer = self._version.objection(client_batch.requests)
+        if answer is None:
+            batch.peer = self._peers.connection_to(batch.leader, address)
+            batch.partial_reads = partial_reads_of(batch.peer)
+            answer = await batch.peer.request(request, self._deadlines.timeouts.answer_wait_s + LIMIT_S)
+        if answer.status is AnswerStatus.OK:
+            # For a write, the leader has also waited for a majority.
+            round_trips = 2 if self._ordered else 1
+            self._overlap.finished((self._loop.time() - sent_at) / round_trips)
+        answers: Iterable[Answer] = answer.answers
+        if is_single or answer.status is not AnswerStatus.OK:
+            answers = repeat(answer)
+        elif len(answer.answers) != len(client_batch.requests):
+            answers = repeat(Answer(AnswerStatus.TIMEOUT, reason=f"{batch.leader} did not answer a part of a batch"))
+        self._pass_on(batch, answers)
+
+    def _pass_on(self, batch: ForwardedBatch, answers: Iterable[Answer]) -> None:
+        now = self._loop.time()
+        has_succeeded = False
+        for pending, answer in zip(batch.take(), answers, strict=False):
+            if answer.status is AnswerStatus.OK:
+                has_succeeded = True
+                if self._ordered and size_of(pending.request) + len(answer.response) >= LARGE_BYTES:
+                    self._large_indexes.append(answer.index)
+                    self._catch_up_until = now + self._deadlines.timeouts.leader_wait_s / 2
+            self._owner.handle_answer(pending, answer)
+        if has_succeeded:
+            oldest = next(iter(self.in_flight.values()))
+            self._deadlines.note_progress(now, for_sent=batch is oldest)
+
+    def _batch_done(self, task: "asyncio.Task[None]") -> None:
+        del self.in_flight[task]
+        if not task.cancelled():
+            task.result()
+        self._owner.send_soon()
+
+    # --- Giving up ---
+
+    def check(self, now: float) -> None:
+        """Note the signs of progress, and give up the batches whose leader was replaced or has not answered in time."""
+        raft = self._raft
+        size_bytes = sum(batch.size_bytes for batch in self.in_flight.values())
+        backlog_s = min(size_bytes / COPY_BYTES_PER_S, LIMIT_S / 2)
+        for task, batch in list(self.in_flight.items()):
+            if batch.is_arriving() or leader_is_busy(raft):
+                self._deadlines.note_progress(now)
+            is_replaced = raft.leader_id is not None and raft.current_term != batch.term
+            if is_replaced and all(pending.may_retry for pending in batch.requests):
+                task.cancel()
+                self._deadlines.note_progress(now, for_sent=False)
+                for pending in batch.take():
+                    self._owner.handle_answer(pending, Answer(AnswerStatus.TIMEOUT))
+            elif self._deadlines.of_sent(batch.sent_at, backlog_s) <= now:
+                task.cancel()
+                for pending in batch.take():
+                    self._owner.handle_silence(pending, batch)
+
+
+def size_of(request: ClientCall) -> int:
+    """The size of the command or query in bytes; 0 for other requests, which are small."""
+    match request:
+        case ClientRequest(command):
+            return len(command)
+        case ClientQuery(query):
+            return len(query)
+        case _:
+            return 0

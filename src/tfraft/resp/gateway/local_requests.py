@@ -1,0 +1,84 @@
+"""The requests that a queue has passed to its own node, through a callback and without a task.
+
+They cannot get lost. But they need a timeout: a node that is cut off from the majority never learns their outcome.
+"""
+
+from collections import deque
+from collections.abc import Iterator
+from math import inf
+from typing import Final
+
+from tfraft.core.busy import LIMIT_S, follower_is_busy
+from tfraft.core.state import Role
+from tfraft.node.node import RaftNode
+from tfraft.resp.gateway.alarm import Alarm
+from tfraft.resp.gateway.deadlines import Deadlines
+from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
+
+CHECK_INTERVAL_S: Final = 0.5
+"""Interval at which the queue looks for signs of progress while this node has unanswered requests."""
+
+
+class LocalRequests:
+    """The requests that `node` has not answered yet."""
+
+    def __init__(self, node: RaftNode, deadlines: Deadlines, alarm: Alarm) -> None:
+        self._node = node
+        self._raft = node.raft.state
+        self._deadlines = deadlines
+        self._alarm = alarm
+        self._requests: deque[PendingRequest] = deque()  # Oldest first; some may be answered.
+        self._oldest_number = 0
+        """The number of the request that was the oldest when the alarm was set."""
+        self.term = 0
+        """The term in which the latest request was submitted."""
+
+    @property
+    def is_still_leader(self) -> bool:
+        """Whether this node leads in the term of the latest request."""
+        return self._raft.role is Role.LEADER and self.term == self._raft.current_term
+
+    def has_unanswered(self) -> bool:
+        """Whether any request is unanswered. Discards the answered ones at the front."""
+        requests = self._requests
+        while requests and requests[0].state is not RequestState.LOCAL:
+            requests.popleft()
+        return bool(requests)
+
+    def submit(self, pending: PendingRequest, session: WriteSession | None, now: float) -> None:
+        """Pass `pending` to the node, in `session` if there is one."""
+        self._requests.append(pending)
+        self.term = self._raft.current_term
+        pending.state = RequestState.LOCAL
+        pending.sent_at = now
+        if self._alarm.due_at == inf:
+            self._deadlines.start_observing()
+            self.set_alarm(now)
+        request = pending.without_session() if session is None else session.request_for(pending)
+        self._node.request(request, pending)
+
+    def set_alarm(self, now: float) -> None:
+        """Ask for the next check, if any request is unanswered."""
+        if self.has_unanswered():
+            self._oldest_number = self._requests[0].number
+            self._alarm.fire_by(min(self._first_deadline(), now + CHECK_INTERVAL_S))
+
+    def take_overdue(self, now: float) -> Iterator[PendingRequest]:
+        """Note the signs of progress, and then remove and yield the requests that have timed out."""
+        if not self.has_unanswered():
+            return
+        has_answered = self.is_still_leader and self._requests[0].number != self._oldest_number
+        if has_answered or follower_is_busy(self._raft) or self._node.service.slow_reads.is_active:
+            self._deadlines.note_progress(now, for_unsent=False)
+        while self.has_unanswered() and self._first_deadline() <= now:
+            yield self._requests.popleft()
+
+    def take_all(self) -> list[PendingRequest]:
+        """Remove and return the unanswered requests."""
+        unanswered = [pending for pending in self._requests if pending.state is RequestState.LOCAL]
+        self._requests.clear()
+        return unanswered
+
+    def _first_deadline(self) -> float:
+        backlog_s = LIMIT_S if self.is_still_leader else 0.0
+        return self._deadlines.of_sent(self._requests[0].sent_at, backlog_s)
