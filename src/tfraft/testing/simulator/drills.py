@@ -22,6 +22,7 @@ from tfraft.store.transactions import transaction
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.checks.service_checker import END_WAIT_WITHIN_S, Awaited
 from tfraft.testing.simulator.clients.redis_clients import SingleRequest
+from tfraft.testing.simulator.clients.script_clients import publishing_script
 from tfraft.testing.simulator.clients.workloads import READ_SCRIPT
 from tfraft.testing.simulator.plan import FaultKind, PlannedFault
 from tfraft.testing.simulator.random_streams import between, pick
@@ -124,8 +125,8 @@ class Drills:
         def strike() -> None:
             if kind in CUT_OFF and victim is not self._world.leader():
                 self._loop.call_later(END_WAIT_WITHIN_S, self._check_reports_not_ready, victim, END_WAIT_WITHIN_S)
-            if kind is FaultKind.STALL_DISK and victim is self._world.leader():
-                self._loop.call_later(LOOK_AGAIN_S, self._check_stays_out_of_election, victim)
+            if victim is self._world.leader():
+                self._strain_leader(victim, kind)
             self._inject(kind, victim)
             writes = pick(self._draw, (0, FILLING_WRITES, FILLING_WRITES))
             for number in range(writes):
@@ -134,17 +135,30 @@ class Drills:
 
         self._schedule(strike)
 
+    def _strain_leader(self, leader: SimulatedHost, kind: FaultKind) -> None:
+        """Give a leader that is about to fail a script that publishes. Its entry will probably be replaced.
+
+        If its disk hangs, it may also miss the next election, so that its own election timer expires."""
+        if has_lua():
+            words = publishing_script(b"drill %d" % self._number)
+            self._world.request_checker.send(leader, ClientRequest(codec.encode(words)), lambda answer: None)
+        if kind is FaultKind.STALL_DISK:
+            self._write()
+            self._check_stays_out_of_election(leader, self._loop.now + FAULT_S)
+            if self._draw() < 0.5:
+                self._inject(FaultKind.DEAF, leader)
+
     def _check_reports_not_ready(self, host: SimulatedHost, after_s: float) -> None:
         if host.node is not None and self._loop.now < self._world.plan.duration_s:
             status = host.node.status(metrics=False)
             if status.leader_id is not None and not status.is_behind:
                 raise Violation("a server that is cut off says so", f"{host.server_id} is ready after {after_s:g} s")
 
-    def _check_stays_out_of_election(self, host: SimulatedHost) -> None:
-        if self._service.is_on and not self._service.has_service:
+    def _check_stays_out_of_election(self, host: SimulatedHost, until: float) -> None:
+        if self._service.is_on and self._loop.now < until:
             if host.raft.role in (Role.PRE_CANDIDATE, Role.CANDIDATE):
                 raise Violation("a server whose disk hangs starts no election", f"{host.server_id} has started one")
-            self._loop.call_later(LOOK_AGAIN_S, self._check_stays_out_of_election, host)
+            self._loop.call_later(LOOK_AGAIN_S, self._check_stays_out_of_election, host, until)
 
     def _write(self) -> None:
         if (leader := self._world.leader()) is not None and self._service.has_service:

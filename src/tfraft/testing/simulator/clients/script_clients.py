@@ -37,6 +37,15 @@ OTHERS_PROBABILITY: Final = 0.3
 """The probability that a command of a pipeline is preceded by others that are not in the history."""
 
 
+def publishing_script(name: bytes) -> Words:
+    """A script that stores and publishes a message with this unique name."""
+    return b"EVAL", _SET.removeprefix(b"return ") + _PUBLISH, b"1", b"last message", _message(name)
+
+
+def _message(name: bytes) -> bytes:
+    return b"%b%b;" % (MESSAGE_START, name)
+
+
 class ScriptClient(RedisClient):
     """A Redis client that sends scripts. If `has_memory_limit` is set, the key BALLAST alone exceeds that limit."""
 
@@ -63,7 +72,6 @@ class ScriptClient(RedisClient):
     def _others(self) -> list[Words]:
         """Commands that change no key of the history."""
         self._requests += 1
-        message = b"%b%b;" % (MESSAGE_START, self._value())
         kind = self._draw()
         audit = (b"EVAL", AUDIT_SCRIPT, b"%d" % len(_AUDITED), *_AUDITED)
         if kind < 0.25:
@@ -71,9 +79,9 @@ class ScriptClient(RedisClient):
         if kind < 0.5:
             return [(b"SET", _BRIEF, self._value(), b"PX", pick(self._draw, (b"1", b"4", b"15"))), audit]
         if kind < 0.85:
-            return [(b"EVAL", _SET.removeprefix(b"return ") + _PUBLISH, b"1", b"last message", message)]
+            return [publishing_script(self._value())]
         stopped = _FIRST_WRITE + _PUBLISH + pick(self._draw, STOPPED_SCRIPTS)
-        return [(b"EVAL", stopped, b"2", b"never", STOPPED_KEY, message)]
+        return [(b"EVAL", stopped, b"2", b"never", STOPPED_KEY, _message(self._value()))]
 
     def _expand(self) -> None:
         """Send an INCR in a transaction that exceeds the memory limit for a moment, and may then try to add more."""
