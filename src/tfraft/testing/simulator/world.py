@@ -96,6 +96,7 @@ class World:
         self.network = self._new_network()
         self.excuses = Excuses(self.loop, plan, self.hosts, self.network, self.leader)
         self.leases = LeaseChecker(plan, self.hosts, self.loop.time)
+        self.state_machine_checker.on_log_time = self.leases.record_log_time
         self.overload = OverloadChecker(plan, self.loop.time)
         self.fault_injector = FaultInjector(
             self.loop, self.streams, plan, self.hosts, self.network, self.leader, self.record_fault

@@ -1,5 +1,7 @@
 """Holders of a lock, and their fenced writes, under all faults."""
 
+from dataclasses import replace
+
 import pytest
 
 from tfraft import LeaseLost
@@ -41,3 +43,10 @@ def test_campaign_of_locks(first):
 def test_random_seeds_find_the_bug_of_the_museum():
     with EXHIBITS["only-the-holder-checks-its-lease"].activated():
         assert next(filter(None, map(broken_rule, range(1, 10))), None) == FENCING
+
+
+def test_second_holder_is_detected_although_clocks_are_fast(monkeypatch):
+    note_owner = Contender._update_ownership
+    monkeypatch.setattr(Contender, "_update_ownership", lambda contender, owner: note_owner(contender, contender.token))
+    plan = replace(with_locks(draw_plan(18, duration_s=3.0)), clock_rates=(1.4, 1.4))
+    assert run_plan(plan, Trace()).violation.rule == ONE_HOLDER
