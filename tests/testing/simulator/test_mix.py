@@ -153,6 +153,10 @@ def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(9410249, id="pipeline at a server that is cut off"),
         pytest.param(219, id="replaced leader whose old configuration fulfils a request"),
         pytest.param(9720368, id="retried pipeline that reports a refusal of its first attempt"),
+        pytest.param(9720234, id="once key after an outage, with one entry per round trip"),
+        pytest.param(7770310, id="once key after an outage, with 200 bytes per round trip"),
+        pytest.param(9730253, id="overtaken write whose retry ends with the refusal of another"),
+        pytest.param(7770303, id="calls that fit into their timeout only without their commits"),
     ],
 )
 def test_later_seeds_that_once_failed_break_no_rule(seed):

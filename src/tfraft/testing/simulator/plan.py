@@ -7,6 +7,7 @@ The fields of `Plan` are stored in replay files (see `replays.py`), so their nam
 
 from dataclasses import replace
 from enum import StrEnum
+from math import ceil
 from typing import Final
 
 from tfraft.core.config import RaftConfig
@@ -77,6 +78,9 @@ IN_BURST_S: Final = (-0.01, 0.03)
 OVERLOAD_FROM_S: Final = 3.0
 OVERLOAD_UNTIL_S: Final = 13.0
 """Slow calls are made between these times."""
+ENTRY_BYTES: Final = 100
+OPEN_WRITES: Final = 3
+"""The typical size of an entry, and the typical number of writes that a client sends together."""
 OTHER_WORKLOAD: Final = 0.15
 """The probability of each workload except REGISTER. Nearly half of the seeds have only REGISTER."""
 
@@ -110,9 +114,9 @@ class Overload:
     """The number of calls in the pipeline of a Redis client."""
 
     @property
-    def queue_s(self) -> float:
-        """The time for one call of each task."""
-        return self.python_clients * self.tasks * self.call_s
+    def concurrent_calls(self) -> int:
+        """The number of tasks of all Python clients."""
+        return self.python_clients * self.tasks
 
 
 @record
@@ -233,6 +237,26 @@ class Plan:
     def has_memory_limit(self) -> bool:
         """Whether servers have a memory limit. Leaders then try commands that may add much data on a draft first."""
         return self.has_whole_servers and self.shortage_every_s is not None
+
+    @property
+    def commit_s(self) -> float:
+        """The average time for the commit of one short entry: a round trip, a save, and three turns."""
+        return 2 * (self.latency_s + self.jitter_s) + self.save_time_s + 3 * self.turn_delay_s
+
+    @property
+    def entries_per_commit(self) -> int:
+        """How many typical entries the leader may send to a follower before it has to wait for a reply."""
+        config = self.config
+        per_batch = max(1, min(config.max_batch_entries, config.max_batch_bytes // ENTRY_BYTES))
+        batches = min(config.max_inflight, ceil(config.max_inflight_bytes / (per_batch * ENTRY_BYTES)))
+        return batches * per_batch
+
+    @property
+    def queueing_s(self) -> float:
+        """How long a write waits if all other clients are ahead of it. With the default limits, that is negligible."""
+        redis_clients = self.redis_clients + self.script_clients + self.redis_programs + self.queue_clients
+        writes = OPEN_WRITES * (self.clients + self.lock_clients + redis_clients)
+        return self.commit_s * writes / self.entries_per_commit
 
     def near_a_burst(self, at_s: float, draw: Draw) -> float:
         """The time for an event that is planned for `at_s`. Most are moved into the nearest burst of requests."""

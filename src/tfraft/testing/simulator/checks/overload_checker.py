@@ -19,8 +19,9 @@ from tfraft.testing.simulator.violation import Violation
 IN_TIME: Final = "work that fits into its timeout is answered"
 SERVES: Final = "an overloaded leader serves what it can"
 FREE: Final = "no call runs after its caller has given up"
-FITTING_FRACTION: Final = 0.8
-"""The fraction of a timeout that the work of all callers may take. The rest is for commits and for other clients."""
+FITTING_FRACTION: Final = 0.85
+"""The fraction of a timeout that the calls and their commits may take. The rest is for the margin of a refusal, and for
+the turns that one client is ahead of another."""
 MIN_USEFUL_FRACTION: Final = 0.8
 MAX_UNKNOWN_FRACTION: Final = 0.1
 """The fraction of the calls that may end with an unknown outcome."""
@@ -33,6 +34,7 @@ class OverloadChecker:
 
     def __init__(self, plan: Plan, time: Callable[[], float]) -> None:
         self._load = plan.overload if plan.is_peaceful else None
+        self._plan = plan
         self._time = time
         self._answered = 0
         self._unknown = 0
@@ -47,8 +49,9 @@ class OverloadChecker:
         if not isinstance(result, TfRaftError):
             self._answered += 1
             return
-        if self._load.queue_s <= FITTING_FRACTION * CallSettings().timeout_s:
-            raise Violation(IN_TIME, f"{token!r} ends with {result!r}, in a queue of {self._load.queue_s:.1f} s")
+        queue_s = self._load.concurrent_calls * (self._load.call_s + self._plan.commit_s)
+        if queue_s <= FITTING_FRACTION * CallSettings().timeout_s:
+            raise Violation(IN_TIME, f"{token!r} ends with {result!r}, in a queue of {queue_s:.1f} s")
         if isinstance(result, OutcomeUnknown):
             self._unknown += 1
         self._given_up_at[token] = self._time()

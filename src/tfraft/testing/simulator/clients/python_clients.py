@@ -78,12 +78,13 @@ class _Peer:
     """A connection of the client.
 
     `own` has the sessions that the client has opened in this cluster, and `foreign` those of a former cluster.
-    `transmit` calls a function as soon as the client is not cut off."""
+    `transmit` calls a function as soon as the client is not cut off. `on_late` reports a refusal for lack of time."""
 
     connection: StreamConnection
     own: set[int]
     foreign: frozenset[int]
     transmit: Callable[..., None]
+    on_late: Callable[[], None]
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         # A request without `lowest_unanswered` is no write: it asks for the stored response of a `once` key.
@@ -96,6 +97,8 @@ class _Peer:
         answer = await answer_within(timeout_s, send)
         if isinstance(request, RegisterClient) and answer.status is AnswerStatus.OK:
             self.own.add(int(answer.response))
+        if any(TOO_LATE_TO_BEGIN in own.reason for own in (answer, *answer.answers)):
+            self.on_late()
         return answer
 
 
@@ -119,6 +122,8 @@ class PythonClient(ABC):
         self._cut_off_until = -inf
         self._replaced_at = -inf
         """When the client last switched to a recovered cluster."""
+        self._late_at = -inf
+        """When the client last received the refusal of a request that could not begin in time."""
         self._is_stopped = False
         self._start(self.main())
 
@@ -173,7 +178,11 @@ class PythonClient(ABC):
         self._cluster.set_members({server: server for server in self._world.servers()})
 
     def _connect(self, server: ServerId, address: str) -> _Peer:
-        return _Peer(self._world.connect(self._name, server), self._sessions, self._former_sessions, self._transmit)
+        connection = self._world.connect(self._name, server)
+        return _Peer(connection, self._sessions, self._former_sessions, self._transmit, self._record_late)
+
+    def _record_late(self) -> None:
+        self._late_at = self._world.loop.now
 
     def _transmit(self, deliver: Callable[..., object], *args: object) -> None:
         if self._world.loop.now < self._cut_off_until:
@@ -261,8 +270,10 @@ class PythonClient(ABC):
 
         A server refuses a request a little before its timeout, and much earlier if the timeout is short."""
         took_s = self._world.loop.now - sent_at
-        if _is_late(result):
-            return timeout_s < TIMEOUT_S or took_s >= timeout_s / 2
+        # The refusal of one write also ends the attempts of those that were sent with it, whatever their answers were.
+        if _is_late(result) or self._late_at == self._world.loop.now:
+            fastest_rate = self._world.plan.clock_rates[1]
+            return timeout_s < TIMEOUT_S or took_s * fastest_rate >= timeout_s / 2
         # The client gives the same refusal if a fault has left an earlier attempt unanswered. It then also refuses the
         # commands that were queued behind that attempt.
         if TOO_LATE_TO_BEGIN in str(result) or str(result).startswith("it was not sent: an earlier"):

@@ -39,7 +39,7 @@ REPLACE_CLUSTER_PROBABILITY: Final = 0.2
 """The probabilities that a program has a short timeout, that it is cancelled, and that the cluster is replaced."""
 INTERRUPTED_AFTER_S: Final = 0.01
 ROUND_TRIP_S: Final = 0.1
-"""In drills, a call may take this much longer for each further request that it needs."""
+"""The time for a request that does not queue."""
 
 _LONG_KEY = b"long value"
 _WATCHED_KEY = b"incremented"
@@ -88,6 +88,11 @@ class PythonPrograms(PythonClient):
     def read_slowly(self, words: Words) -> None:
         """Make a call that takes long. The call is not in the history, and must not fail."""
         self._start(self._call(self._client, _Step(words)))
+
+    @property
+    def _request_s(self) -> float:
+        """How much longer a call may take for each further request that it needs."""
+        return ROUND_TRIP_S + self._world.plan.queueing_s
 
     def _maybe_cancel(self, task: "asyncio.Task[Any]") -> None:
         if self._cancels and self._draw() < CANCEL_PROBABILITY:
@@ -184,7 +189,7 @@ class PythonPrograms(PythonClient):
             self._record_sent(steps)
             queued = [pipeline.execute(*step.words) for step in steps]
             sending = send_with_block() if draw() < 0.5 else pipeline.execute()
-            result = await self._attempt("a pipeline", sending, ROUND_TRIP_S * len(steps))
+            result = await self._attempt("a pipeline", sending, self._request_s * len(steps))
             for step, command in zip(steps, queued, strict=True):
                 self._check_cause(f"{step.words} in a pipeline", command.outcome, sent_at, timeout_s)
             await self._retry_while_unknown("a pipeline", result, sent_at, queued)
@@ -251,7 +256,7 @@ class PythonPrograms(PythonClient):
             queue = client.transaction(once=key)
             queue.execute(*step.words)
             call = queue.execute() if in_transaction else client.execute(*step.words, once=key)
-            return _as_reply(await self._settle(f"once={key!r}", call, client.settings.timeout_s, 5 * ROUND_TRIP_S))
+            return _as_reply(await self._settle(f"once={key!r}", call, client.settings.timeout_s, 5 * self._request_s))
 
         self._record_sent([step])
         tasks = [self._start(send(client)) for _ in range(pick(self._draw, (1, 1, 2)))]
