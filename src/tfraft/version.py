@@ -9,7 +9,7 @@ from typing import Final
 
 __version__ = "0.5.0"
 
-CLUSTER_VERSION: Final = 6
+CLUSTER_VERSION: Final = 7
 """The newest cluster version that changes existing behaviour (see `node/service/cluster_version.py`). A version that
 only adds commands needs no change here: it follows from their `since`. docs/reference/versions.md lists them all."""
 
@@ -49,3 +49,6 @@ ABANDONED_DELIVERIES_SINCE: Final = 5
 
 TIME_SLICES_SINCE: Final = 6
 """The leader cuts a batch of Redis clients short when its scripts take long, also between calls of methods."""
+
+CUT_MARKS_SINCE: Final = 7
+"""A batch that is cut short ends with TF.CUT instead of padding, and the cut may be before any command."""

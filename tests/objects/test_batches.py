@@ -245,7 +245,7 @@ def test_a_batch_that_its_session_has_executed_does_not_run_again():
 
 
 @pytest.mark.parametrize("others", [[], [encoded("DBSIZE")]])
-@pytest.mark.parametrize(("tick_s", "in_order", "executed"), [(0.001, False, 3), (0.2, False, 1), (0.2, True, 3)])
+@pytest.mark.parametrize(("tick_s", "in_order", "executed"), [(0.001, False, 3), (0.3, False, 1), (0.3, True, 3)])
 def test_slow_calls_that_the_python_client_has_combined_are_left_for_later(others, tick_s, in_order, executed):
     client = InSession(tick_s=tick_s)
     replies = client.send([call("add")] * 3 + others, in_order=in_order)

@@ -1,15 +1,112 @@
 """A TF.EACH that the leader has cut short."""
 
+import pytest
+
 from tfraft.store import Store, codec
-from tfraft.store.transactions import count_before_cut, cut_short, is_marked_command, replies_after_cut, replies_in
+from tfraft.store.commands import transactions
+from tfraft.store.envelope import CommandEnvelope, Registration
+from tfraft.store.session import OutcomeKind
+from tfraft.store.sessions import Sessions
+from tfraft.store.transactions import (
+    CUT,
+    count_before_cut,
+    cut_short,
+    is_marked_command,
+    may_cut_before,
+    replies_after_cut,
+    replies_in,
+    together,
+)
 
 INCR = codec.encode([b"INCR", b"n"])
 MARK = codec.encode([b"TF.CLIENT", b"name"])
+CUT_RESPONSE = Store().apply(together([CUT]))
+IN_ANY_VERSION = pytest.mark.parametrize("version", [6, 7])
 
 
-def test_replies_after_a_cut_are_those_that_the_store_gives():
-    replies = replies_in(Store().apply(cut_short([INCR] * 5, 2, reply_bytes=100)))
-    assert (count_before_cut(replies, 5), replies[2:]) == (2, replies_after_cut(3, reply_bytes=100))
+def sessions_after(command, version=7, machine=None):
+    sessions = Sessions(machine or Store())
+    sessions.set_version(version)
+    sessions.register(1, Registration(0, 1000, 10).encode())
+    sessions.apply(CommandEnvelope(0, command, 1, 1, 1, in_order=True).encode())
+    return sessions
+
+
+def executes_next(sessions, lowest_unanswered=1):
+    outcome = sessions.apply(CommandEnvelope(0, INCR, 1, 2, lowest_unanswered, in_order=True).encode())
+    return outcome.kind is OutcomeKind.DONE
+
+
+@pytest.mark.parametrize(("version", "count"), [(6, 0), (6, 2), (7, 0), (7, 2), (7, 3)])
+def test_as_many_parts_are_executed_as_the_replies_say(version, count):
+    store = Store()
+    replies = replies_in(store.apply(cut_short([INCR] * 3, count, version)))
+    assert (count_before_cut(replies, 3), store.apply(INCR)) == (count, b":%d\r\n" % (count + 1))
+
+
+def test_a_whole_batch_has_no_cut():
+    assert count_before_cut(replies_in(Store().apply(together([INCR] * 2))), 2) is None
+
+
+@IN_ANY_VERSION
+def test_replies_after_a_cut_are_those_that_the_store_gives(version):
+    replies = replies_in(Store().apply(cut_short([INCR] * 5, 2, version)))
+    assert replies[2:] == replies_after_cut(3, version)
+
+
+@IN_ANY_VERSION
+def test_the_cut_is_known_even_if_replies_are_left_out(monkeypatch, version):
+    monkeypatch.setattr(transactions, "MAX_EACH_BYTES", 1)
+    assert count_before_cut(replies_in(Store().apply(cut_short([INCR] * 3, 1, version))), 3) == 1
+
+
+def test_a_cut_takes_a_few_bytes():
+    assert len(cut_short([INCR] * 1000, 1, 7)) - len(together([INCR])) == 11
+
+
+@IN_ANY_VERSION
+def test_a_session_refuses_later_writes_until_the_cut_is_acknowledged(version):
+    sessions = sessions_after(cut_short([INCR] * 2, 1, version), version)
+    assert [executes_next(sessions, lowest_unanswered) for lowest_unanswered in (1, 2)] == [False, True]
+
+
+def test_a_cut_survives_a_snapshot():
+    restored = Sessions(Store())
+    restored.restore(sessions_after(together([CUT])).snapshot())
+    assert not executes_next(restored)
+
+
+def test_a_cut_holds_on_a_draft():
+    assert not executes_next(sessions_after(together([CUT])).draft(Store(), 0, [1]))
+
+
+def test_a_value_cannot_imitate_a_cut():
+    parts = [codec.encode([b"SET", b"key", CUT_RESPONSE]), codec.encode([b"GET", b"key"])]
+    assert executes_next(sessions_after(together(parts)))
+
+
+@pytest.mark.lua
+@pytest.mark.parametrize("result", [b"ARGV[1]", b"{ok=ARGV[1]}", b"{err=ARGV[1]}", b"redis.call('TF.CUT')"])
+def test_a_script_cannot_imitate_a_cut(result):
+    script = codec.encode([b"EVAL", b"return " + result, b"0", CUT_RESPONSE])
+    assert Store().apply(together([script])).endswith(b"\r\n")
+
+
+def test_the_response_of_another_state_machine_is_never_a_cut():
+    class Echo:
+        def apply(self, command):
+            return command
+
+    assert executes_next(sessions_after(CUT_RESPONSE, 0, Echo()))
+
+
+def test_an_older_version_has_no_cut_mark():
+    assert executes_next(sessions_after(together([CUT]), 6))
+
+
+@pytest.mark.parametrize(("parts", "allowed"), [([INCR, MARK, INCR], [0, 1, 3]), ([MARK, INCR], [])])
+def test_no_cut_separates_a_command_from_its_client_or_ends_a_session_run(parts, allowed):
+    assert [position for position in range(len(parts) + 1) if may_cut_before(parts, position)] == allowed
 
 
 def test_only_a_mark_with_one_command_is_a_marked_command():

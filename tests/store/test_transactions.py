@@ -6,7 +6,7 @@ import pytest
 
 from tfraft.store import Store, codec, replies
 from tfraft.store.commands import transactions
-from tfraft.store.transactions import apart, count_before_cut, cut_short, replies_in, together, transaction
+from tfraft.store.transactions import apart, replies_in, together, transaction
 
 Run = Callable[[str], bytes]
 
@@ -158,22 +158,3 @@ def test_apart_returns_the_commands_of_a_batch() -> None:
     assert apart(commands[0]) == [commands[0]]
     assert apart(b"of another machine") == [b"of another machine"]
     assert apart(b"TF.EACH, torn") == [b"TF.EACH, torn"]
-
-
-@pytest.mark.parametrize("count", [0, 1, 2])
-def test_a_batch_that_is_cut_short_executes_as_many_parts_as_its_replies_say(store: Store, count: int) -> None:
-    replies = replies_in(store.apply(cut_short([command("INCR a")] * 3, count, 100)))
-    assert (count_before_cut(replies, 3), store.apply(command("INCRBY a 0"))) == (count, b":%d\r\n" % count)
-
-
-def test_a_batch_that_is_cut_short_has_a_reply_of_the_requested_size(store: Store) -> None:
-    assert len(store.apply(cut_short([command("INCR a")] * 2, 1, 5000))) >= 5000
-
-
-def test_the_cut_is_known_even_if_replies_are_left_out(store, monkeypatch):
-    monkeypatch.setattr(transactions, "MAX_EACH_BYTES", 10)
-    assert count_before_cut(replies_in(store.apply(cut_short([command("INCR a")] * 3, 1, 100))), 3) == 1
-
-
-def test_a_whole_batch_counts_as_executed(store: Store) -> None:
-    assert count_before_cut(replies_in(store.apply(together([command("INCR a")] * 2))), 2) == 2

@@ -50,8 +50,7 @@ def _ordinary_writes() -> dict[_Shape, str]:
 ORDINARY_WRITES: Final = _ordinary_writes()
 """The names of the writes that a run can contain, by shape.
 
-A write with more than `_MAX_ARGS` arguments is executed alone. So is a script, because the leader may cut a batch short
-before any script (see `gateway/write_batcher.py`)."""
+A write with more than `_MAX_ARGS` arguments is executed alone. So is a script, whose reply may have any size."""
 RETURNING_SHAPES: Final = {
     shape: COUNTERS[name] for shape, name in ORDINARY_WRITES.items() if name in COUNTERS and shape != (b"SET", 3)
 }
@@ -174,7 +173,10 @@ class PipelineSlot(ReplySlot):
             offset = end
 
     def on_write(self, answer: Answer) -> None:
-        """Handle the answer to the whole run. An answer other than OK applies to each command."""
+        """Handle the answer to the run, or to its first writes. An answer other than OK applies to each command."""
+        if answer.answers:
+            self._split_off(answer.answers)
+            return
         self._queue.open_writes -= 1
         self._queue.extra_writes_in_runs -= self.count - 1
         self._queue.adjust_write_window(len(answer.response), self.count)
@@ -185,3 +187,20 @@ class PipelineSlot(ReplySlot):
             error = reply_to_write(answer)
             error_type = type(error)  # Repeating an `OutageError` gives plain bytes.
             self.fill(error_type(error * self.count))
+
+    def _split_off(self, answers: tuple[Answer, ...]) -> None:
+        """Move the first writes to a slot of their own, so that they get their replies whatever happens to the rest."""
+        queue = self._queue
+        count = len(answers)
+        names = self._names[:count]
+        del self._names[:count]
+        self.command = self._names[0]
+        self.count -= count
+        queue.pending -= count
+        queue.extra_writes_in_runs -= count
+        if self in queue.dropped or self not in queue.slots:
+            return
+        first = PipelineSlot(queue, names, self._in_resp2)
+        queue.slots.pop()  # A new slot is at the end.
+        queue.slots.insert(queue.slots.index(self), first)
+        first.fill(b"".join(answer.response for answer in answers))

@@ -1,4 +1,4 @@
-"""Scripts of several requests that do not fit into one entry continue in the next, before all later writes."""
+"""A batch that is cut short continues in the next entry, before all later writes."""
 
 from functools import partial
 
@@ -7,10 +7,15 @@ import pytest
 from tests.resp import gateway_lab
 from tests.support.recorder import eventually, run_virtually
 from tests.support.script_lab import Leader
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.service import scripts
+from tfraft.resp.pipelined_writes import PipelineSlot
+from tfraft.resp.reply_queue import ReplyQueue
+from tfraft.resp.statistics import Statistics
 from tfraft.store import Store, codec, replies
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.transactions import transaction
+from tfraft.store.session import CUT_REPLY
+from tfraft.store.transactions import apart, transaction
 
 COUNT = codec.encode([b"INCR", b"n"])
 SCRIPT = codec.encode([b"EVAL", b"return {redis.call('INCR', 'n'), ('x'):rep(1500)}", b"0"])
@@ -47,3 +52,50 @@ def test_a_long_transaction_is_searched_only_once_for_a_cut(monkeypatch):
     monkeypatch.setattr("tests.support.script_lab.CommandEnvelope", partial(CommandEnvelope, in_order=True))
     assert len(replies.parse(Leader().apply(codec.encode(transaction([], [SCRIPT] * 20))))) == 20
     assert len(searches) == 1
+
+
+def answer_with(*part_replies):
+    return Answer(AnswerStatus.OK, codec.encode(list(part_replies)))
+
+
+def after_answers(commands, *answers):
+    """Send a run of writes to a leader that gives `answers`. Returns the batch sizes, the replies and their count."""
+
+    async def story():
+        async with gateway_lab.follower() as lab:
+            queue = ReplyQueue(Statistics(), lambda: None, lab.gateway.write)
+            slot = PipelineSlot(queue, ["INCR"] * commands.count(COUNT), in_resp2=True)
+            lab.gateway.write(commands, slot.on_write)
+            sizes = []
+            for number, answer in enumerate(answers):
+                [request] = await lab.sent("b", number)
+                sizes.append(len(apart(request.command)))
+                lab.answer("b", answer, number)
+            await eventually(lambda: slot.reply)
+            return sizes, b"".join(slot.reply for slot in queue.slots), queue.pending
+
+    return run_virtually(story())
+
+
+def test_a_run_of_writes_resumes_at_each_cut():
+    answers = [
+        answer_with(b":1\r\n", CUT_REPLY),
+        answer_with(b":2\r\n", b"_\r\n", CUT_REPLY),
+        Answer(AnswerStatus.OK, b":4\r\n"),
+    ]
+    assert after_answers([COUNT] * 4, *answers) == ([4, 3, 1], b":1\r\n:2\r\n$-1\r\n:4\r\n", 4)
+
+
+def test_the_writes_before_a_cut_keep_their_replies_if_the_rest_is_refused():
+    answers = [answer_with(b":1\r\n", CUT_REPLY), Answer(AnswerStatus.OVERLOADED, reason="no")]
+    assert after_answers([COUNT] * 3, *answers) == ([3, 2], b":1\r\n-BUSY no\r\n-BUSY no\r\n", 3)
+
+
+def test_a_cut_after_the_last_write_repeats_nothing():
+    assert after_answers([COUNT] * 2, answer_with(b":1\r\n", b":2\r\n", CUT_REPLY)) == ([2], b":1\r\n:2\r\n", 2)
+
+
+def test_a_command_is_sent_again_with_the_name_of_its_client():
+    mark = codec.encode([b"TF.CLIENT", b"name"])
+    answers = [answer_with(b"", CUT_REPLY), answer_with(b"", b":1\r\n")]
+    assert after_answers([mark, COUNT], *answers) == ([2, 2], b":1\r\n", 1)

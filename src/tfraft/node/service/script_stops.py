@@ -15,13 +15,11 @@ logger = logging.getLogger(__name__)
 LIMITS_PER_REQUEST: Final = 3
 """No further script of a request starts after this multiple of the time limit: a request may have a thousand endless
 scripts."""
-COMBINED_S: Final = 0.1
-"""When the Python client has combined calls into one request, no further method starts after this time. Otherwise the
-calls would share one timeout, and block the leader until it ends. The client sends the remaining calls again, one by
-one."""
-SLICE_S: Final = 0.5
-"""A batch of Redis clients is cut short when its scripts have taken this long. Their server then sends the rest again,
-behind the writes of other clients. Each cut adds 1 MiB to the log."""
+SLICE_S: Final = 0.25
+"""The rest of a batch is left for later when its commands have taken this long.
+
+A server sends the rest of a batch of Redis clients again, behind the writes of other clients. The Python client sends
+the rest of the calls that it has combined one by one, so that they do not share one timeout."""
 TOO_LATE: Final = b"-BUSY the script was not executed, because the scripts before it took too long\r\n"
 
 FRAME_BYTES: Final = 256

@@ -73,10 +73,11 @@ class Gateway(Protocol):
 
     def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
         """Like `request`, for commands without a session, which are most of the load. They are executed one after
-        another, and the response contains all their replies, joined. They must fit into one batch.
+        another, and the response contains all their replies, joined. They must fit into one batch. If the leader has
+        executed only the first commands so far, `on_answer` gets their `answers`, and is called again for the rest.
 
         `values` is the number of stored values that the replies can contain (see `store/reply_sizes.py`). `is_read`
-        says that the commands change nothing. While slow scripts run, writes keep their order only within one
+        says that the commands change nothing. While slow commands run, writes keep their order only within one
         connection (see `sender_of` in `node/service/backlog.py`)."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
@@ -298,7 +299,7 @@ class NodeGateway:
 
     @property
     def has_slow_pipeline(self) -> bool:
-        """Whether a batch of slow scripts was executed only in part, and the rest is still unanswered."""
+        """Whether a batch of slow commands was executed only in part, and the rest is still unanswered."""
         return self._batcher.has_resent_writes
 
     def abort_requests(self) -> None:

@@ -15,10 +15,11 @@ from tfraft.store.failures import CommandFailed
 from tfraft.store.numbers import parse_integer
 from tfraft.store.registry import COMMANDS
 from tfraft.store.selection import parse_database
+from tfraft.store.session import CUT_REPLY
 from tfraft.store.state.changes import LARGE_BYTES
 from tfraft.store.state.database import Database
 from tfraft.store.transactions import EACH, EXEC, LEFT_OUT
-from tfraft.version import FENCED_LOCKS_SINCE
+from tfraft.version import CUT_MARKS_SINCE, FENCED_LOCKS_SINCE
 
 command = Declarations("key")
 
@@ -144,7 +145,7 @@ def tf_each(database: Database, args: list[bytes]) -> bytes:
         if ready:
             serve(database.shared)
         remaining_bytes -= len(answer)
-        if remaining_bytes < 0:
+        if remaining_bytes < 0 and answer != CUT_REPLY:
             remaining_bytes += len(answer)  # This answer is not sent, so it does not count against the limit.
             answer = LEFT_OUT
         answers.append(answer)
@@ -198,6 +199,12 @@ def tf_refuse(database: Database, args: list[bytes]) -> bytes:
 
     It replaces the parts of a TF.EACH that are refused when memory or disk space is short (see `store/growth.py`)."""
     raise CommandFailed(args[1])
+
+
+@command("TF.CUT", since=CUT_MARKS_SINCE, arity=1, flags="write", keys=None)
+def tf_cut(database: Database, args: list[bytes]) -> bytes:
+    """End a TF.EACH that the leader has cut short."""
+    return CUT_REPLY
 
 
 def _never_writes(args: list[bytes]) -> bool:

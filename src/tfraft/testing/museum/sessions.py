@@ -154,7 +154,7 @@ def one_response_too_many_is_forgotten(self: Session, lowest_unanswered: int) ->
 
 
 @exhibit(Session, "outcome_of", "§6.3", CLASSIC, script=a_request_comes_twice)
-def what_was_answered_long_ago_is_executed_again(self: Session, sequence_num: int) -> Outcome | None:
+def what_was_answered_long_ago_is_executed_again(self: Session, sequence_num: int, version: int = 0) -> Outcome | None:
     """The result was deleted after the client had received it. Seconds later, a delayed copy of the request arrives,
     and looks like a new one."""
     return self._outcomes.get(sequence_num)
