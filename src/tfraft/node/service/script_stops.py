@@ -6,8 +6,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from tfraft.core.config import MAX_ENTRY_BYTES
+from tfraft.core.requests import ClientRequest
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import replies
+from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.scripting.runner import ScriptRunner, ScriptStopped
 
 logger = logging.getLogger(__name__)
@@ -49,6 +51,28 @@ class SharedTime:
     def is_slice_over(self) -> bool:
         """Whether the rest of a batch of Redis clients should be left for later."""
         return self.may_cut and self.finished_s > SLICE_S
+
+
+class SessionSlices:
+    """How much of its slice each session has used, so that a series of short batches is cut short like a long one.
+
+    A slice begins when `lowest_unanswered` rises. A server raises it after a cut, and only with no write in flight."""
+
+    def __init__(self, max_sessions: int) -> None:
+        self._max_sessions = max_sessions
+        self._slices: dict[int, tuple[int, float]] = {}
+        """The `lowest_unanswered` and the used time of each session."""
+
+    def used_s(self, write: ClientRequest | CommandEnvelope) -> float:
+        """The time of the earlier writes in the slice of `write`."""
+        lowest_unanswered, used_s = self._slices.get(write.client_id, (0, 0.0))
+        return used_s if lowest_unanswered == write.lowest_unanswered else 0.0
+
+    def note(self, write: ClientRequest | CommandEnvelope, used_s: float) -> None:
+        """Note the time of the writes in the slice of `write`, including itself."""
+        if len(self._slices) > self._max_sessions:
+            self._slices.clear()  # Some of the sessions have ended. The others get one longer slice.
+        self._slices[write.client_id] = write.lowest_unanswered, used_s
 
 
 def room_after(effects: list[bytes], room_bytes: int) -> int:
