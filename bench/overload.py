@@ -1,30 +1,52 @@
-"""More calls than a cluster can take: `python -m bench.overload [SECONDS]`.
+"""More calls than a cluster can take: `python -m bench.overload [SECONDS] [--only WORKLOAD]`.
 
-Three embedded nodes have a process each. Calls of a method, then of a script, arrive at a fixed rate, whether earlier
-ones are answered or not. The capacity is the rate that a few callers reach who wait for their answers. Work is useful
-if its caller gets the result. Meanwhile another client holds a lock.
+Three servers have a process each. Calls arrive at a fixed rate, whether earlier ones are answered or not. The capacity
+is the rate that a few callers reach who wait for their answers. Work is useful if its caller gets the result. Meanwhile
+another client holds a lock.
+
+The workloads are a method, a script, a built-in command (ZUNIONSTORE of two sets with 10,000 members), and SETs of
+50 KB over narrow links (1 MB/s between the servers).
 """
 
+import argparse
 import asyncio
 import logging
-import sys
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
 from functools import partial
+from itertools import permutations
 from pathlib import Path
+from random import Random
 from tempfile import TemporaryDirectory
 
 from bench.objects import leader_of, started
 from bench.rivals import free_ports
 from bench.tables import show
-from tfraft import AsyncClient, EmbeddedNode, OutcomeUnknown, Overloaded, Replicated, aconnect, command, connect
+from tfraft import (
+    AsyncClient,
+    EmbeddedNode,
+    LeaseLost,
+    OutcomeUnknown,
+    Overloaded,
+    Replicated,
+    TfRaftError,
+    aconnect,
+    command,
+)
+from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 
-FACTORS = (0.5, 1, 2, 10)
+WORKLOADS = ("method", "script", "built-in", "narrow-link")
+FACTORS = (1, 2, 10)
 TIMEOUT_S = 3.0
 """Short, so that most of a run is spent with a full queue."""
 METHOD_S = 0.05
 SCRIPT = "local sum = 0 for i = 1, 2000000 do sum = sum + i end return redis.call('INCR', KEYS[1])"
+MEMBERS = 10_000
+UNION = ("ZUNIONSTORE", "union", 2, "left", "right")
+LINK_BYTES_PER_S = 1_000_000
+VALUE = Random(0).randbytes(50_000)
 
 Call = Callable[[], Awaitable[object]]
 
@@ -70,6 +92,8 @@ async def outcome_of(call: Call) -> str:
         return "refused"
     except OutcomeUnknown:
         return "unknown"
+    except TfRaftError:
+        return "failed"
     return "answered"
 
 
@@ -84,40 +108,95 @@ async def offer(call: Call, rate: float, seconds: float) -> tuple[Counter[str], 
     return outcomes, max(time.monotonic() - began, seconds)
 
 
-async def rows_for(name: str, call: Call, client: AsyncClient, addresses: str, seconds: float) -> list[list[str]]:
-    rows = []
-    for factor in FACTORS:
-        capacity = await capacity_of(call, seconds / 4)
-        with connect(addresses) as bystander, bystander.lock("bystander", ttl_s=TIMEOUT_S) as lease:
-            outcomes, took_s = await offer(call, factor * capacity, seconds)
-            is_kept = not lease.lost()
-        began = time.monotonic()
-        await client.set("after", "1")
-        free_s = time.monotonic() - began
-        useful = outcomes["answered"] / took_s / (min(factor, 1) * capacity)
-        counts = [f"{outcomes[outcome]:,}" for outcome in ("answered", "refused", "unknown")]
-        lock = "kept" if is_kept else "lost"
-        rows.append([name, f"{factor:g}", f"{useful:.0%}", *counts, lock, f"{1000 * free_s:,.0f}"])
-    return rows
+class Bystander:
+    """Another client, which holds a lock."""
+
+    def __init__(self) -> None:
+        self.has_kept_lock = False
+
+    @asynccontextmanager
+    async def holding_lock(self, addresses: str, ttl_s: float = 10.0) -> AsyncIterator[None]:
+        async with await aconnect(addresses) as client:
+            with suppress(LeaseLost):
+                async with client.lock("bystander", ttl_s=ttl_s) as lease:
+                    yield
+                    self.has_kept_lock = not lease.lost()
 
 
-async def measure(addresses: str, seconds: float) -> list[list[str]]:
-    async with await aconnect(addresses, timeout_s=TIMEOUT_S) as client:
-        patient = client.with_timeout(600)
-        rows = await rows_for("method", Worker.using(client).work, patient, addresses, seconds)
-        script = partial(client.execute, "EVAL", SCRIPT, 1, "done")
-        return rows + await rows_for("script", script, patient, addresses, seconds)
+async def fill_sets(client: AsyncClient) -> None:
+    """Create the sets that `UNION` reads."""
+    for key in ("left", "right"):
+        words = [word for number in range(MEMBERS) for word in (str(number), f"{key} {number}")]
+        await client.execute("ZADD", key, *words)
 
 
-def main(seconds: float) -> None:
-    logging.disable(logging.WARNING)
+@asynccontextmanager
+async def embedded_nodes(directory: Path) -> AsyncIterator[str]:
+    """The addresses of three nodes that have the class `Worker`."""
     members = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(free_ports(3), 1)}
-    with TemporaryDirectory() as directory, started(Host, list(members), members, Path(directory)) as servers:
+    with started(Host, list(members), members, directory) as servers:
         leader_of(servers)
-        rows = asyncio.run(measure(",".join(members.values()), seconds))
-    columns = ["calls", "load / capacity", "useful work", "answered", "refused", "unknown", "lock", "next SET, ms"]
-    show(f"Overload: {seconds:g} s of calls with a timeout of {TIMEOUT_S:g} s", columns, rows)
+        yield ",".join(members.values())
+
+
+@asynccontextmanager
+async def servers_with_narrow_links(directory: Path) -> AsyncIterator[str]:
+    """The addresses of three servers. The bandwidth of clients is not limited."""
+    async with ChaosCluster(directory, Random(0)) as cluster:
+        await cluster.bootstrap(3)
+        for sender, receiver in permutations(cluster.servers, 2):
+            cluster.links.between(sender, receiver).bytes_per_s = LINK_BYTES_PER_S
+        yield ",".join(cluster.operator_addresses().values())
+
+
+async def call_for(workload: str, client: AsyncClient) -> Call:
+    if workload == "method":
+        return Worker.using(client).work
+    if workload == "script":
+        return partial(client.execute, "EVAL", SCRIPT, 1, "done")
+    if workload == "built-in":
+        await fill_sets(client)
+        return partial(client.execute, *UNION)
+    return partial(client.set, "large", VALUE)
+
+
+async def row_for(call: Call, factor: float, client: AsyncClient, addresses: str, seconds: float) -> list[str]:
+    capacity = await capacity_of(call, seconds / 4)
+    bystander = Bystander()
+    async with bystander.holding_lock(addresses, TIMEOUT_S):
+        outcomes, took_s = await offer(call, factor * capacity, seconds)
+        began = time.monotonic()
+        await client.with_timeout(600).set("after", "1")
+        free_s = time.monotonic() - began
+    useful = outcomes["answered"] / took_s / capacity
+    counts = [f"{outcomes[outcome]:,}" for outcome in ("answered", "refused", "failed")]
+    unknown = outcomes["unknown"] / outcomes.total()
+    lock = "kept" if bystander.has_kept_lock else "lost"
+    return [f"{capacity:.1f}", f"{factor:g}", f"{useful:.0%}", *counts, f"{unknown:.1%}", lock, f"{1000 * free_s:,.0f}"]
+
+
+async def measure(workload: str, directory: Path, seconds: float) -> list[list[str]]:
+    servers = servers_with_narrow_links if workload == "narrow-link" else embedded_nodes
+    async with servers(directory) as addresses, await aconnect(addresses, timeout_s=TIMEOUT_S) as client:
+        call = await call_for(workload, client)
+        await call()  # The first call takes longer, and would lower the capacity.
+        return [[workload, *await row_for(call, factor, client, addresses, seconds)] for factor in FACTORS]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("seconds", nargs="?", type=float, default=12.0, help="the duration of each load")
+    parser.add_argument("--only", action="append", choices=WORKLOADS, help="run this workload; may be repeated")
+    options = parser.parse_args()
+    logging.disable(logging.WARNING)
+    rows = []
+    for workload in options.only or WORKLOADS:
+        with TemporaryDirectory() as directory:
+            rows += asyncio.run(measure(workload, Path(directory), options.seconds))
+    columns = ["calls", "capacity, 1/s", "load / capacity", "useful work", "answered", "refused", "other errors"]
+    columns += ["unknown", "lock", "next SET, ms"]
+    show(f"Overload: {options.seconds:g} s of calls with a timeout of {TIMEOUT_S:g} s", columns, rows)
 
 
 if __name__ == "__main__":
-    main(float(sys.argv[1]) if sys.argv[1:] else 12.0)
+    main()
