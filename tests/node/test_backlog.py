@@ -1,12 +1,6 @@
 """The order in which the requests of a backlog begin."""
 
-from dataclasses import replace
-
-from tests.support.node_lab import CONFIG, Lab
-from tests.support.script_lab import encoded
-from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
-from tfraft.node.service.backlog import Backlog, QueuedRequest
-from tfraft.node.service.drafts import MAX_ROUND_TRIPS
+from tfraft.node.admission.backlog import Backlog, QueuedRequest
 
 
 def clients_after_turn_of(served, *arrivals):
@@ -23,26 +17,6 @@ def test_request_of_an_unknown_client_stays_behind_an_earlier_one():
 
 def test_request_of_an_unknown_client_is_not_overtaken_once_it_is_the_oldest():
     assert clients_after_turn_of("a", ("a", 3.0), (None, 2.0), ("b", 4.0)) == [None, "b", "a"]
-
-
-def leader_with_slow_followers():
-    """It has got more writes than it appends, each with a timeout of a tenth of an election timeout."""
-    lab = Lab(config=replace(CONFIG, max_batch_entries=1, max_inflight=1)).lead()
-    for _ in range(MAX_ROUND_TRIPS + 4):
-        lab.ask(ClientRequest(encoded("INCR", "n"), timeout_s=CONFIG.election_timeout_s / 10))
-    return lab
-
-
-def test_writes_that_the_followers_cannot_take_in_time_never_enter_the_log():
-    lab = leader_with_slow_followers()
-    lab.loop.advance(lab.loop.now + CONFIG.election_timeout_s / 2)
-    assert [answer.status for answer in lab.answers] == [AnswerStatus.OVERLOADED] * 3
-
-
-def test_no_session_is_opened_while_the_followers_are_far_behind():
-    lab = leader_with_slow_followers()
-    lab.ask(RegisterClient())
-    assert [answer.status for answer in lab.answers] == [AnswerStatus.NOT_LEADER]
 
 
 def test_a_late_request_takes_the_rest_of_its_batch_along_but_no_pipeline_with_more_time():

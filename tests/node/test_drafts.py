@@ -93,7 +93,7 @@ def test_a_script_that_arrives_right_after_the_answers_to_a_round_joins_the_next
         ScriptServer(publish=lambda words: lab.loop.call_soon(lab.node.request, DOUBLE, lab.answers.append))
     )
     commit_all(lab)
-    assert (last_index(lab), len(lab.node.service.drafts.held)) == (5, 0)
+    assert (last_index(lab), len(lab.node.service.admission.held)) == (5, 0)
 
 
 def test_neither_reads_nor_subscribers_see_a_script_before_its_commit():
@@ -109,12 +109,11 @@ def test_a_repeated_script_of_a_session_is_executed_once_also_within_a_round():
     lab = leader()
     lab.ask(RegisterClient())
     first = replace(DOUBLE, client_id=3, sequence_num=1)
-    for request in (first, first, replace(first, sequence_num=2)):
+    for request in (first, replace(first, lowest_unanswered=1), replace(first, sequence_num=2)):
         lab.ask(request)
     commit_all(lab)
+    commit_all(lab)
     lab.ask(first)
-    commit_all(lab)
-    commit_all(lab)
     assert outcomes(lab)[2:] == [b":2\r\n", b":2\r\n", b":4\r\n", b":2\r\n"]
     assert len(lab.published) == 2
 
@@ -152,7 +151,7 @@ def test_no_round_runs_during_a_transfer_of_leadership():
     lab.ask(DOUBLE)
     lab.ask(TransferLeadership("c"))
     commit_all(lab)
-    assert (len(lab.node.service.drafts.held), lab.node.raft.state.delayed_proposals) == (1, [])
+    assert (len(lab.node.service.admission.held), lab.node.raft.state.delayed_proposals) == (1, [])
 
 
 def test_the_number_of_held_requests_is_limited():
@@ -238,7 +237,7 @@ def test_a_script_waits_for_a_new_draft_after_a_change_that_the_old_one_lacks(ch
     lab = after_a_round(DOUBLE, ClientRequest(encoded("SET", "a", 1, "PX", 100)))
     change(lab)
     lab.ask(DOUBLE)
-    assert len(lab.node.service.drafts.held) == 1
+    assert len(lab.node.service.admission.held) == 1
 
 
 def test_a_further_round_does_not_see_a_key_of_the_real_state_that_has_expired():
@@ -262,12 +261,12 @@ def test_a_long_round_sends_its_first_half_ahead_if_the_draft_will_last(monkeypa
 def test_all_rounds_on_a_draft_share_their_time(monkeypatch):
     monkeypatch.setattr(drafts, "ROUND_S", 3.5)
     lab = leader()
-    lab.node.service.drafts._clock = count().__next__
+    lab.node.service.admission.drafts._clock = count().__next__
     lab.ask(DOUBLE)
     commit_all(lab)
     for _ in range(5):
         lab.ask(DOUBLE)
-    assert 0 < len(lab.node.service.drafts.held) < 5
+    assert 0 < len(lab.node.service.admission.held) < 5
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -302,9 +301,7 @@ def test_endless_scripts_of_one_read_share_a_time_limit():
 def test_a_time_to_live_behind_a_slow_script_starts_after_it(monkeypatch):
     monkeypatch.setattr("tfraft.node.service.drafts.ROUND_S", 0.05)
     elapsed_s = []
-    lab = Lab().lead()
-    lab.node.service.drafts._clock = lambda: sum(elapsed_s)
-    lab.node.service.drafts._now_ms = lambda: round(1000 * (NOW_S + sum(elapsed_s)))
+    lab = Lab(wall_clock_s=lambda _: NOW_S + sum(elapsed_s), work_clock=lambda: sum(elapsed_s)).lead()
     prepare = lab.node.service.scripts.prepare
     lab.node.service.scripts.prepare = lambda *args: elapsed_s.append(2.0) or prepare(*args)
     for words in (("EVAL", "redis.call('INCR', 'n')", 0), ("SET", "lock", "a", "EX", 1)):

@@ -115,6 +115,7 @@ def test_held_writes_enter_the_log_in_order_after_a_snapshot_has_failed():
     node.offer(3)
     node.snapshots.writers[-1].written(SnapshotNotWritten("broken"))
     node.lab.ask(ClientBatch((ClientRequest(command(node.offered)),)))
+    node.settle()
     log = node.state.log
     commands = [CommandEnvelope.decode(data).command for data in log.batch(log.last_index - 4, 5, 1 << 30).data]
     assert commands == [command(number) for number in range(node.offered - 4, node.offered + 1)]

@@ -53,9 +53,9 @@ def test_the_id_of_a_session_is_the_index_of_its_entry() -> None:
 def test_a_repeated_request_in_a_session_is_executed_once_and_answered_twice() -> None:
     """§6.3: both get the response of the first."""
     lab = registered()
-    for index in (3, 4):
-        lab.ask(in_session(1))
-        lab.commit(index)
+    lab.ask(in_session(1))
+    lab.commit(3)
+    lab.ask(in_session(1))
     assert lab.answers[1:] == [Answer(AnswerStatus.OK, b":1\r\n")] * 2
 
 

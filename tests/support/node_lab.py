@@ -227,6 +227,8 @@ class Lab:
     wires: list[Wire] = field(default_factory=list)
     events: list[Event] = field(default_factory=list)
     answers: list[Answer] = field(default_factory=list)
+    work_clock: Callable[[], float] | None = None
+    """If it is set, commands are timed by the clock of the loop."""
 
     def __post_init__(self) -> None:
         self.node = RaftNode(
@@ -242,6 +244,7 @@ class Lab:
             lambda: self.wall_clock_s(self),
             settings=self.settings,
             snapshots=self.snapshots,
+            work_clock=self.work_clock,
         )
         self.node.start()
         self.loop.run()

@@ -95,7 +95,7 @@ class AnswerCollector:
 
     @property
     def sender(self) -> object:
-        """Identifies this batch as the sender of its requests (see `sender_of` in `service/backlog.py`)."""
+        """Identifies this batch as the sender of its requests (see `sender_of` in `admission/backlog.py`)."""
         return self
 
     def add(self, position: int, answer: Answer) -> None:

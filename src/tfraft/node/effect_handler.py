@@ -37,7 +37,7 @@ class EffectHandler:
         fail: Callable[[TfRaftError], None],
     ) -> None:
         self._node = node  # Tracing replaces `node.raft` at run time, so that must be looked up for each call.
-        self._service = service
+        self._admission = service.admission
         self._peers = service.node.peers
         self._busy = service.node.busy
         self._time = service.node.loop.time
@@ -66,13 +66,16 @@ class EffectHandler:
             compaction.received(effects)
         committed = effects.committed
         if committed is not None:
-            self._service.before_applying()
-            unapplied = self._applier.apply(committed)
+            self._admission.before_applying()
+            timed = self._admission.tail.timed
+            unapplied = self._applier.apply(committed, timed)
             if unapplied is not None:
                 self._node.raft.requeue(unapplied, effects.reads)
                 applied_count = unapplied.first_index - committed.first_index
                 committed = committed.first(applied_count)
                 effects = replace(effects, committed=committed, reads=[])
+            if timed:
+                self._admission.after_applying()
             if compaction is not None:
                 compaction.applied(committed)
         for reads in effects.reads:

@@ -52,13 +52,13 @@ from tfraft.node.lag import Lag
 from tfraft.node.log_time import LogTime
 from tfraft.node.opening import ListeningServer, close, closed_on_error, open_state
 from tfraft.node.own_machine import OwnMachine
+from tfraft.node.parts import NodeParts
 from tfraft.node.peers import Peers
 from tfraft.node.repair_monitor import RepairMonitor
 from tfraft.node.reporting.counters import Counters, HasMetrics
 from tfraft.node.reporting.event_reporter import EventReporter
 from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, ServerReports, log_entries, status_of
 from tfraft.node.service.equipment import Equipment
-from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.store_service import service_for
 from tfraft.node.settings import NodeSettings
 from tfraft.node.shutdown import HAND_OVER_TIMEOUTS, GracefulShutdown
@@ -85,7 +85,8 @@ logger = logging.getLogger(__name__)
 
 OnEvent = Callable[[Event], None]
 _STALE: Final = Consistency.STALE
-"""An alias for code that runs for every read: looking up a member of an enum is slow."""
+_LEADER: Final = Role.LEADER
+"""Aliases for code that runs for every request: looking up a member of an enum is slow."""
 
 
 class RaftNode:
@@ -141,13 +142,13 @@ class RaftNode:
         self.lag = Lag(self.raft, self._schedule_turn, pings_regularly=settings.pings_leader)
         self.busy = BusyWatch(self.raft, lambda: self.service.cluster_version, loop, state, self._peers.send)
         self._stale_reads = StaleReads(self.raft.state, loop, self.busy, self.request)
-        self._pace = LogPace(self.raft.state, loop)
+        self._pace = LogPace(self.raft.state, loop, self._schedule_turn)
         self._compaction = None if snapshots is None else self._create_compaction(snapshots, settings)
         parts = self._parts_for_service(settings, work_clock or WorkClock())
         self.service = service_for(parts, equipment or Equipment())
-        self._applier = Applier(
-            machine, settings, self._clock, self.request, loop, self.service.slow_log, self.service.slow_reads
-        )
+        self._admission = self.service.admission
+        stopwatch = time.perf_counter if work_clock is None else loop.time
+        self._applier = Applier(parts, stopwatch, self.service.slow_log, self.service.slow_reads)
         self._effect_handler = self._create_effect_handler()
         metric_sources = [state, machine.machine, self._peers, self._applier, self.service, self._compaction, *metrics]
         self.counters = Counters(loop.time, *metric_sources)
@@ -193,6 +194,7 @@ class RaftNode:
             pace=self._pace,
             snapshot_taker=self.snapshot_taker,
             request=self.request,
+            propose=self._propose_write,
             schedule_turn=self._schedule_turn,
         )
 
@@ -298,7 +300,8 @@ class RaftNode:
         if self._pace.is_active:  # A snapshot is in progress, and limits the growth of the log.
             if self._is_stuck and type(message) in (AppendEntries, InstallSnapshot):
                 return
-            if self._pace.try_hold(message, partial(self.receive, message, on_reply)):
+            if type(message) is AppendEntries:
+                self._pace.hold(message, partial(self.receive, message, on_reply))
                 return
         self._peers.received(message, on_reply)
         try:
@@ -327,10 +330,10 @@ class RaftNode:
         if not self._running or self._shutdown.is_drained:
             on_answer(Answer(AnswerStatus.NOT_LEADER, reason=f"{self.server_id} is stopped"))
             return
-        if self._pace.is_active and self._pace.try_hold(request, partial(self.request, request, on_answer)):
-            return
         try:
             match request:
+                case ClientRequest() if self.raft.state.role is _LEADER:
+                    self._admission.admit(request, on_answer)
                 case ClientRequest():
                     self._propose_write(request, on_answer)
                 case ClientQuery(query) if query.startswith(self.service.own_queries):
@@ -369,12 +372,7 @@ class RaftNode:
             batch(Answer(AnswerStatus.NOT_LEADER, reason=f"{self.server_id} is stopped"))
 
     def _propose_write(self, request: ClientRequest, on_answer: OnAnswer) -> None:
-        """Propose a write, if the service admits it. The core refuses it if this server is not the leader."""
-        if self.raft.state.role is Role.LEADER:
-            admitted = self.service.admit(request, on_answer)
-            if admitted is None:
-                return
-            request, on_answer = admitted
+        """The core refuses the write if this server is not the leader."""
         self.raft.propose(self._applier.encode_command(request), on_answer)
 
     def hold_log_time(self, is_held: bool) -> None:
@@ -392,7 +390,7 @@ class RaftNode:
     def _schedule_turn_unless_idle(self) -> None:
         if self._is_turn_scheduled:
             return
-        if self.service.pending_writes or not is_idle(self.raft.state):
+        if self._admission.held or not is_idle(self.raft.state):
             self._schedule_turn()
 
     def _run_turn(self) -> None:
@@ -409,7 +407,9 @@ class RaftNode:
             if self._machine.time_ms > self._clock.learned_ms:
                 self._clock.learn(self._machine.time_ms)
             self.counters.count(raft, effects)
-            self.service.after_turn(is_stopping=self._shutdown.is_drained)
+            self.service.after_turn()
+            if self._admission.held and self._admission.can_advance(is_stopping=self._shutdown.is_drained):
+                self._schedule_turn()
             if self._events.on_event is not None:
                 self._events.observe(effects)
             if self._shutdown.is_waiting:
@@ -482,7 +482,7 @@ class RaftNode:
         self._log_time.cancel()
         self._repair.stop()
         self._peers.stop()
-        self.service.end_writes()
+        self._admission.refuse_all()
         for settled in self.raft.halt():
             settled.token(settled.answer)
         self.service.end_queries()

@@ -98,7 +98,7 @@ class BlockingCommand:
         self._at_most_once = at_most_once
         self._slot = client.slot()
         self.sender = self._slot.sender
-        """Identifies the connection (see `sender_of` in `node/service/backlog.py`)."""
+        """Identifies the connection (see `sender_of` in `node/admission/backlog.py`)."""
         self._timer: asyncio.TimerHandle | None = None
         self._attempts = 0
         """How often the command was sent in a TF.BLOCK; 0 before cluster version 3."""

@@ -310,7 +310,7 @@ class ReplySlot:
 
     @property
     def sender(self) -> object:
-        """Identifies the connection (see `sender_of` in `node/service/backlog.py`)."""
+        """Identifies the connection (see `sender_of` in `node/admission/backlog.py`)."""
         return self._queue
 
     @property

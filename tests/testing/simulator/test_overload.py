@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from tfraft.node.admission.backlog import Backlog
 from tfraft.node.service import held_writes
-from tfraft.node.service.backlog import Backlog
 from tfraft.testing.simulator.checks.excuses import RULE
 from tfraft.testing.simulator.checks.overload_checker import FREE
 from tfraft.testing.simulator.clients import slow_callers

@@ -4,7 +4,7 @@ A leader that has not answered after half of a request's timeout may be frozen, 
 But the leader may also be busy with earlier requests. So the attempt stays open meanwhile, and the first answer counts.
 
 Each attempt includes the caller's remaining timeout. An overloaded server refuses every attempt that it cannot start in
-that time (see `node/service/backlog.py`). Once all attempts have been refused, it is certain that none was executed.
+that time (see `node/admission/backlog.py`). Once all attempts have been refused, it is certain that none was executed.
 """
 
 import asyncio

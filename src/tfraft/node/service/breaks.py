@@ -15,8 +15,8 @@ from math import inf
 from typing import Any, Final
 
 from tfraft.core.state import Role
-from tfraft.node.service.backlog import Backlog
-from tfraft.node.service.plain import NodeParts
+from tfraft.node.admission.backlog import Backlog
+from tfraft.node.parts import NodeParts
 
 SLOW_S: Final = 0.1
 """Shorter slices need no break."""

@@ -29,8 +29,8 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.entry import Entries, EntryKind
 from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, Consistency
 from tfraft.core.state import Role
+from tfraft.node.parts import NodeParts
 from tfraft.node.reporting.status import EventKind, NodeStatus
-from tfraft.node.service.plain import NodeParts
 from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.store import Store

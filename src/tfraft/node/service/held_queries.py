@@ -14,8 +14,8 @@ from typing import ClassVar, Final, Generic, TypeVar
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import CommandError
 from tfraft.node.applying import Read
+from tfraft.node.parts import NodeParts
 from tfraft.node.service.cluster_version import ClusterVersion
-from tfraft.node.service.plain import NodeParts
 from tfraft.ports import OnAnswer, ScheduledCall
 from tfraft.store import codec
 from tfraft.store.arguments import to_integer

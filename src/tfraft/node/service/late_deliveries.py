@@ -18,7 +18,7 @@ from typing import Final
 from tfraft.core.busy import alive_until
 from tfraft.core.requests import Answer, ClientRequest
 from tfraft.core.state import Role
-from tfraft.node.service.plain import NodeParts
+from tfraft.node.parts import NodeParts
 from tfraft.ports import OnAnswer
 from tfraft.store import codec
 from tfraft.store.commands.serving import ABANDON

@@ -23,9 +23,9 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency
 from tfraft.core.snapshot import active_transfers
 from tfraft.core.state import Role
+from tfraft.node.admission.held_writes import HeldWrites
+from tfraft.node.parts import NodeParts
 from tfraft.node.reporting.counters import Sample
-from tfraft.node.service.drafts import DraftStage
-from tfraft.node.service.plain import NodeParts
 from tfraft.node.service.shortage import NO_MEMORY, Shortage
 from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.record import record
@@ -106,7 +106,7 @@ class Room:
 class Limits:
     """One server's view of the memory and disk space of the cluster. Without `resources`, nothing is ever short."""
 
-    def __init__(self, node: NodeParts, store: Store, drafts: DraftStage, resources: Resources | None) -> None:
+    def __init__(self, node: NodeParts, store: Store, held: HeldWrites, resources: Resources | None) -> None:
         self.gauge = resources.gauge if resources else None
         self.max_memory_bytes = resources.max_memory_bytes if resources else 0
         self.is_near_system_limit = resources.is_near_system_limit if resources else None
@@ -118,7 +118,7 @@ class Limits:
         self._room = Room(UNLIMITED, UNLIMITED, 0)
         self._raft = node.raft.state
         self._store = store
-        self._drafts = drafts
+        self._held = held
         self._taker = node.snapshot_taker
         self._peers = node.peers
         self._time = node.loop.time
@@ -230,16 +230,16 @@ class Limits:
         return min(room, spare_bytes, -1 if taker.did_not_fit else UNLIMITED)
 
     def _shortage_of(self, server: ServerId, room: Room) -> Shortage | None:
-        """What `server` will lack when it has applied our whole log, and the writes that wait behind a script."""
-        unapplied_bytes = self._unapplied_bytes(room)
-        if room.disk_bytes < 2 * (unapplied_bytes + self._drafts.held_bytes):
+        """What `server` will lack when it has applied our whole log, and the writes that wait in the backlog."""
+        unapplied_bytes = self._unapplied_bytes(room) + self._held.size_bytes
+        if room.disk_bytes < 2 * unapplied_bytes:
             return Shortage("disk", f"the disk of {server} has no room for more data and the next snapshot")
         return NO_MEMORY if room.memory_bytes < unapplied_bytes else None
 
     def _lacks_reserve(self, room: Room) -> bool:
         if self.shortage is None:
             return False
-        return room.disk_bytes + self._reserve_bytes < 2 * (self._unapplied_bytes(room) + self._drafts.held_bytes)
+        return room.disk_bytes + self._reserve_bytes < 2 * (self._unapplied_bytes(room) + self._held.size_bytes)
 
     def _unapplied_bytes(self, room: Room) -> int:
         """The size of the entries in our log that the server had not applied when it measured `room`."""

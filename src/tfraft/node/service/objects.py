@@ -18,8 +18,8 @@ from typing import Any, Final
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency, TransferLeadership
 from tfraft.core.state import Role
+from tfraft.node.parts import NodeParts
 from tfraft.node.service.equipment import Equipment
-from tfraft.node.service.plain import NodeParts
 from tfraft.node.work_clock import WorkClock
 from tfraft.objects.deploys.needs import DECLINED, Need, Search
 from tfraft.objects.runner import MethodRunner

@@ -7,6 +7,7 @@ from typing import Final
 
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.core.requests import ClientRequest
+from tfraft.node.admission.tail import SLICE_S
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import replies
 from tfraft.store.envelope import CommandEnvelope
@@ -17,11 +18,6 @@ logger = logging.getLogger(__name__)
 LIMITS_PER_REQUEST: Final = 3
 """No further script of a request starts after this multiple of the time limit: a request may have a thousand endless
 scripts."""
-SLICE_S: Final = 0.25
-"""The rest of a batch is left for later when its commands have taken this long.
-
-A server sends the rest of a batch of Redis clients again, behind the writes of other clients. The Python client sends
-the rest of the calls that it has combined one by one, so that they do not share one timeout."""
 TOO_LATE: Final = b"-BUSY the script was not executed, because the scripts before it took too long\r\n"
 
 FRAME_BYTES: Final = 256

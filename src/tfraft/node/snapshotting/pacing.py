@@ -2,22 +2,20 @@
 
 A snapshot is generated in short steps between turns, but a turn can add megabytes to the log. So the log may use its
 *room*, the bytes by which it may grow during the snapshot, only in proportion to the part of the snapshot that has been
-written. Beyond that, the node *holds* its input: the writes of clients at a leader, and AppendEntries at a follower.
-They wait in order, before the core has seen them, which for Raft is the same as a slow network. Reads continue, and the
-snapshot gets the time that the writes would have taken.
+written. Beyond that, a leader keeps writes in its backlog (see `admission/rule.py`), and a follower *holds* its
+AppendEntries. These wait in order, before the core has seen them, which for Raft is the same as a slow network. Reads
+continue, and the snapshot gets the time that the writes would have taken.
 
 A snapshot that is very slow must not stop the service. So after a short wait, more input is accepted anyway, until it
 is clear that the snapshot hangs (`Compaction.is_stuck`).
 """
 
 from collections import deque
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from math import inf
 from typing import Final
 
-from tfraft.core.messages import AppendEntries, Message
-from tfraft.core.requests import ClientBatch, ClientRequest, NodeRequest
+from tfraft.core.messages import AppendEntries
 from tfraft.core.state import RaftState, Role
 from tfraft.ports import ScheduledCall, Scheduler
 
@@ -33,14 +31,17 @@ MAX_WAIT_S: Final = 0.125
 
 
 class LogPace:
-    """Holds the input of one node while the log has grown too far ahead of the snapshot in progress."""
+    """Holds the input of one node while the log has grown too far ahead of the snapshot in progress.
 
-    def __init__(self, raft: RaftState, loop: Scheduler) -> None:
+    `on_room` is called when a write that was not admitted may be offered again."""
+
+    def __init__(self, raft: RaftState, loop: Scheduler, on_room: Callable[[], None]) -> None:
+        self._on_room = on_room
         self._raft = raft
         self._loop = loop
         self._max_wait_s = min(MAX_WAIT_S, raft.config.election_timeout_s / 4)
         self.is_active = False
-        """Whether input must be offered to `try_hold` first."""
+        """Whether input must be offered to `hold` or `admits_write` first."""
         self._held: deque[tuple[int, Callable[[], None]]] = deque()
         self._timer: ScheduledCall | None = None
         self._is_releasing = False
@@ -79,7 +80,7 @@ class LogPace:
     def end(self) -> None:
         """Let all input continue, after the current turn: the snapshot is complete, or was given up."""
         self._allowed_bytes = inf
-        if self._held:
+        if self._timer is not None or self._held:
             self._loop.call_soon(self._release)
         else:
             self.is_active = False
@@ -88,27 +89,21 @@ class LogPace:
         """Pass on all input at once, so that a node that has stopped refuses it."""
         self._allow(inf)
 
-    def try_hold(self, received: Message | NodeRequest, process: Callable[[], None]) -> bool:
-        """Returns True for input that adds to the log. In that case, `process` is called when the input may
-        continue."""
-        size_bytes = _size_of(received)
-        if size_bytes is None:
-            return False
-        self._held.append((size_bytes, process))
-        self._release()
-        return True
+    def admits_write(self) -> bool:
+        """Whether a leader may add a write to its log now. If not, `on_room` will be called."""
+        if self._grown_bytes < self._allowed_bytes:
+            return True
+        self._set_timer()
+        return False
 
-    @contextmanager
-    def suspended(self) -> Iterator[None]:
-        """Hold no input within this block. It is for input that has already passed through here once."""
-        was_releasing = self._is_releasing
-        self._is_releasing = True
-        self.is_active = False
-        try:
-            yield
-        finally:
-            self._is_releasing = was_releasing
-            self.is_active = not was_releasing and (self._allowed_bytes < inf or bool(self._held))
+    def note_proposed(self, size_bytes: int) -> None:
+        """Note that a leader has added a write."""
+        self._grown_bytes += size_bytes
+
+    def hold(self, message: AppendEntries, process: Callable[[], None]) -> None:
+        """Call `process` when `message` may continue. A heartbeat waits, too: it must not overtake held entries."""
+        self._held.append((sum(map(len, message.entries.data)), process))
+        self._release()
 
     def _allow(self, size_bytes: float) -> None:
         self._allowed_bytes = max(self._allowed_bytes, size_bytes)
@@ -117,40 +112,32 @@ class LogPace:
     def _release(self) -> None:
         if self._is_releasing:
             return
-        with self.suspended():
+        if self._timer is not None and self._grown_bytes < self._allowed_bytes:
+            self._timer.cancel()
+            self._timer = None
+            self._on_room()
+        self._is_releasing = True
+        self.is_active = False
+        try:
             while self._held and self._grown_bytes < self._allowed_bytes:
-                self._cancel_timer()
                 size_bytes, process = self._held.popleft()
                 self._grown_bytes += size_bytes
                 process()
-        if self._held and self._timer is None:
+        finally:
+            self._is_releasing = False
+            self.is_active = self._allowed_bytes < inf or bool(self._held)
+        if self._held:
+            self._set_timer()
+
+    def _set_timer(self) -> None:
+        if self._timer is None:
             self._timer = self._loop.call_at(self._loop.time() + self._max_wait_s, self._on_overdue)
 
     def _on_overdue(self) -> None:
         self._timer = None
         if self._raft.role is Role.LEADER:
             self._allow(self._allowed_bytes + OVERDUE_BYTES)
+            self._on_room()
         else:
             # A follower must not wait until the snapshot has made up for a large entry: it would miss heartbeats.
             self._allow(self._grown_bytes + OVERDUE_BYTES)
-
-    def _cancel_timer(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
-
-
-def _size_of(received: Message | NodeRequest) -> int | None:
-    """The bytes that this input adds to the log; None if it never waits.
-
-    A heartbeat has the size 0, and not None: it must not overtake held entries."""
-    match received:
-        case AppendEntries():
-            return sum(map(len, received.entries.data))
-        case ClientRequest():
-            return len(received.command)
-        case ClientBatch():
-            sizes = [len(request.command) for request in received.requests if isinstance(request, ClientRequest)]
-            return sum(sizes) if sizes else None
-        case _:
-            return None

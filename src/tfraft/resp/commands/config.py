@@ -354,7 +354,7 @@ class _ClusterChange:
         self._client = client
         self._on_reply = on_reply
         self.sender = client.replies
-        """Identifies the connection (see `sender_of` in `node/service/backlog.py`)."""
+        """Identifies the connection (see `sender_of` in `node/admission/backlog.py`)."""
 
     def on_stored(self, answer: Answer) -> None:
         if answer.status is AnswerStatus.NOT_LEADER:  # There is nothing to apply.

@@ -78,7 +78,7 @@ class Gateway(Protocol):
 
         `values` is the number of stored values that the replies can contain (see `store/reply_sizes.py`). `is_read`
         says that the commands change nothing. While slow commands run, writes keep their order only within one
-        connection (see `sender_of` in `node/service/backlog.py`)."""
+        connection (see `sender_of` in `node/admission/backlog.py`)."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """Send no further attempts of the writes whose callback `is_withdrawn`. Ignore their answers.

@@ -10,7 +10,7 @@ from typing import Final, assert_never
 
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
-from tfraft.node.service.backlog import LONG_WAIT_S
+from tfraft.node.admission.backlog import LONG_WAIT_S
 from tfraft.node.settings import NodeSettings
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
@@ -123,7 +123,7 @@ class Excuses:
             self.record_trouble()
         if (leader := self._leader()) is not None:
             self._committed = leader.raft.commit_index
-            if self.evicts_sessions and leader.service.drafts.backlog.wait_s >= LONG_WAIT_S:
+            if self.evicts_sessions and leader.service.admission.writes.backlog.wait_s >= LONG_WAIT_S:
                 self._last_overloaded_at = self._loop.now
         self._loop.call_later(CHECK_EVERY_S, self._watch)
 

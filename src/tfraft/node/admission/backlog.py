@@ -1,10 +1,10 @@
-"""A queue of requests that wait for slow work, such as scripts. It is bounded by time, and no client can monopolize it.
+"""A queue of requests that wait for their turn. It is bounded by time, and no client can monopolize it.
 
 **Timeouts.** A request may state how long its caller still waits. If the request can no longer be answered in that
 time, it is refused before it begins. So above its capacity, a server works only for callers that still wait, and the
 other callers get an error that says that nothing was executed. The decision is made as late as possible, since the
 duration of the requests ahead is unknown: a request is late when its remaining time is less than a recent request took,
-plus a margin for the commit.
+including its commit, plus a margin.
 
 **Fairness.** Requests begin in the order of their arrival. But a client whose requests have used up a time slice, one
 uninterrupted period of work, goes to the back of the queue, so a long pipeline delays the others by only one slice.
@@ -21,7 +21,7 @@ from tfraft.errors import TOO_LATE_TO_BEGIN
 from tfraft.ports import OnAnswer
 
 MARGIN_S: Final = 0.25
-"""The time that is reserved for a commit, and for the network delay to the client and back."""
+"""The time that is reserved for the network delay to the client and back, and for wrong estimates."""
 SHARE_OF_TIMEOUT: Final = 0.25
 """Neither the margin nor the estimated time in a socket takes more than this fraction of a short timeout."""
 DECAY: Final = 0.9
@@ -46,7 +46,7 @@ class QueuedRequest:
     """How long the caller waits after `arrived_at`; 0 if it has set no timeout."""
     in_order: bool = False
     """Whether it must not be executed if an earlier request of its batch was refused."""
-    is_first: bool = False
+    is_urgent: bool = False
     """Whether it goes ahead of all others."""
 
     @property
@@ -73,10 +73,16 @@ class Backlog(Generic[Q]):
         self._late_at = -inf
         self.recent_s = 0.0
         """The longest duration of a recent time slice (see `DECAY`)."""
+        self.commit_s = 0.0
+        """How long a commit takes with a short tail."""
+        self.delay_s = 0.0
+        """How much longer a commit takes at the moment."""
+        self._served: list[object] = []
+        """The client that has used up the last turn, if any."""
         self._slice_s = 0.0
         self._slice_ended_at = -inf
         self._first_late_at = inf
-        """No request becomes late before `_first_late_at - recent_s`. Until then, the queue need not be searched."""
+        """No request becomes late before this time, less its expected duration. Until then, no search is needed."""
 
     @property
     def wait_s(self) -> float:
@@ -97,7 +103,7 @@ class Backlog(Generic[Q]):
                 request.timeout_s -= min(self._slice_s, SHARE_OF_TIMEOUT * request.timeout_s)
             late_at = request.arrived_at + request.timeout_s - request.margin_s
             self._first_late_at = min(self._first_late_at, late_at)
-        if request.is_first:
+        if request.is_urgent:
             self.requests.appendleft(request)
         else:
             self.requests.append(request)
@@ -118,26 +124,30 @@ class Backlog(Generic[Q]):
         self._replace(list(filterfalse(is_chosen, self.requests)))
         return chosen
 
-    def move_to_front(self, chosen: Collection[Q]) -> None:
-        """Let the `chosen` requests begin next."""
-        first = self.remove(lambda request: request in chosen)
-        self.requests.extendleft(reversed(first))
+    def end_turn_after(self, request: Q) -> None:
+        """Note that `request` has used up the turn of its client."""
+        self._served = [request.client]
+
+    def begin_turn(self) -> None:
+        """Move that client to the back. This is done only now, so that requests from during its turn go first, too."""
+        if self._served:
+            self.end_turn_of(self._served.pop())
 
     def end_turn_of(self, client: object) -> None:
-        """Move the requests of `client` to the back, except those with `is_first`."""
-        first = self.remove(lambda request: request.is_first)
+        """Move the requests of `client` to the back, except those with `is_urgent`."""
+        first = self.remove(lambda request: request.is_urgent)
         self._replace(with_client_last(self.requests, {client}, lambda request: request.client))
         # Requests of unknown clients move to the back each time, so later requests would overtake them forever. Move
         # them to the front once they are older than all requests of known clients.
         oldest_known_at = min((request.arrived_at for request in self.requests if request.client), default=-inf)
-        if older := {request for request in self.requests if request.arrived_at < oldest_known_at}:
-            self.move_to_front(older)
+        older = self.remove(lambda request: request.arrived_at < oldest_known_at)
+        self.requests.extendleft(reversed(older))
         self.requests.extendleft(reversed(first))
 
     def remove_late(self) -> list[Q]:
         """Remove and return the requests that cannot be answered in time."""
         now = self._time()
-        if now + self.recent_s < self._first_late_at:
+        if now + self.recent_s + self.commit_s + self.delay_s < self._first_late_at:
             return []
         late: list[Q] = []
         kept: list[Q] = []
@@ -168,7 +178,7 @@ class Backlog(Generic[Q]):
             return False
         waited_s = now - request.arrived_at
         # One slow request must not cause the refusal of quick requests that arrive after it.
-        duration_s = min(self.recent_s, waited_s)
+        duration_s = min(self.recent_s + self.commit_s, waited_s) + self.delay_s
         # With twice the margin, a long queue is searched a few times per second, not after each slice.
         return waited_s + duration_s + 2 * request.margin_s >= request.timeout_s
 

@@ -1,0 +1,86 @@
+"""Lets a write that is sent again in its session join its original, so that the copy takes no entry and no turn.
+
+A client cannot tell a lost request from one that waits, so it sends a copy. If the original has been executed, the copy
+gets the stored outcome at once (§6.3). If the original is in the backlog or in the tail, both get the same answer, as
+if the copy had arrived directly behind it. Any other copy enters the log, where the session recognizes it.
+"""
+
+from tfraft.core.effects import Settled
+from tfraft.core.entry import EntryKind
+from tfraft.core.requests import Answer, ClientRequest
+from tfraft.core.state import RaftState
+from tfraft.node.admission.held_writes import HeldWrite, Numbers
+from tfraft.node.applying import STATUS_OF
+from tfraft.ports import OnAnswer
+from tfraft.store.envelope import CommandEnvelope
+from tfraft.store.sessions import Sessions
+
+
+class Joined:
+    """The callback for the answer to a write that has copies."""
+
+    def __init__(self, original: OnAnswer, copy: OnAnswer) -> None:
+        earlier = original.callbacks if isinstance(original, Joined) else [original]
+        self.callbacks: list[OnAnswer] = [*earlier, copy]
+
+    def __call__(self, answer: Answer) -> None:
+        for on_answer in self.callbacks:
+            on_answer(answer)
+
+
+class Copies:
+    """Finds the originals at one leader. `held` has the writes in its backlog."""
+
+    def __init__(self, raft: RaftState, sessions: Sessions, held: dict[Numbers, HeldWrite]) -> None:
+        self._raft = raft
+        self._sessions = sessions
+        self._held = held
+        self.indexes: dict[Numbers, int] = {}
+        """Where recent writes were to be appended to the log. The core may have refused, delayed or replaced them."""
+
+    def try_join(self, request: ClientRequest, on_answer: OnAnswer) -> bool:
+        """Returns True if `request` is a copy, and will get the answer of its original."""
+        numbers = request.client_id, request.sequence_num
+        if self._sessions.has_outcome(*numbers):
+            self.answer_from_session(request, on_answer)
+            return True
+        if numbers in self._held:
+            write = self._held[numbers]
+            if _is_copy_of(write.request, request):
+                write.on_answer = Joined(write.on_answer, on_answer)
+                return True
+        return numbers in self.indexes and self._try_join_entry(self.indexes[numbers], request, on_answer)
+
+    def answer_from_session(self, request: ClientRequest, on_answer: OnAnswer) -> None:
+        """Answer a write whose outcome is stored."""
+        outcome = self._sessions.stored_outcome(request.client_id, request.sequence_num)
+        answer = Answer(STATUS_OF[outcome.kind], outcome.response, reason=outcome.reason, index=self._raft.last_applied)
+        self._raft.settled.append(Settled(on_answer, answer))
+
+    def _try_join_entry(self, index: int, request: ClientRequest, on_answer: OnAnswer) -> bool:
+        proposals = self._raft.proposals
+        if index not in proposals:
+            return False
+        entry = self._raft.log.entry(index)
+        if entry.kind is not EntryKind.COMMAND or not _is_copy_of(CommandEnvelope.decode(entry.data), request):
+            return False
+        proposals[index] = Joined(proposals[index], on_answer)
+        return True
+
+    def forget_answered(self) -> None:
+        """Free `indexes`, once most of its writes have been answered."""
+        proposals = self._raft.proposals
+        if not proposals:
+            self.indexes.clear()
+        elif len(self.indexes) > 4 * len(proposals):
+            self.indexes = {numbers: index for numbers, index in self.indexes.items() if index in proposals}
+
+
+def _is_copy_of(original: ClientRequest | CommandEnvelope, request: ClientRequest) -> bool:
+    """Whether both are the same write, and its session would refuse `request` whenever it refuses `original`."""
+    if (original.client_id, original.sequence_num) != (request.client_id, request.sequence_num):
+        return False
+    if original.in_order and not request.in_order:
+        return False
+    # A copy that acknowledges more responses makes room in a full session. Later writes then succeed, so it must, too.
+    return original.lowest_unanswered == request.lowest_unanswered

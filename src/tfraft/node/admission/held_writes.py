@@ -1,0 +1,89 @@
+"""The writes that wait in the backlog of a leader (see `rule.py`)."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from tfraft.core.requests import AnswerStatus, ClientRequest
+from tfraft.core.state import RaftState
+from tfraft.node.admission.backlog import Backlog, QueuedRequest
+from tfraft.ports import OnAnswer
+
+Numbers = tuple[int, int]
+"""The client id and the sequence number of a write."""
+
+
+@dataclass(slots=True, eq=False, kw_only=True)
+class HeldWrite(QueuedRequest):
+    """A write in the backlog."""
+
+    request: ClientRequest
+    prepare: Callable[..., Any] | None = None
+    """Turns it into its effects (see `service/drafts.py`); None if it needs no draft."""
+    slow_calls: Sequence[Any] = ()
+    """See `service/costs.py`."""
+
+    @classmethod
+    def of(cls, request: ClientRequest, on_answer: OnAnswer, now: float, *, is_urgent: bool) -> "HeldWrite":
+        """A write that has just been read. It counts as urgent only if it may overtake the others of its client."""
+        if is_urgent and not request.in_order:
+            return cls(on_answer, request.client_id, now, is_urgent=True, request=request)
+        return cls(on_answer, request.client_id, now, request.timeout_s, request.in_order, request=request)
+
+    @property
+    def may_be_slow(self) -> bool:
+        """Whether it has a script, or a command whose time grows with the stored data."""
+        return self.prepare is not None or bool(self.slow_calls)
+
+
+class HeldWrites:
+    """The held writes of one leader. `time` returns the time of its event loop."""
+
+    def __init__(self, raft: RaftState, time: Callable[[], float]) -> None:
+        self._raft = raft
+        self.backlog: Backlog[HeldWrite] = Backlog(time)
+        self.by_numbers: dict[Numbers, HeldWrite] = {}
+        self.size_bytes = 0
+        self.unprepared = 0
+        """How many of the held writes need a draft."""
+
+    def add(self, write: HeldWrite) -> None:
+        """Hold a write, or refuse it if there are too many."""
+        if self._is_full(limit_factor=2 if write.is_urgent else 1):
+            reason = f"{len(self.backlog.requests)} proposals are already waiting"
+            self._raft.settle(write.on_answer, AnswerStatus.OVERLOADED, reason)
+            return
+        request = write.request
+        self.backlog.add(write)
+        self.size_bytes += len(request.command)
+        if write.prepare is not None:
+            self.unprepared += 1
+        if request.client_id:
+            self.by_numbers[request.client_id, request.sequence_num] = write
+
+    def _is_full(self, limit_factor: int) -> bool:
+        config = self._raft.config
+        has_too_many = len(self.backlog.requests) >= limit_factor * config.max_waiting
+        return has_too_many or self.size_bytes >= limit_factor * config.max_uncommitted_bytes
+
+    def take(self) -> HeldWrite:
+        """Remove and return the next write."""
+        write = self.backlog.requests.popleft()
+        self._forget(write)
+        return write
+
+    def remove_late(self) -> list[HeldWrite]:
+        """Remove and return the writes that cannot be answered in time."""
+        late = self.backlog.remove_late()
+        for write in late:
+            self._forget(write)
+        return late
+
+    def _forget(self, write: HeldWrite) -> None:
+        request = write.request
+        self.size_bytes -= len(request.command)
+        if write.prepare is not None:
+            self.unprepared -= 1
+        numbers = request.client_id, request.sequence_num
+        if self.by_numbers.get(numbers) is write:
+            del self.by_numbers[numbers]

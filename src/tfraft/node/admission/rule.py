@@ -1,0 +1,145 @@
+"""The one rule that decides whether a write runs, waits or is refused.
+
+1. A write enters the log only while the *tail*, the part of the log that is not applied yet, is short (`tail.py`), and
+   the log has not outgrown a snapshot in progress. Otherwise it waits in the *backlog*, the leader's only queue.
+2. A write that could no longer be answered within its caller's timeout is refused. It is never executed.
+3. The writes of a client keep their order. A client that has filled the tail goes to the back (`backlog.py`).
+4. Urgent writes, such as the renewals of locks, go first, and enter even a full tail.
+5. A write that is sent again joins its original (`copies.py`).
+
+So a write waits where it can still be refused or overtaken. `service/admission.py` adds the conditions of the store.
+"""
+
+from dataclasses import replace
+
+from tfraft.core.requests import AnswerStatus, ClientRequest
+from tfraft.core.state import Role
+from tfraft.errors import Cause
+from tfraft.node.admission.copies import Copies
+from tfraft.node.admission.held_writes import HeldWrite, HeldWrites
+from tfraft.node.admission.tail import Tail
+from tfraft.node.parts import NodeParts
+from tfraft.node.write_order import WriteOrder
+from tfraft.ports import OnAnswer
+
+
+class Admission:
+    """Applies the rule to the writes of one node."""
+
+    def __init__(self, node: NodeParts, writes: HeldWrites) -> None:
+        self._node = node
+        self._raft = node.raft.state
+        self._time = node.loop.time
+        self._pace = node.pace
+        self._append = node.propose
+        self.tail = Tail(self._raft, self._time)
+        self.writes = writes
+        self.held = self.writes.backlog.requests
+        """The writes in the backlog. While there are any, each input of the node is followed by a turn."""
+        self._copies = Copies(self._raft, node.sessions, self.writes.by_numbers)
+
+    # --- Arrival ---
+
+    def admit(self, request: ClientRequest, on_answer: OnAnswer) -> None:
+        """Propose, hold or answer a write that this leader has just received."""
+        if request.client_id and self._copies.try_join(request, on_answer):
+            return
+        if self._must_wait(request):
+            self.writes.add(HeldWrite.of(request, on_answer, self._time(), is_urgent=not request.command))
+        else:
+            self._propose(request, on_answer)
+
+    def _must_wait(self, request: ClientRequest) -> bool:
+        if self.held or self.tail.is_full() or self._pace.is_active:
+            return True
+        return 0.0 < request.timeout_s < 2 * self.tail.delay_s  # It may be late already, which the backlog decides.
+
+    # --- The backlog ---
+
+    def before_turn(self, is_stopping: bool) -> None:
+        """Refuse the late writes, and propose those that may begin."""
+        if self.held:
+            if self._raft.role is not Role.LEADER or is_stopping:
+                self.refuse_all()
+            else:
+                self._advance()
+        self.tail.note_turn()
+
+    def can_advance(self, *, is_stopping: bool) -> bool:
+        """Whether another turn would shorten the backlog."""
+        return self._raft.role is not Role.LEADER or is_stopping or self._may_begin()
+
+    def _advance(self) -> None:
+        self._refuse_late()
+        self._propose_held()
+
+    def _may_begin(self) -> bool:
+        """Whether there is a write in the backlog, and the next one may enter the log now."""
+        if not self.held:
+            return False
+        if self._raft.transfer is not None or not self._raft.has_vote:  # The core would delay it.
+            return False
+        if self.held[0].is_urgent:
+            return True
+        return not self.tail.is_full() and self._pace.admits_write()
+
+    def _propose_held(self) -> None:
+        if not self.tail.is_full():
+            self.writes.backlog.begin_turn()
+        while self._may_begin():
+            write = self.writes.take()
+            self._begin(write)
+            if self.tail.is_full() and not write.is_urgent:
+                self.writes.backlog.end_turn_after(write)
+
+    def _begin(self, write: HeldWrite) -> None:
+        self._pace.note_proposed(len(write.request.command))
+        self._propose(write.request, write.on_answer)
+
+    def _propose(self, request: ClientRequest, on_answer: OnAnswer) -> None:
+        self._append(request, on_answer)
+        self._copies.indexes[request.client_id, request.sequence_num] = self._raft.log.last_index
+
+    def _refuse_late(self) -> None:
+        backlog = self.writes.backlog
+        backlog.commit_s, backlog.delay_s = self.tail.expected_wait_s()
+        for write in self.writes.remove_late():
+            request = write.request
+            if self._node.sessions.has_outcome(request.client_id, request.sequence_num):
+                self._copies.answer_from_session(request, write.on_answer)  # Its original was executed meanwhile.
+            else:
+                self._raft.settle(write.on_answer, AnswerStatus.OVERLOADED, write.refusal(self._time()), Cause.TOO_LATE)
+
+    def refuse_all(self) -> None:
+        """Refuse the writes in the backlog, so that their clients ask another server."""
+        while self.held:
+            self._raft.settle(self.writes.take().on_answer, AnswerStatus.NOT_LEADER)
+
+    # --- Commits ---
+
+    def before_applying(self) -> None:
+        """Note that entries have been committed."""
+        if self._copies.indexes:
+            self._copies.forget_answered()
+        self.tail.note_committed()
+
+    def after_applying(self) -> None:
+        """Note that entries have been applied, while there are slow ones in the tail."""
+        self.tail.remove_applied()
+
+
+class PlainAdmission(Admission):
+    """The rule for a state machine without cluster versions, whose leader checks the order of writes itself."""
+
+    def __init__(self, node: NodeParts) -> None:
+        super().__init__(node, HeldWrites(node.raft.state, node.loop.time))
+        self._order = WriteOrder(self._raft, node.sessions)
+
+    def _propose(self, request: ClientRequest, on_answer: OnAnswer) -> None:
+        objection = self._order.objection(request)
+        if objection is not None:
+            self._raft.settle(on_answer, objection.status, objection.reason, objection.cause)
+            return
+        if request.in_order:
+            request = replace(request, in_order=False)
+        super()._propose(request, on_answer)

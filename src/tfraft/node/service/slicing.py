@@ -1,0 +1,31 @@
+"""Shortens a batch of slow built-in commands to one time slice, before it enters the log.
+
+The sender repeats the rest. A batch of Redis clients is cut short with a mark (see `store/transactions.py`). In a batch
+that the Python client has combined, the remaining calls are refused.
+"""
+
+from typing import Final
+
+from tfraft.core.requests import ClientRequest
+from tfraft.store import codec
+from tfraft.store.transactions import apart, cut_short, may_cut_before, together
+from tfraft.version import CUT_MARKS_SINCE, TIME_SLICES_SINCE
+
+NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", b"BUSY it was not executed, because the commands before it are slow"])
+
+
+def first_parts_of(request: ClientRequest, count: int, version: int, *, is_followed: bool) -> bytes | None:
+    """A command that executes only the first `count` parts of `request`; None if that is impossible or unnecessary.
+
+    `is_followed` means that later batches of its session wait. A cut also returns those to their sender."""
+    parts = apart(request.command)
+    if not request.client_id or parts == [request.command]:
+        return None
+    rest = len(parts) - count
+    if not request.in_order:
+        if rest and version >= TIME_SLICES_SINCE:
+            return together(parts[:count] + [NOT_EXECUTED] * rest)
+        return None
+    if (rest or is_followed) and version >= CUT_MARKS_SINCE and may_cut_before(parts, count):
+        return cut_short(parts, count, version)
+    return None

@@ -1,0 +1,223 @@
+"""The rule that decides whether a write runs, waits or is refused."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.support.node_lab import CONFIG, Lab, ManualLoop, heartbeat
+from tests.support.script_lab import encoded
+from tfraft.core.messages import AppendEntriesReply
+from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
+from tfraft.errors import Cause
+from tfraft.node.service.costs import is_quick, slow_calls_in
+from tfraft.node.service.slicing import NOT_EXECUTED
+from tfraft.store import codec, registry
+from tfraft.store.envelope import CommandEnvelope
+from tfraft.store.scripting.finding import needs_draft
+from tfraft.store.store import Store
+from tfraft.store.transactions import CUT, apart, together, transaction
+
+WINDOW = 64_000
+LARGE = codec.encode([b"SET", b"k", bytes(WINDOW // 32)])
+SMALL = encoded("INCR", "n")
+UNION = encoded("SUNIONSTORE", "union", "a")
+RENEW = encoded("TF.RENEW", "lock", "owner", "1000")
+
+
+class SlowStore(Store):
+    """Each union takes a tenth of a second on the clock of `loop`."""
+
+    def __init__(self, loop):
+        super().__init__()
+        self.loop = loop
+
+    def apply(self, command):
+        self.loop.now += 0.1 * command.count(b"SUNIONSTORE")
+        return super().apply(command)
+
+
+class Leader:
+    def __init__(self):
+        loop = ManualLoop()
+        config = replace(CONFIG, max_batch_bytes=WINDOW, election_timeout_s=100.0)
+        self.lab = Lab(machine=SlowStore(loop), loop=loop, config=config, work_clock=loop.time).lead()
+        self.raft = self.lab.node.raft.state
+        self.answers = self.lab.answers
+
+    def ask(self, *requests):
+        for request in requests:
+            self.lab.node.request(ClientRequest(request) if type(request) is bytes else request, self.answers.append)
+        self.lab.loop.run()
+        return self
+
+    def wait(self, seconds):
+        self.lab.loop.advance(self.lab.loop.now + seconds)
+
+    def commit(self, after_s=0.0):
+        """Commit the tail, and wait for the end of a break."""
+        self.wait(after_s)
+        while self.lab.disk.saves:
+            self.lab.saved()
+        self.lab.receive(AppendEntriesReply(1, "b", True, match_index=self.raft.log.last_index))
+        if self.lab.node.service._breaks.is_on:
+            self.wait(0.5)
+        return self
+
+    def session(self):
+        self.ask(RegisterClient()).commit()
+        return int(self.answers.pop().response)
+
+    def with_measured_union(self):
+        self.ask(encoded("SADD", "a", *map(str, range(500)))).commit()
+        return self.ask(UNION).commit().ask(UNION).commit()  # The first one creates a key.
+
+    @property
+    def tail(self):
+        indexes = range(self.raft.last_applied + 1, self.raft.log.last_index + 1)
+        return [CommandEnvelope.decode(self.raft.log.entry(index).data).command for index in indexes]
+
+
+def full_leader():
+    return Leader().ask(*[LARGE] * 32)
+
+
+# --- Bytes ---
+
+
+def test_first_burst_fills_one_window():
+    assert len(Leader().ask(*[LARGE] * 100).tail) == 32
+
+
+def test_window_doubles_after_a_quick_commit():
+    assert len(Leader().ask(*[LARGE] * 200).commit().tail) == 64
+
+
+def test_window_shrinks_to_what_is_committed_in_half_a_second():
+    assert len(Leader().ask(*[LARGE] * 100).commit(after_s=2.0).tail) == 8
+
+
+def test_window_grows_if_a_single_write_takes_as_long():
+    leader = Leader().ask(SMALL).commit(after_s=2.0)
+    assert len(leader.ask(*[LARGE] * 200).commit(after_s=2.0).tail) == 64
+
+
+def test_write_that_cannot_begin_in_time_is_refused():
+    leader = full_leader().ask(ClientRequest(SMALL, timeout_s=1.0))
+    leader.wait(0.9)
+    assert [(answer.status, answer.cause) for answer in leader.answers] == [(AnswerStatus.OVERLOADED, Cause.TOO_LATE)]
+
+
+def test_write_with_less_time_than_a_commit_takes_is_refused_although_there_is_room():
+    leader = full_leader().commit(after_s=0.5).ask(ClientRequest(SMALL, timeout_s=0.3))
+    assert leader.answers[-1].cause is Cause.TOO_LATE
+
+
+def test_slow_commit_is_forgotten_by_an_idle_leader():
+    leader = full_leader().commit(after_s=0.5)
+    leader.wait(1.0)
+    assert leader.ask(ClientRequest(SMALL, timeout_s=0.3)).tail == [SMALL]
+
+
+def test_renewal_enters_a_full_tail():
+    assert full_leader().ask(SMALL, RENEW).tail[32:] == [RENEW]
+
+
+def test_session_is_opened_while_writes_wait():
+    assert Leader().ask(*[LARGE] * 200).session() == 34
+
+
+def test_client_that_has_filled_the_tail_goes_to_the_back():
+    leader = Leader()
+    heavy, light = leader.session(), leader.session()
+    leader.ask(*(ClientRequest(LARGE, heavy, number) for number in range(1, 500)), ClientRequest(SMALL, light, 1))
+    assert leader.commit().commit().tail[0] == SMALL
+
+
+def test_backlog_is_refused_when_another_server_leads():
+    leader = full_leader().ask(SMALL)
+    leader.lab.receive(heartbeat(term=2))
+    assert [answer.status for answer in leader.answers] == [AnswerStatus.NOT_LEADER]
+
+
+# --- Copies ---
+
+
+@pytest.mark.parametrize("commits_in_between", [0, 1, 2], ids=["in the backlog", "in the tail", "executed"])
+def test_copy_gets_the_answer_of_its_original_without_an_entry(commits_in_between):
+    leader = Leader()
+    write = ClientRequest(SMALL, leader.session(), 1, 1)
+    leader.ask(*[LARGE] * 32, write)
+    for _ in range(commits_in_between):
+        leader.commit()
+    leader.ask(write, write).commit().commit()
+    assert ([answer.response for answer in leader.answers[32:]], leader.raft.log.last_index) == ([b":1\r\n"] * 3, 35)
+
+
+def test_copy_that_acknowledges_more_responses_takes_an_entry():
+    leader = Leader()
+    client = leader.session()
+    assert len(leader.ask(ClientRequest(SMALL, client, 2, 1), ClientRequest(SMALL, client, 2, 2)).tail) == 2
+
+
+# --- Slow commands ---
+
+
+def test_command_that_was_never_measured_counts_by_the_size_of_its_keys():
+    leader = Leader().ask(encoded("SADD", "a", *map(str, range(10_000)))).commit()
+    assert len(leader.ask(*[UNION] * 50).tail) == 3
+
+
+def test_command_counts_as_slow_if_its_keys_are_still_in_the_tail():
+    leader = Leader().ask(encoded("SADD", "a", *map(str, range(10_000))))
+    assert len(leader.ask(*[UNION] * 50).tail) < 10
+
+
+@pytest.mark.parametrize(
+    "command",
+    [UNION, codec.encode(transaction([], [SMALL, UNION])), encoded("TF.IN", "0", "SUNIONSTORE", "union", "a")],
+    ids=["alone", "in a transaction", "with a database"],
+)
+def test_command_counts_by_its_measured_duration(command):
+    assert len(Leader().with_measured_union().ask(*[command] * 50).tail) == 3
+
+
+def test_batch_of_redis_clients_is_cut_after_a_slice():
+    leader = Leader().with_measured_union()
+    leader.ask(ClientRequest(together([UNION] * 50), leader.session(), 1, 1, in_order=True))
+    assert apart(leader.tail[0]) == [UNION] * 3 + [CUT]
+
+
+def test_series_of_short_batches_of_redis_clients_is_cut_after_a_slice():
+    leader = Leader().with_measured_union()
+    client = leader.session()
+    leader.ask(*(ClientRequest(together([UNION]), client, number, 1, in_order=True) for number in range(1, 50)))
+    leader.commit().commit()
+    assert [answer.status for answer in leader.answers[3:]] == [AnswerStatus.OK] * 3 + [AnswerStatus.REFUSED] * 46
+
+
+def test_combined_calls_of_a_python_client_are_refused_after_a_slice():
+    leader = Leader().with_measured_union()
+    leader.ask(ClientRequest(together([UNION] * 5), leader.session(), 1, 1))
+    assert apart(leader.tail[0]) == [UNION] * 3 + [NOT_EXECUTED] * 2
+
+
+def test_followers_learn_of_a_slow_commit_before_the_leader_applies_it():
+    leader = Leader().with_measured_union().ask(*[UNION] * 3)
+    leader.lab.take_sent()
+    leader.lab.commit(leader.raft.log.last_index)
+    assert [message.leader_commit for _, message in leader.lab.sent] == [leader.raft.log.last_index] * 2
+
+
+def test_filter_for_quick_commands_passes_none_that_needs_a_draft():
+    calls = [codec.encode(name.split() + [b"1"] * count) for name in registry.ALL_COMMANDS for count in range(20)]
+    assert [call for call in calls if is_quick(call) and needs_draft(call, has_memory_limit=True)] == []
+
+
+@pytest.mark.parametrize("call", ["SET k v", "get k", "LPOP k", "HSET k f v", "BRPOP k 0", "INCR k", "XADD k * f v"])
+def test_common_command_is_quick(call):
+    assert is_quick(together([encoded(*call.split())]))
+
+
+@pytest.mark.parametrize("call", ["LPOP k 100", "Sort k", "LREM k 0 v", "KEYS *", "COPY a b", "BITOP NOT a b"])
+def test_command_whose_time_grows_with_the_data_is_found(call):
+    assert [found.part for found in slow_calls_in(together([SMALL, encoded(*call.split())]))] == [1]
