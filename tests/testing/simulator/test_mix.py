@@ -103,6 +103,7 @@ def test_replay_from_before_the_mix_has_the_basic_plan(tmp_path: Path):
         "disconnects_on_outage",
         "has_migrations",
         "overload",
+        "bytes_per_s",
     ):
         del saved["plan"][name]
     path.write_bytes(msgspec.json.encode(saved))
@@ -138,7 +139,7 @@ ONCE_FAILED = {
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", ONCE_FAILED.values(), ids=ONCE_FAILED)
 def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
-    for later_feature in ("migrations", "overload"):
+    for later_feature in ("migrations", "overload", "overload of commands"):
         monkeypatch.setitem(SHARES, later_feature, 0.0)
     assert run_plan(plan_of(seed), Trace()).violation is None
 
@@ -155,11 +156,13 @@ def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(9720368, id="retried pipeline that reports a refusal of its first attempt"),
         pytest.param(9720234, id="once key after an outage, with one entry per round trip"),
         pytest.param(7770310, id="once key after an outage, with 200 bytes per round trip"),
+        pytest.param(9730060, id="Redis port that resends batches which are merely queued"),
         pytest.param(9730253, id="overtaken write whose retry ends with the refusal of another"),
         pytest.param(7770303, id="calls that fit into their timeout only without their commits"),
     ],
 )
-def test_later_seeds_that_once_failed_break_no_rule(seed):
+def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
+    monkeypatch.setitem(SHARES, "overload of commands", 0.0)
     assert run_plan(plan_of(seed), Trace()).violation is None
 
 

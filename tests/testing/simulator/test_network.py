@@ -6,9 +6,16 @@ import pytest
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, Message, RequestVote, RequestVoteReply
+from tfraft.node.busy import still_arriving
 from tfraft.ports import OnReply
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.machine.network import CALL_TIMEOUT_S, LATE_COPY_S, LinkQuality, SimulatedNetwork
+from tfraft.testing.simulator.machine.network import (
+    CALL_TIMEOUT_S,
+    HEADER_BYTES,
+    LATE_COPY_S,
+    LinkQuality,
+    SimulatedNetwork,
+)
 from tfraft.testing.simulator.random_streams import RandomStreams
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.world import recode
@@ -189,3 +196,18 @@ def test_reply_to_a_restarted_caller_or_after_the_timeout_is_lost(life: int, wai
     way(GRANTED)
     field.loop.run(until=5.0)
     assert field.places["a"].arrived == []
+
+
+def narrow_link() -> TwoServers:
+    return TwoServers(link_quality=LinkQuality(latency_s=0.0, jitter_s=0.0, bytes_per_s=100 * HEADER_BYTES))
+
+
+def test_messages_wait_for_each_other_on_a_link_with_a_bandwidth() -> None:
+    assert narrow_link().send(3) == pytest.approx([0.01, 0.02, 0.03])
+
+
+def test_receiver_is_told_while_a_slow_message_arrives() -> None:
+    pair = narrow_link()
+    pair.network.link_quality.bytes_per_s = HEADER_BYTES / 0.25
+    pair.send()
+    assert pair.places["b"].arrived == [(0.1, still_arriving("a")), (0.2, still_arriving("a")), (0.25, VOTE)]

@@ -10,9 +10,10 @@ from tfraft.testing.simulator.checks.excuses import RULE
 from tfraft.testing.simulator.checks.overload_checker import FREE
 from tfraft.testing.simulator.clients import slow_callers
 from tfraft.testing.simulator.mix import with_healthy_cluster, with_overload, with_whole_servers
-from tfraft.testing.simulator.plan import Overload, draw_plan, limited
-from tfraft.testing.simulator.seeds import run_plan
+from tfraft.testing.simulator.plan import Overload, SlowWork, draw_plan, limited
+from tfraft.testing.simulator.seeds import run_and_check, run_plan
 from tfraft.testing.simulator.trace import Trace
+from tfraft.testing.simulator.world import World
 
 pytestmark = pytest.mark.slow
 
@@ -21,9 +22,13 @@ FLOOD = Overload(0.3, has_scripts=False, python_clients=2, tasks=50)
 PIPELINE = Overload(0.2, has_scripts=False, pipeline_length=80)
 
 
+def plan_with(load):
+    plan = with_healthy_cluster(with_overload(with_whole_servers(draw_plan(4, 3, 24.0)), load.work))
+    return replace(limited(plan, frozenset()), overload=load)
+
+
 def broken_rule(load):
-    plan = with_healthy_cluster(with_overload(with_whole_servers(draw_plan(4, 3, 24.0))))
-    violation = run_plan(replace(limited(plan, frozenset()), overload=load), Trace()).violation
+    violation = run_plan(plan_with(load), Trace()).violation
     return None if violation is None else violation.rule
 
 
@@ -31,6 +36,24 @@ def broken_rule(load):
 @pytest.mark.parametrize("load", [FITTING, FLOOD, PIPELINE], ids=["fitting", "flood", "pipeline"])
 def test_overload_breaks_no_rule(load, has_scripts):
     assert broken_rule(replace(load, has_scripts=has_scripts)) is None
+
+
+@pytest.mark.parametrize("work", [SlowWork.WRITE, SlowWork.READ, SlowWork.BYTES])
+@pytest.mark.parametrize("load", [FITTING, FLOOD, PIPELINE], ids=["fitting", "flood", "pipeline"])
+def test_overload_of_built_in_commands_breaks_no_rule(load, work):
+    assert broken_rule(replace(load, work=work)) is None
+
+
+@pytest.mark.parametrize("work", SlowWork)
+def test_pipeline_whose_client_leaves_breaks_no_rule(work):
+    assert broken_rule(replace(PIPELINE, work=work, leaves_after_s=1.0)) is None
+
+
+def test_every_server_takes_time_for_a_built_in_write():
+    load = Overload(0.2, has_scripts=False, python_clients=1, tasks=3, work=SlowWork.WRITE)
+    world = World(replace(plan_with(load), duration_s=6.0), Trace())
+    run_and_check(world)
+    assert [host.processor_s for host in world.hosts.values()] == pytest.approx([0.6] * 3)
 
 
 def test_leader_that_runs_late_calls_is_detected(monkeypatch):

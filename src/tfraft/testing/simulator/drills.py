@@ -145,7 +145,7 @@ class Drills:
         if kind is FaultKind.STALL_DISK:
             self._write()
             self._check_stays_out_of_election(leader, self._loop.now + FAULT_S)
-            if self._draw() < 0.5:
+            if self._draw() < 0.8:
                 self._inject(FaultKind.DEAF, leader)
 
     def _check_reports_not_ready(self, host: SimulatedHost, after_s: float) -> None:

@@ -15,6 +15,7 @@ from tfraft.testing.simulator.plan import (
     FaultKind,
     Overload,
     Plan,
+    SlowWork,
     Workload,
     calm,
     limited,
@@ -32,6 +33,7 @@ SHARES: Final = {
     "Redis programs": 0.6,
     "outage": 0.25,
     "overload": 0.2,
+    "overload of commands": 0.16,
     "overload without faults": 0.6,
     "calm": 0.15,
     "upgrades": 0.2,
@@ -49,7 +51,7 @@ SHARES: Final = {
     "disconnects": 0.15,
     "bursts": 0.7,
 }
-"""The probability that a seed has each feature. Of drills, overload and calm, only the first that is drawn applies."""
+"""The probability that a seed has each feature. Of drills, overloads and calm, only the first that is drawn applies."""
 DURATION_S: Final = 24.0
 """The default duration of a run. More seeds, each with another mix, find more than longer runs."""
 PACED_LOG_BYTES: Final = 2_000
@@ -59,10 +61,11 @@ FITTING_QUEUE_S: Final = (5.5, 8.0)
 LONG_QUEUE_S: Final = (12.0, 35.0)
 PIPELINE_S: Final = (6.0, 18.0)
 """The range of the total duration of the calls, for each kind of overload. Python clients time out after 10 s."""
-PIPELINE_PIECE_BYTES: Final = 64 * 1024
-"""The size of snapshot pieces in runs with a slow pipeline.
-
-A pipeline that is cut short adds 1 MiB to the state. In pieces of 64 bytes, a lossy link would need hours for that."""
+SLOW_COMMANDS: Final = (SlowWork.WRITE, SlowWork.WRITE, SlowWork.BYTES, SlowWork.BYTES, SlowWork.READ)
+"""Repeated kinds are more likely."""
+LEAVES_AFTER_S: Final = (None, None, 1.0, 3.0)
+NARROW_BYTES_PER_S: Final = 1e6
+BANDWIDTHS: Final = (NARROW_BYTES_PER_S, 12.5e6, 125e6)
 MIGRATED_BYTES: Final = 900
 """A limit for the effects of a script. A migration of the shop fits; scripts that should exceed the limit still do."""
 SHORTEST_HEARTBEAT_S: Final = 0.125
@@ -86,6 +89,7 @@ def with_whole_servers(plan: Plan) -> Plan:
         has_whole_servers=True,
         has_small_limits=has(plan, "small limits"),
         answer_wait_s=pick(RandomStreams(plan.seed).stream("mix", "answer wait"), (0.3, 1.0, ANSWER_WAIT_S)),
+        bytes_per_s=pick(RandomStreams(plan.seed).stream("mix", "bandwidth"), BANDWIDTHS),
         disconnects_on_outage=has(plan, "disconnects"),
         config=replace(config, heartbeat_interval_s=heartbeat_s),
         settings=replace(
@@ -154,7 +158,7 @@ def with_limits_only(plan: Plan) -> Plan:
     return limited(plan, frozenset())
 
 
-def with_overload(plan: Plan) -> Plan:
+def with_overload(plan: Plan, work: SlowWork = SlowWork.CODE) -> Plan:
     """`plan` with slow calls.
 
     These need the default time limit for scripts. Endless scripts would take too long to reach it, so the script
@@ -162,32 +166,34 @@ def with_overload(plan: Plan) -> Plan:
     settings = replace(plan.settings, script_time_limit_s=NodeSettings().script_time_limit_s)
     plan = replace(
         plan,
-        overload=draw_overload(RandomStreams(plan.seed).stream("mix", "overload")),
+        overload=draw_overload(RandomStreams(plan.seed).stream("mix", "overload"), work),
         settings=settings,
         workloads=tuple(workload for workload in plan.workloads if workload is not Workload.SCRIPTS),
         script_clients=0,
         redis_clients=2,
     )
-    if plan.overload is not None and plan.overload.pipeline_length:
-        plan = replace(plan, config=replace(plan.config, snapshot_piece_bytes=PIPELINE_PIECE_BYTES))
-    with_faults = with_drawn_faults(plan)
-    # Without a fault, no call may be refused without need. That holds only with the default limits.
-    if not has(plan, "overload without faults") and not with_faults.is_peaceful:
-        return with_faults
+    if work is SlowWork.BYTES:  # The drawn limits, such as snapshots in pieces of 64 bytes, are for short values.
+        plan = replace(plan, bytes_per_s=NARROW_BYTES_PER_S)
+    elif not has(plan, "overload without faults"):
+        return with_drawn_faults(plan)
     plan = limited(with_healthy_cluster(plan), frozenset())
     return replace(plan, has_python_client=False, lock_clients=0, queue_clients=0, redis_programs=0, has_races=False)
 
 
-def draw_overload(draw: Draw) -> Overload:
+def draw_overload(draw: Draw, work: SlowWork) -> Overload:
     """A queue that fits into the timeouts, one that does not, or a pipeline."""
     call_s = pick(draw, SLOW_CALLS_S)
-    has_scripts = draw() < 0.5 and has_lua()
+    has_scripts = draw() < 0.5 and has_lua() and work is SlowWork.CODE
     range_s = pick(draw, (FITTING_QUEUE_S, LONG_QUEUE_S, PIPELINE_S))
     count = int(between(draw, *range_s) / call_s)
     if range_s is PIPELINE_S:
-        return Overload(call_s, has_scripts, pipeline_length=count)
+        return Overload(
+            call_s, has_scripts, pipeline_length=count, work=work, leaves_after_s=pick(draw, LEAVES_AFTER_S)
+        )
     clients = pick(draw, (1, 2, 3))
-    return Overload(call_s, has_scripts, python_clients=clients, tasks=count // clients, repeats=draw() < 0.6)
+    return Overload(
+        call_s, has_scripts, python_clients=clients, tasks=count // clients, repeats=draw() < 0.6, work=work
+    )
 
 
 def with_drills(plan: Plan) -> Plan:
@@ -233,6 +239,8 @@ def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, 
         return with_drills(plan)
     if may_drill and has(plan, "overload"):
         return with_overload(plan)
+    if may_drill and has(plan, "overload of commands"):
+        return with_overload(plan, pick(RandomStreams(plan.seed).stream("mix", "slow work"), SLOW_COMMANDS))
     if may_drill and has(plan, "calm"):
         return with_limits_only(plan)
     return with_drawn_faults(plan)

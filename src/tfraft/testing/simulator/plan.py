@@ -66,6 +66,19 @@ class Workload(StrEnum):
     """Calls of a replicated object. No basic plan has it."""
 
 
+class SlowWork(StrEnum):
+    """What makes the calls of an overload slow."""
+
+    CODE = "code"
+    """A method or a script, which only the leader runs."""
+    WRITE = "write"
+    """A built-in write on much data, which every server applies."""
+    READ = "read"
+    """A built-in read of much data."""
+    BYTES = "bytes"
+    """A large value, which has to pass narrow links."""
+
+
 ELECTION_TIMEOUTS_S: Final = (0.15, 0.25, 0.5, 1.0)
 HEARTBEATS_PER_TIMEOUT: Final = (2.0, 3.0, 5.0)
 DRIFT_BOUNDS: Final = (1.05, 1.5, 2.0)
@@ -81,6 +94,8 @@ OVERLOAD_UNTIL_S: Final = 13.0
 ENTRY_BYTES: Final = 100
 OPEN_WRITES: Final = 3
 """The typical size of an entry, and the typical number of writes that a client sends together."""
+TURN_TIMEOUTS: Final = 3
+"""A leader logs no more at a time than its links can carry in this many election timeouts."""
 OTHER_WORKLOAD: Final = 0.15
 """The probability of each workload except REGISTER. Nearly half of the seeds have only REGISTER."""
 
@@ -100,7 +115,7 @@ Schedule = tuple[tuple[float, PlannedFault], ...]
 
 @record
 class Overload:
-    """Slow calls, each of which takes `call_s` at the leader (see `clients/slow_callers.py`)."""
+    """Slow calls, each of which takes `call_s` (see `clients/slow_callers.py`)."""
 
     call_s: float
     has_scripts: bool
@@ -112,6 +127,9 @@ class Overload:
     """Whether each task makes one call after another."""
     pipeline_length: int = 0
     """The number of calls in the pipeline of a Redis client."""
+    work: SlowWork = SlowWork.CODE
+    leaves_after_s: float | None = None
+    """When that Redis client closes its connection without waiting for the remaining replies; None if it stays."""
 
     @property
     def concurrent_calls(self) -> int:
@@ -215,6 +233,18 @@ class Plan:
     has_migrations: bool = False
     """Whether a client has an object migrated again and again (see `clients/migrating_client.py`)."""
     overload: Overload | None = None
+    bytes_per_s: float | None = None
+    """The bandwidth of each link between two servers; None if it is unlimited."""
+
+    @property
+    def has_full_links(self) -> bool:
+        """Whether clients write more than the links can carry."""
+        return self.overload is not None and self.overload.work is SlowWork.BYTES
+
+    @property
+    def has_only_overload(self) -> bool:
+        """Whether slow calls are all that can delay a server."""
+        return self.overload is not None and self.is_peaceful and self.long_command_every_s is None
 
     @property
     def overlaps(self) -> bool:
@@ -258,6 +288,14 @@ class Plan:
         writes = OPEN_WRITES * (self.clients + self.lock_clients + redis_clients)
         return self.commit_s * writes / self.entries_per_commit
 
+    @property
+    def link_wait_s(self) -> float:
+        """How long a write may wait for full links: for the entries in the log, and one turn of each slow client."""
+        if self.overload is None or not self.has_full_links:
+            return 0.0
+        turns = 1 + max(self.overload.python_clients, 1)
+        return turns * TURN_TIMEOUTS * self.config.election_timeout_s
+
     def near_a_burst(self, at_s: float, draw: Draw) -> float:
         """The time for an event that is planned for `at_s`. Most are moved into the nearest burst of requests."""
         if self.burst_every_s is None or draw() >= IN_BURSTS:
@@ -266,7 +304,15 @@ class Plan:
 
     def link_quality(self) -> LinkQuality:
         """The initial behaviour of the links."""
-        return LinkQuality(self.latency_s, self.jitter_s, self.loss, self.duplication, self.zombies)
+        return LinkQuality(
+            self.latency_s,
+            self.jitter_s,
+            self.loss,
+            self.duplication,
+            self.zombies,
+            self.bytes_per_s,
+            keeps_order=self.has_full_links,
+        )
 
 
 def draw_plan(seed: int, servers: int | None = None, duration_s: float = 60.0) -> Plan:

@@ -120,6 +120,8 @@ def run_and_check(world: World) -> None:
     world.overload.check()
     check_history(world)
     check_jobs(world)
+    if world.plan.has_whole_servers:
+        world.copies.check()
     if succeeded < FEWEST_SUCCESSES * int(world.plan.duration_s / 60):
         raise Violation("enough operations succeed", f"{succeeded} in {world.plan.duration_s:g} s")
 

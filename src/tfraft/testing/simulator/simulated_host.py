@@ -89,6 +89,8 @@ class SimulatedHost:
         """The latest answers of other nodes to the questions of this one."""
         self.resets_at: list[float] = []
         """When the network has reset a connection on which the node forwarded requests."""
+        self.on_end: dict[Callable[[], object], None] = {}
+        """What to call when the node is gone. Unlike a set, a dict has the same order in every run."""
         self._loop = loop
         self._streams = streams
         self._plan = plan
@@ -264,7 +266,11 @@ class SimulatedHost:
         assert self._state is not None
         assert self._snapshots is not None
         self._machine = CheckedSessions(
-            self.server_id, self._state_machine_checker, self._snapshot_index, is_upgraded=self.is_upgraded
+            self.server_id,
+            self._state_machine_checker,
+            self._snapshot_index,
+            self.processor,
+            is_upgraded=self.is_upgraded,
         )
         opened = load(self._state, self._snapshots, self._machine)
         return RaftNode(
@@ -376,7 +382,10 @@ class SimulatedHost:
         return was_under_way
 
     def drop_tasks(self) -> None:
-        """Cancel all tasks of the node without running them to the end."""
+        """Cancel all tasks of the node without running them to the end, and break its connections."""
+        for callback in self.on_end:
+            callback()
+        self.on_end.clear()
         self.redis_server = None
         for loop in (self._tasks, self._redis_tasks):
             if loop is not None:

@@ -26,6 +26,7 @@ from tfraft.ports import PeerFactory
 from tfraft.store import codec
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.checks.assumption_checker import AssumptionChecker
+from tfraft.testing.simulator.checks.copy_checker import CopyChecker
 from tfraft.testing.simulator.checks.excuses import Excuses
 from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
 from tfraft.testing.simulator.checks.message_checker import MessageChecker
@@ -90,6 +91,7 @@ class World:
         self.message_checker = MessageChecker(self.disks, self.oracle, self.hosts, self.loop.time)
         self.assumption_checker = AssumptionChecker(self.disks, self.oracle, self.message_checker)
         self.state_machine_checker = StateMachineChecker(self.oracle.invariants.committed)
+        self.copies = CopyChecker(self.oracle.invariants.committed, self.state_machine_checker)
         self.request_checker = self._new_request_checker()
         self.history = History(self.loop.time)
         self.service = ServiceChecker(self.loop, plan.config.election_timeout_s)
@@ -97,7 +99,7 @@ class World:
         self.excuses = Excuses(self.loop, plan, self.hosts, self.network, self.leader)
         self.leases = LeaseChecker(plan, self.hosts, self.loop.time)
         self.state_machine_checker.on_log_time = self.leases.record_log_time
-        self.overload = OverloadChecker(plan, self.loop.time)
+        self.overload = OverloadChecker(plan, self.excuses, self.loop.time)
         self.fault_injector = FaultInjector(
             self.loop, self.streams, plan, self.hosts, self.network, self.leader, self.record_fault
         )
@@ -210,7 +212,9 @@ class World:
         for number in range(1, load.python_clients + 1):
             self._add_python_client(f"caller{number}", SlowCaller)
         if load.pipeline_length:
-            self.clients.append(self.new_redis_client("pipeline", SlowPipeline))
+            pipeline = self.new_redis_client("pipeline", SlowPipeline)
+            pipeline.overload = self.overload
+            self.clients.append(pipeline)
 
     def start_python_client(self) -> PythonPrograms:
         """Add the Python client with random programs to the run."""
@@ -349,6 +353,7 @@ class World:
         if trigger is Trigger.BECAME_LEADER:
             self.service.elected()
             self.leases.elected(host)
+            self.overload.check_elected(host.server_id)
             self.excuses.record_trouble()
             for client in self._python_clients:
                 client.announce(host.server_id)
@@ -378,6 +383,9 @@ class World:
         raft = host.raft
         self.trace.event(self.loop.now, host.server_id, kind, raft.current_term, raft.log.last_index, raft.commit_index)
         self.message_checker.observe(raft, kind, args)
+        if self.plan.has_whole_servers:
+            self.copies.observe(raft)
+            self.assumption_checker.check_save_time(raft, host.clock)
         match kind:
             case "turn":
                 self.oracle.observe(raft)

@@ -38,7 +38,7 @@ class WriteLedger:
             return
         # The writes of several methods are merged, so slow calls are found by their replies.
         slow_calls = [found[0] for found in SLOW_TOKEN.finditer(response)]
-        others = [word for word in _written_by(command, response) if word not in slow_calls]
+        others = [word for word in executed_arguments(command, response) if word not in slow_calls]
         for token in slow_calls + others:
             if token not in self._tokens:
                 continue
@@ -72,7 +72,7 @@ class WriteLedger:
             self.check_acknowledged([token for token in tokens if token in self._positions])
 
 
-def _written_by(command: bytes, reply: bytes = b"") -> Iterator[bytes]:
+def executed_arguments(command: bytes, reply: bytes = b"") -> Iterator[bytes]:
     """The arguments of all commands in `command` that have taken effect, given its reply."""
     try:
         words = codec.decode(command)
@@ -84,14 +84,14 @@ def _written_by(command: bytes, reply: bytes = b"") -> Iterator[bytes]:
         words = words[prefix_length:]
     if words[0] == EACH:
         for part, own_reply in zip(words[1:], replies_in(reply), strict=True):
-            yield from _written_by(part, own_reply)
+            yield from executed_arguments(part, own_reply)
     elif words[0] == EXEC:
         is_executed = reply.startswith(b"*") and not reply.startswith(b"*-")
         if is_executed:
             for part in commands_in(words):
-                yield from _written_by(part)
+                yield from executed_arguments(part)
     elif words[0] == b"TF.EFFECTS":  # A script keeps its writes, whatever it replies.
         for part in words[4:]:
-            yield from _written_by(part)
+            yield from executed_arguments(part)
     elif not reply.startswith(b"-"):
         yield from words[1:]

@@ -30,6 +30,18 @@ class AssumptionChecker:
         self._message_checker = message_checker
         self._counted_since: dict[ServerId, tuple[tuple[int | ServerId, ...], float]] = {}
         """For each leader: (its configuration index, *the servers that it counts), and since when that is unchanged."""
+        self._disk_idle_at: dict[ServerId, float] = {}
+        """When each server last had no save in progress, on its own clock."""
+
+    def check_save_time(self, raft: RaftState, clock: float) -> None:
+        """Raise Violation if a server takes a slow disk for one that hangs. Call this after each of its events."""
+        if raft.save_in_progress is None:
+            self._disk_idle_at[raft.server_id] = clock
+        elif raft.disk_hangs:
+            idle_at = self._disk_idle_at.get(raft.server_id, 0.0)
+            if idle_at > raft.now - raft.config.election_timeout_s:
+                facts = f"{raft.server_id} gives up on a save after {raft.now - idle_at:.3f} s"
+                raise Violation("a disk hangs only after an election timeout", facts)
 
     def observe(self, raft: RaftState, awake_s: float) -> None:
         """Raise Violation if an assumption of `raft` is wrong. `awake_s` is the time since its last pause or start."""

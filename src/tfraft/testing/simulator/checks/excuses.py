@@ -5,12 +5,10 @@ This applies to all runs with a mix (see `mix.py`). The stricter `service_checke
 
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto
-from math import inf
 from typing import Final, assert_never
 
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
-from tfraft.node.admission.backlog import LONG_WAIT_S
 from tfraft.node.settings import NodeSettings
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
@@ -55,8 +53,6 @@ class Excuses:
         self._leader = leader
         self._is_on = False
         self._last_unhealthy_at = 0.0
-        self._last_overloaded_at = -inf
-        """When the leader last had a long backlog in a run whose clients evict each other's sessions."""
         self._committed = 0
         """The commit index at the previous check."""
 
@@ -69,11 +65,6 @@ class Excuses:
     def evicts_sessions(self) -> bool:
         """Whether the limit on sessions is so low that clients evict each other's, and may be delayed for any time."""
         return self._plan.settings.max_sessions < NodeSettings().max_sessions
-
-    @property
-    def _has_only_overload(self) -> bool:
-        """Whether servers pause only to run slow calls. Such a pause is no excuse for failures of other clients."""
-        return self._plan.overload is not None and self._plan.is_peaceful
 
     def record_trouble(self) -> None:
         """Record a fault or an election, which may be over by the next check."""
@@ -88,13 +79,15 @@ class Excuses:
         if self._is_on and not any(self._explains(setback, sent_at) for setback in setbacks):
             raise Violation(RULE, f"{facts}; it was sent at {sent_at:.3f} s")
 
+    def has_any_since(self, since: float) -> bool:
+        """Whether a fault or a limit may have made requests fail since this time."""
+        return any(self._explains(setback, since) for setback in Setback)
+
     def check_duration(self, sent_at: float, what: object, wait_s: float = 0.0) -> None:
         """Raise Violation if a request that ends now has stalled for no reason. It may block for `wait_s` by design."""
         took_s = self._loop.now - sent_at
         slowest_rate = self._plan.clock_rates[0]
-        # Clients whose sessions are evicted send their writes again and again, and all others queue behind them.
-        has_queued_behind_evicted_clients = self._last_overloaded_at > sent_at
-        if took_s > STALL_S + wait_s / slowest_rate and not has_queued_behind_evicted_clients:
+        if took_s > max(STALL_S, self._plan.link_wait_s) + wait_s / slowest_rate:
             self.check(Setback.NO_ANSWER, sent_at, f"{what} takes {took_s:.3f} s")
 
     def _explains(self, setback: Setback, sent_at: float) -> bool:
@@ -123,8 +116,6 @@ class Excuses:
             self.record_trouble()
         if (leader := self._leader()) is not None:
             self._committed = leader.raft.commit_index
-            if self.evicts_sessions and leader.service.admission.writes.backlog.wait_s >= LONG_WAIT_S:
-                self._last_overloaded_at = self._loop.now
         self._loop.call_later(CHECK_EVERY_S, self._watch)
 
     def _is_healthy(self) -> bool:
@@ -139,7 +130,10 @@ class Excuses:
         disk = host.disk
         if not host.running or host.is_stopping:
             return False
-        if host.paused and not self._has_only_overload:
+        if self._plan.has_only_overload:  # Slow calls are no excuse for the failures of other clients.
+            return host.raft.leader_id == leader.server_id
+        runs_slow_call = self._loop.now <= host.processor.busy_until
+        if host.paused and not (runs_slow_call and self._plan.is_peaceful):
             return False
         if disk.slowness > 1 or disk.stalled_until > self._loop.now:
             return False

@@ -2,23 +2,26 @@
 
 * If all callers together have less work than their timeout, every call is answered.
 * Otherwise, the answered calls take at least `MIN_USEFUL_FRACTION` of the time, and nearly all others are refused.
-* No call runs long after its caller has given up.
+* No call runs long after its caller has given up, or has closed its connection.
+* The leader stays the same.
 
-A *slow call* is a method or script that takes virtual time (see `loops/processor.py`). `excuses.py` checks the
+A *slow call* takes virtual time at a processor (see `loops/processor.py`) or on a link. `excuses.py` checks the
 answers to the other clients, and `write_ledger.py` checks that a refused call is never executed.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from tfraft.client.settings import CallSettings
 from tfraft.errors import OutcomeUnknown, TfRaftError
+from tfraft.testing.simulator.checks.excuses import Excuses
 from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, Plan
 from tfraft.testing.simulator.violation import Violation
 
 IN_TIME: Final = "work that fits into its timeout is answered"
 SERVES: Final = "an overloaded leader serves what it can"
 FREE: Final = "no call runs after its caller has given up"
+STAYS: Final = "an overload causes no election"
 FITTING_FRACTION: Final = 0.85
 """The fraction of a timeout that the calls and their commits may take. The rest is for the margin of a refusal, and for
 the turns that one client is ahead of another."""
@@ -32,14 +35,31 @@ GRACE_S: Final = 1.0
 class OverloadChecker:
     """Records how the slow calls of Python clients have ended. Checks nothing unless `Plan.is_peaceful`."""
 
-    def __init__(self, plan: Plan, time: Callable[[], float]) -> None:
+    def __init__(self, plan: Plan, excuses: Excuses, time: Callable[[], float]) -> None:
         self._load = plan.overload if plan.is_peaceful else None
         self._plan = plan
+        self._excuses = excuses
         self._time = time
         self._answered = 0
         self._unknown = 0
         self._given_up_at: dict[bytes, float] = {}
         self._last_ended_at = 0.0
+
+    @property
+    def is_strict(self) -> bool:
+        """Whether nothing but the slow calls can have made one of them fail so far."""
+        if self._load is None:
+            return False
+        return self._plan.has_only_overload or not self._excuses.has_any_since(OVERLOAD_FROM_S)
+
+    def check_elected(self, leader: str) -> None:
+        """Raise Violation if this election has no other cause than the slow calls."""
+        if self._plan.has_only_overload and self._time() > OVERLOAD_FROM_S:
+            raise Violation(STAYS, f"{leader} is elected")
+
+    def record_left(self, tokens: Sequence[bytes]) -> None:
+        """Record that the Redis client with these calls has closed its connection."""
+        self._given_up_at.update(dict.fromkeys(tokens, self._time()))
 
     def check_ended(self, token: bytes, result: object) -> None:
         """Record the result of a call. Raises Violation if it has failed without need."""
@@ -50,7 +70,7 @@ class OverloadChecker:
             self._answered += 1
             return
         queue_s = self._load.concurrent_calls * (self._load.call_s + self._plan.commit_s)
-        if queue_s <= FITTING_FRACTION * CallSettings().timeout_s:
+        if queue_s <= FITTING_FRACTION * CallSettings().timeout_s and self.is_strict:
             raise Violation(IN_TIME, f"{token!r} ends with {result!r}, in a queue of {queue_s:.1f} s")
         if isinstance(result, OutcomeUnknown):
             self._unknown += 1
@@ -58,12 +78,12 @@ class OverloadChecker:
 
     def check_begun(self, token: bytes) -> None:
         """Raise Violation if a server runs this call although its caller has given up."""
-        if token in self._given_up_at and self._time() > self._given_up_at[token] + GRACE_S:
-            raise Violation(FREE, f"{token!r} has failed at {self._given_up_at[token]:.3f} s")
+        if token in self._given_up_at and self._time() > self._given_up_at[token] + GRACE_S and self.is_strict:
+            raise Violation(FREE, f"{token!r} was given up at {self._given_up_at[token]:.3f} s")
 
     def check(self) -> None:
         """Raise Violation if too few calls were answered, or too many have unknown outcomes. Call this at the end."""
-        if self._load is None or not self._given_up_at:
+        if self._load is None or not (self._load.python_clients and self._given_up_at and self.is_strict):
             return
         count = self._answered + len(self._given_up_at)
         if self._unknown > MAX_UNKNOWN_FRACTION * count:

@@ -6,12 +6,13 @@ from typing import Final
 
 from tfraft.errors import Refused, TfRaftError, Unavailable
 from tfraft.store import replies
-from tfraft.testing.simulator.checks.overload_checker import IN_TIME
+from tfraft.testing.judge.history import Words
+from tfraft.testing.simulator.checks.overload_checker import IN_TIME, OverloadChecker
 from tfraft.testing.simulator.clients.lock_clients import LeaseHolder
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S
 from tfraft.testing.simulator.clients.redis_clients import EXPECTED_ERRORS, RedisClient
-from tfraft.testing.simulator.loops.processor import slow_call, slow_token
-from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, OVERLOAD_UNTIL_S, Overload, Plan
+from tfraft.testing.simulator.loops.processor import filling_command, slow_call, slow_command, slow_token
+from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, OVERLOAD_UNTIL_S, Overload, Plan, SlowWork
 from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.violation import Violation
 
@@ -25,11 +26,27 @@ def _overload_of(plan: Plan) -> Overload:
     return plan.overload
 
 
+def _slow_call_of(plan: Plan, name: bytes) -> tuple[bytes, Words]:
+    """The token and the command of a slow call with this unique name."""
+    load = _overload_of(plan)
+    if load.work is SlowWork.CODE:
+        token = slow_token(name, load.call_s)
+        return token, slow_call(token, is_script=load.has_scripts)
+    if load.work is SlowWork.BYTES:
+        assert plan.bytes_per_s is not None, "only a link with a bandwidth takes time"
+        # The token replaces the large value at once, which keeps the snapshots small.
+        return name, (b"MSET", b"large value", bytes(int(load.call_s * plan.bytes_per_s)), b"large value", name)
+    return name, slow_command(name, writes=load.work is SlowWork.WRITE)
+
+
 class Bystander(LeaseHolder):
-    """Holds a lock of its own, and makes quick writes."""
+    """Holds a lock of its own, and makes quick writes. At first, it stores the data for slow commands."""
 
     async def main(self) -> None:
         self._start(self._hold_lock())
+        load = _overload_of(self._world.plan)
+        if load.work in (SlowWork.WRITE, SlowWork.READ):
+            await self._settle("SADD", self._client.execute(*filling_command(load.call_s)), TIMEOUT_S)
         while await self._continues_after(THINK_TIME_S):
             token = self._new_token()
             self._world.writes.record_sent([token])
@@ -58,11 +75,12 @@ class SlowCaller(Bystander):
 
     async def _make_calls(self, load: Overload) -> None:
         while not self._is_stopped and self._world.loop.now < OVERLOAD_UNTIL_S:
-            token = slow_token(self._new_token(), load.call_s)
+            token, words = _slow_call_of(self._world.plan, self._new_token())
             self._world.writes.record_sent([token])
-            call = self._client.execute(*slow_call(token, is_script=load.has_scripts))
+            call = self._client.execute(*words)
             result = await self._attempt(token, call, TIMEOUT_S)
-            self._record_write(token, result)
+            if load.work is not SlowWork.READ:
+                self._record_write(token, result)
             self._world.overload.check_ended(token, result)
             if not load.repeats:
                 return
@@ -71,7 +89,10 @@ class SlowCaller(Bystander):
 
 
 class SlowPipeline(RedisClient):
-    """A Redis client that sends one long pipeline of slow calls. Without faults, all must run."""
+    """A Redis client that sends one long pipeline of slow calls. Without faults, all must run, unless it leaves."""
+
+    overload: OverloadChecker
+    """This must be set before the first request."""
 
     def _next(self) -> None:
         if self._stopped:
@@ -85,21 +106,30 @@ class SlowPipeline(RedisClient):
             self._send_calls(_overload_of(self.plan))
 
     def _send_calls(self, load: Overload) -> None:
-        tokens = [slow_token(self._value(position), load.call_s) for position in range(load.pipeline_length)]
+        calls = dict(_slow_call_of(self.plan, self._value(position)) for position in range(load.pipeline_length))
+        tokens = list(calls)
         self.writes.record_sent(tokens)
 
         def on_replies(received: list[bytes]) -> None:
             answered = zip(tokens, received, strict=True)
-            self.writes.check_acknowledged([token for token, reply in answered if self._has_run(token, reply)])
+            executed = [token for token, reply in answered if self._has_run(token, reply)]
+            if load.work is not SlowWork.READ:
+                self.writes.check_acknowledged(executed)
 
-        requests = [slow_call(token, is_script=load.has_scripts) for token in tokens]
-        self._send(requests, on_replies, wait_s=len(tokens) * load.call_s)
+        self._send(list(calls.values()), on_replies, wait_s=len(tokens) * load.call_s)
+        if load.leaves_after_s is not None:
+            self._loop.call_later(load.leaves_after_s, self._leave, tokens)
+
+    def _leave(self, tokens: list[bytes]) -> None:
+        if self._step is not None:
+            self._give_up(self._step)
+            self.overload.record_left(tokens)
 
     def _has_run(self, token: bytes, received: bytes) -> bool:
         reply = replies.parse(received)
         if not isinstance(reply, replies.ErrorReply):
             return True
-        if self.plan.is_peaceful or reply.code not in EXPECTED_ERRORS:
+        if self.overload.is_strict or reply.code not in EXPECTED_ERRORS:
             raise Violation(IN_TIME, f"{token!r} in a pipeline was told {received!r}")
         if reply.code != "UNKNOWN":
             self.writes.record_refused(token)

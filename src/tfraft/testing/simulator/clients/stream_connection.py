@@ -69,8 +69,14 @@ class StreamConnection:
         if host is None or not host.running:
             self._answer(call, _REFUSED)
             return
-        self.request_checker.send(host, request, partial(self._answer, call))
-        self.loop.call_later(NOTICE_S, self._break_if_server_ends, host, host.life, call)
+        break_soon = partial(self.loop.call_later, NOTICE_S * self.draw(), self._answer, call, _BROKEN)
+        host.on_end[break_soon] = None
+
+        def on_answer(answer: Answer) -> None:
+            host.on_end.pop(break_soon, None)
+            self._answer(call, answer)
+
+        self.request_checker.send(host, request, on_answer)
 
     def _answer(self, call: _Call, answer: Answer) -> None:
         """Send the answer back. Once it is on its way, a crash of the server no longer affects it."""
@@ -78,9 +84,3 @@ class StreamConnection:
             call.is_open = False
             way_back = _Call(call.on_answer)
             self._transmit(self.target, self.source, way_back, partial(way_back, answer))
-
-    def _break_if_server_ends(self, host: SimulatedHost, life: int, call: _Call) -> None:
-        if not host.running or host.life != life:
-            self._answer(call, _BROKEN)
-        elif call.is_open:
-            self.loop.call_later(NOTICE_S, self._break_if_server_ends, host, life, call)

@@ -1,17 +1,29 @@
 """The simulated network. It loses, duplicates, delays and reorders messages, and delivers some copies seconds later.
 
 Each link from one server to another has its own random streams. All messages are checked when they are sent.
+
+A link with a bandwidth carries one message at a time, so a heartbeat waits behind the entries that were sent before it.
 """
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
+from math import ceil
 from typing import Final, Protocol
 
 from tfraft.adapters.network.wire.identity import Versions
 from tfraft.core.configuration import ServerId
-from tfraft.core.messages import AppendEntriesReply, InstallSnapshotReply, Message, Reply, RequestVoteReply
+from tfraft.core.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    InstallSnapshot,
+    InstallSnapshotReply,
+    Message,
+    Reply,
+    RequestVoteReply,
+)
 from tfraft.core.requests import NodeRequest
+from tfraft.node.busy import still_arriving
 from tfraft.ports import OnAnswer, OnReply
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, between
@@ -19,6 +31,10 @@ from tfraft.testing.simulator.violation import Violation
 
 LATE_COPY_S: Final = (0.3, 6.0)
 """The range of the delay for late copies ("zombies"), which arrive after elections and truncations."""
+HEADER_BYTES: Final = 60
+"""The size of a message without its entries or its piece of a snapshot."""
+SLOW_MESSAGE_S: Final = 0.1
+"""While a message arrives, its receiver is told so at this interval, as over TCP."""
 
 
 @dataclass(slots=True)
@@ -30,6 +46,9 @@ class LinkQuality:
     loss: float = 0.0
     duplication: float = 0.0
     zombies: float = 0.0
+    bytes_per_s: float | None = None
+    keeps_order: bool = False
+    """Whether jitter lets no message overtake another. A leader answers such a gap by sending all entries again."""
 
     def make_reliable(self) -> None:
         """Stop losing, duplicating and repeating messages."""
@@ -74,6 +93,9 @@ class Link:
     return_time: Draw
     blocks: int = 0
     extra_delay_s: float = 0.0
+    busy_until: float = 0.0
+    """When the last message will have left its sender."""
+    last_arrival_at: float = 0.0
 
     def block(self) -> None:
         """Add a block. Messages pass only if there is none."""
@@ -185,13 +207,32 @@ class SimulatedNetwork:
         if self._recode is not None:
             message = self._recoded(self._recode, message)
         deliver = partial(self._deliver, source, self._servers[source].life, target, message)
-        self._loop.call_later(delay_s, deliver)
+        if link_quality.bytes_per_s is not None:
+            delay_s += self._occupy(source, target, size_of(message) / link_quality.bytes_per_s)
+        arrival_at = self._loop.now + delay_s
+        if link_quality.keeps_order:
+            arrival_at = max(arrival_at, link.last_arrival_at)
+            link.last_arrival_at = arrival_at
+        self._loop.call_at(arrival_at, deliver)
         if link_quality.duplication and link.doubled() < link_quality.duplication:
             self._loop.call_later(delay_s + about(link.copy_jitter, link_quality.jitter_s), deliver)
             if self._on_event is not None:
                 self._on_event("DuplicateMessage", source, target, message)
         if link_quality.zombies and link.returns() < link_quality.zombies:
             self._loop.call_later(between(link.return_time, *LATE_COPY_S), deliver)
+
+    def _occupy(self, source: ServerId, target: ServerId, duration_s: float) -> float:
+        """Use a link for this time, once it is free. Returns the time from now until that is over."""
+        link = self.link(source, target)
+        begins_at = max(link.busy_until, self._loop.now)
+        link.busy_until = begins_at + duration_s
+        for step in range(1, ceil(duration_s / SLOW_MESSAGE_S)):
+            self._loop.call_at(begins_at + step * SLOW_MESSAGE_S, self._report_slow_message, source, target)
+        return link.busy_until - self._loop.now
+
+    def _report_slow_message(self, source: ServerId, target: ServerId) -> None:
+        if self._servers[source].running and not self.link(source, target).blocks:
+            self._servers[target].deliver(still_arriving(source), None)
 
     @staticmethod
     def _recoded(recode: Callable[[Message], Message], message: Message) -> Message:
@@ -227,3 +268,10 @@ class SimulatedNetwork:
                 self._transmit(target, source, reply)
 
         return answer
+
+
+def size_of(message: Message) -> int:
+    """About how many bytes a message takes on a link."""
+    if isinstance(message, AppendEntries):
+        return HEADER_BYTES + sum(map(len, message.entries.data))
+    return HEADER_BYTES + (message.size_bytes if isinstance(message, InstallSnapshot) else 0)
