@@ -228,7 +228,7 @@ def test_only_those_reads_of_a_batch_that_need_the_current_time_wait_for_an_entr
     lab.answers.clear()
     lab.loop.now += 0.5
     batch = ReadBatch(lambda reads, answer: None)
-    batch.reads += [(query, lab.answers.append) for query in (b"count", b"something else")]
+    batch.reads += [(query, lab.answers.append, None) for query in (b"count", b"something else")]
     lab.node.read(batch)
     lab.loop.turn()
     lab.receive(AppendEntriesReply(1, "b", True, match_index=2, read_round=1))

@@ -14,9 +14,9 @@ from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import read_part, write_request
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.core.configuration import Configuration
-from tfraft.core.requests import AnswerStatus, ClientBatch, ClientQuery, ClientRequest
+from tfraft.core.requests import AnswerStatus, Caller, ClientBatch, ClientQuery, ClientRequest
 from tfraft.node import batch
-from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED, Postponable
+from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED
 from tfraft.store import codec
 from tfraft.store.store import Store
 
@@ -38,14 +38,14 @@ def leader_with_a_large_value():
 @pytest.mark.parametrize("read", [GET, ClientBatch((GET, GET))], ids=["alone", "batch"])
 def test_read_of_a_client_without_room_is_postponed(read):
     lab = leader_with_a_large_value()
-    lab.node.request(read, Postponable(lab.answers.append, lambda: True))
+    lab.node.request(read.read_from(Caller(lambda: True)), lab.answers.append)
     lab.loop.run()
     assert lab.answers == [POSTPONED]
 
 
 def test_only_the_first_large_reads_of_a_batch_are_executed():
     lab = leader_with_a_large_value()
-    lab.node.request(ClientBatch((GET,) * 6), Postponable(lab.answers.append, lambda: False))
+    lab.node.request(ClientBatch((GET,) * 6, caller=Caller(lambda: False)), lab.answers.append)
     lab.loop.run()
     assert [one.status for one in lab.answers[0].answers] == [AnswerStatus.OK] * 4 + [AnswerStatus.NOT_LEADER] * 2
 

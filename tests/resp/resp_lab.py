@@ -13,7 +13,16 @@ from tests.support.recorder import eventually, run
 from tests.support.steady_uvloop import SteadyUvloop
 from tests.support.systems import IS_WINDOWS
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
-from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, ClientRequest, PubSub, RegisterClient
+from tfraft.core.requests import (
+    Answer,
+    AnswerStatus,
+    Caller,
+    ClientCall,
+    ClientQuery,
+    ClientRequest,
+    PubSub,
+    RegisterClient,
+)
 from tfraft.node.reporting.status import NodeStatus, PeerStatus
 from tfraft.node.service.freeing import LazyFreeing
 from tfraft.node.service.slow_log import SlowLog
@@ -75,14 +84,21 @@ class StoreGateway:
         self.upgrade: UpgradeInProgress | None = None
         self.sessions.set_version(self.store.newest_version)
 
-    def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
+    def request(self, request: ClientCall, on_answer: OnAnswer, is_followed: Callable[[], bool] | None = None) -> None:
         self.asked.append(request)
         if self.holds:
             self.held.append((request, on_answer))
         else:
             on_answer(self._answer(request))
 
-    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+    def write(
+        self,
+        commands: list[bytes],
+        on_answer: OnAnswer,
+        values: int = 0,
+        caller: Caller | None = None,
+        is_read: bool = False,
+    ) -> None:
         """Several commands form one request, as in the log."""
         if len(commands) == 1:
             self.request(ClientRequest(commands[0]), on_answer)
@@ -92,7 +108,7 @@ class StoreGateway:
     def withdraw_writes(self, is_withdrawn):
         """Do nothing, as if all held writes were at a leader already."""
 
-    def read(self, query: bytes, on_answer: OnAnswer) -> None:
+    def read(self, query: bytes, on_answer: OnAnswer, caller: Caller | None = None) -> None:
         self.request(ClientQuery(query), on_answer)
 
     def query_peers(self, query: bytes, on_replies: Callable[[list[PeerReply]], None]) -> None:

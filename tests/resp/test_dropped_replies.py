@@ -155,7 +155,7 @@ async def test_transaction_whose_replies_are_too_large_says_that_it_was_executed
 )
 @on_both_loops
 async def test_the_gateway_is_told_how_many_values_may_be_returned(lines, values):
-    def counted(commands, on_answer, values=0, is_read=False):
+    def counted(commands, on_answer, values=0, caller=None, is_read=False):
         counts.append(values)
         asyncio.get_running_loop().call_soon(write, commands, on_answer)
 

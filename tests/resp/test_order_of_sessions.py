@@ -2,7 +2,7 @@
 
 import asyncio
 from contextlib import AsyncExitStack, asynccontextmanager
-from types import MethodType, SimpleNamespace
+from types import SimpleNamespace
 
 import pytest
 
@@ -103,8 +103,7 @@ async def test_session_run_waits_for_a_lone_write_behind_an_answered_session_run
 def test_followed_session_run_is_repeated_in_order_and_only_once():
     async def scenario():
         async with follower() as one:
-            one.is_followed = True
-            one.gateway.request(ClientRequest(b"write", 7, 1), MethodType(lambda _, got: one.note("run", got), one))
+            one.gateway.request(ClientRequest(b"write", 7, 1), lambda got: one.note("run", got), lambda: True)
             for attempt in range(2):
                 assert (await one.sent("b", attempt))[0].in_order == bool(attempt)
                 one.answer("b", Answer(AnswerStatus.TIMEOUT), attempt)

@@ -6,6 +6,7 @@
 the leader. `PubSub` passes messages between clients of different servers without the log.
 """
 
+from collections.abc import Callable
 from dataclasses import field
 from enum import IntEnum
 
@@ -98,18 +99,40 @@ class Witness:
     incarnation: int = 0
 
 
+class Caller:
+    """The connection or batch from which a server has read a request. It is never sent over a network."""
+
+    __slots__ = ("has_left", "is_discarded", "keeps_order", "must_postpone")
+
+    def __init__(self, must_postpone: Callable[[], bool] | None = None, keeps_order: bool = True) -> None:
+        self.must_postpone = must_postpone
+        """Returns whether the caller has too many unsent replies for another read (see `node/postponing.py`)."""
+        self.keeps_order = keeps_order
+        """Whether its reads must not overtake each other."""
+        self.has_left = False
+        """Whether the client has closed the connection or its sending side. After QUIT, it still waits for replies."""
+        self.is_discarded = False
+        """Whether its replies are discarded, so that its reads need no answer."""
+
+
 @record
 class ClientQuery:
     """Query the state machine without changing it.
 
     By default, the result includes every write that was answered before the query was sent (§6.4); `consistency` can
-    relax this. `max_staleness_s` is only used with STALE. For `timeout_s`, see `ClientRequest`."""
+    relax this. `max_staleness_s` is only used with STALE. For `timeout_s`, see `ClientRequest`. Only servers set
+    `caller`."""
 
     query: bytes
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0
     witness: Witness | None = None
     timeout_s: float = field(default=0.0, compare=False, repr=False)
+    caller: Caller | None = field(default=None, compare=False, repr=False)
+
+    def read_from(self, caller: Caller) -> "ClientQuery":
+        """This request with its `caller`. `dataclasses.replace` would take five times as long."""
+        return ClientQuery(self.query, self.consistency, self.max_staleness_s, self.witness, self.timeout_s, caller)
 
 
 ClientCall = RegisterClient | ClientRequest | ClientQuery
@@ -126,6 +149,11 @@ class ClientBatch:
     """The name of a series of batches that are sent without waiting for answers (see `node/batch.py`), or empty."""
     position: int = 0
     """How many batches of the chain were sent before this one."""
+    caller: Caller | None = field(default=None, compare=False, repr=False)
+
+    def read_from(self, caller: Caller) -> "ClientBatch":
+        """This request with its `caller`."""
+        return ClientBatch(self.requests, self.chain, self.position, caller)
 
 
 @record

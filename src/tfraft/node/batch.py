@@ -10,9 +10,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientCall, ClientQuery
+from tfraft.core.requests import Answer, AnswerStatus, Caller, ClientBatch, ClientCall, ClientQuery
 from tfraft.core.state import RaftState, Role
-from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED, Postponable
+from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED
 from tfraft.ports import OnAnswer
 
 MAX_ANSWERS_BYTES: Final = 256 * 1024 * 1024
@@ -25,13 +25,15 @@ MAX_CHAINS: Final = 256
 def request_all(batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], None], on_answer: OnAnswer) -> None:
     """Process the requests of `batch` in order, and call `on_answer` with the combined answer once all are answered."""
     collector = AnswerCollector(batch.requests, on_answer)
-    is_full = partial(collector.is_full, on_answer) if type(on_answer) is Postponable else None
+    caller = Caller()
+    if batch.caller is not None and batch.caller.must_postpone is not None:
+        caller.must_postpone = partial(collector.is_full, batch.caller.must_postpone)
     for position, call in enumerate(batch.requests):
         add_answer = partial(collector.add, position)
-        if is_full is None:
-            request(call, add_answer)
+        if type(call) is ClientQuery:
+            request(call.read_from(caller), add_answer)
         else:
-            request(call, Postponable(add_answer, is_full))
+            request(call, add_answer)
 
 
 class BatchChains:
@@ -93,11 +95,6 @@ class AnswerCollector:
         self._on_answer = on_answer
         self._finish_if_complete()
 
-    @property
-    def sender(self) -> object:
-        """Identifies this batch as the sender of its requests (see `sender_of` in `admission/backlog.py`)."""
-        return self
-
     def add(self, position: int, answer: Answer) -> None:
         """Add the answer to the request at `position`."""
         is_too_much = self._bytes > 0 and self._bytes + len(answer.response) > MAX_ANSWERS_BYTES
@@ -108,9 +105,9 @@ class AnswerCollector:
         self._unanswered -= 1
         self._finish_if_complete()
 
-    def is_full(self, client: Postponable) -> bool:
+    def is_full(self, is_connection_full: Callable[[], bool]) -> bool:
         """Whether further reads of this batch are postponed."""
-        return self._bytes >= MAX_UNSENT_BYTES or client.is_full()
+        return self._bytes >= MAX_UNSENT_BYTES or is_connection_full()
 
     def _finish_if_complete(self) -> None:
         if self._unanswered:

@@ -20,7 +20,7 @@ from tfraft.resp.gateway.fail_fast import ClientGateway
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.protocol.answers import UNKNOWN, cluster_down, reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
-from tfraft.resp.reply_queue import ReplySlot
+from tfraft.resp.reply_queue import ReplyQueue, ReplySlot
 from tfraft.resp.store_commands import args_for_store
 from tfraft.resp.ticket_reports import RETRY_S, TicketReports
 from tfraft.store import codec, replies
@@ -59,6 +59,7 @@ class WaitingClient(Protocol):
     gateway: ClientGateway
     in_resp2: bool
     is_closing: bool
+    replies: ReplyQueue
 
     def slot(self) -> ReplySlot:
         """Append a slot for the reply to the client's last command."""
@@ -97,8 +98,6 @@ class BlockingCommand:
         self._ticket = ticket
         self._at_most_once = at_most_once
         self._slot = client.slot()
-        self.sender = self._slot.sender
-        """Identifies the connection (see `sender_of` in `node/admission/backlog.py`)."""
         self._timer: asyncio.TimerHandle | None = None
         self._attempts = 0
         """How often the command was sent in a TF.BLOCK; 0 before cluster version 3."""
@@ -135,7 +134,7 @@ class BlockingCommand:
             mode = AT_MOST_ONCE if self._at_most_once else AT_LEAST_ONCE
             words = [BLOCK, *self._words, self._ticket, b"%d" % self._attempts, mode]
         encoded = codec.encode(in_database(self._client.database, words))
-        self._client.gateway.write([encoded], self._on_answer, values)
+        self._client.gateway.write([encoded], self._on_answer, values, self._client.replies)
 
     def call(self) -> None:
         """Continue soon, because the store has applied an entry that concerns this command."""
@@ -246,7 +245,9 @@ class BlockingCommand:
         """End the wait in the log first: an entry that this server has not applied yet may have served the client."""
         if self._attempts and not self._client.is_closing:
             self._is_in_flight = True
-            self._server.gateway.write([codec.encode([UNBLOCK, self._ticket])], self._on_unblocked)
+            self._server.gateway.write(
+                [codec.encode([UNBLOCK, self._ticket])], self._on_unblocked, caller=self._client.replies
+            )
         else:
             self._leave()
 

@@ -323,7 +323,7 @@ class Connection(asyncio.Protocol):
         budget = self._server.reply_budget
         if client is None or client.read_mode.consistency is Consistency.STALE or budget.admit(self):
             return False
-        repeat = partial(self._server.gateway.read, read.query)
+        repeat = partial(self._server.gateway.read, read.query, caller=self._replies)
         budget.postpone(PostponedRead(self, size_bytes, repeat, read.on_repeated_read))
         return True
 

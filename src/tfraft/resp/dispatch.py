@@ -90,7 +90,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     if writes:
         queue.open_writes += 1
         values = values_returned(args) if command.name in COUNTERS else 0
-        client.gateway.write([encoded], slot.on_write, values)
+        client.gateway.write([encoded], slot.on_write, values, queue)
     else:
         client.send_read(encoded, slot)
     return True

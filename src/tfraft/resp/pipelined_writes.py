@@ -92,7 +92,7 @@ def execute_run(client: ClientState, first: list[bytes]) -> bool:
     client.replies.open_writes += 1
     client.replies.extra_writes_in_runs += run.count - 1
     first = in_database(client.database, first) if client.database else first
-    client.gateway.write([codec.encode(first), *commands], run.on_write, values)
+    client.gateway.write([codec.encode(first), *commands], run.on_write, values, client.replies)
     return True
 
 

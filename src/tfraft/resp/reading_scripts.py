@@ -39,4 +39,4 @@ def send_as_query(client: ClientState, command: bytes, slot: ReplySlot) -> None:
     The client must have no open write."""
     slot.query = command
     client.replies.open_reads.append(slot)
-    client.gateway.read(command, slot.on_script_read)
+    client.gateway.read(command, slot.on_script_read, client.replies)

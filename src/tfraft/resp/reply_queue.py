@@ -29,7 +29,7 @@ from typing import Final
 
 from tfraft.adapters.network.reply_budget import LARGE_REPLY_BYTES
 from tfraft.client.sending.reading_scripts import is_refused_write
-from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.core.requests import Answer, AnswerStatus, Caller
 from tfraft.ports import OnAnswer
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, OUTPUT_HIGH_WATER_BYTES
 from tfraft.resp.lookups import LIKE_GET
@@ -61,7 +61,7 @@ Then = Callable[[bytes], bytes]
 """Converts the response of the cluster into the reply for the client."""
 
 
-class ReplyQueue:
+class ReplyQueue(Caller):
     """The reply `slots` of one connection, oldest first.
 
     `on_change` is called when the head may be ready to send, when the last open read is answered, and when the unsent
@@ -79,7 +79,6 @@ class ReplyQueue:
         "dropped",
         "extra_writes_in_runs",
         "has_failed_write",
-        "has_left",
         "held",
         "is_window_used",
         "largest_bytes",
@@ -100,8 +99,12 @@ class ReplyQueue:
     )
 
     def __init__(
-        self, statistics: Statistics, on_change: Callable[[], None], write: Callable[[list[bytes], OnAnswer], None]
+        self,
+        statistics: Statistics,
+        on_change: Callable[[], None],
+        write: Callable[[list[bytes], OnAnswer, int, Caller], None],
     ) -> None:
+        super().__init__()
         self.slots: deque[ReplySlot] = deque()
         self.pending = 0
         self.statistics = statistics
@@ -120,8 +123,6 @@ class ReplyQueue:
         self.disconnects_on_outage = False
         self.has_failed_write = False
         """Whether the latest write was refused, or has an unknown outcome."""
-        self.has_left = False
-        """Whether the client has closed the connection or its sending side. After QUIT, it still waits for replies."""
         self._write = write
         self.open_reads: deque[ReplySlot] = deque()
         self.held: dict[ReplySlot, Answer] = {}
@@ -181,6 +182,7 @@ class ReplyQueue:
 
     def clear(self) -> None:
         """Remove all slots. Answers that arrive later are discarded."""
+        self.is_discarded = True
         self.slots.clear()
         self.open_reads.clear()
         self.held.clear()
@@ -231,7 +233,7 @@ class ReplyQueue:
             query = read.query
             read.query = b""
             on_answer = read.on_write if read.command in _SCRIPT_CALLS else read.on_logged_read
-            self._write([query], on_answer)
+            self._write([query], on_answer, 0, self)
 
 
 def _outdated_if_write(answer: Answer) -> Answer:
@@ -302,21 +304,6 @@ class ReplySlot:
         if is_outage:
             queue.statistics.count_error(reply, self.command)
         return is_outage
-
-    @property
-    def has_left(self) -> bool:
-        """See `ReplyQueue`."""
-        return self._queue.has_left
-
-    @property
-    def sender(self) -> object:
-        """Identifies the connection (see `sender_of` in `node/admission/backlog.py`)."""
-        return self._queue
-
-    @property
-    def is_discarded(self) -> bool:
-        """Whether the queue has been cleared. A leader then skips this slot's read (see `node/applying.py`)."""
-        return not self._queue.slots
 
     def stop_timing(self) -> None:
         """Leave this command out of the statistics of durations."""

@@ -400,14 +400,11 @@ class ClientState:
         """Execute no request after one whose reply is dropped, not even a write that is already waiting for a
         leader."""
         queue = self.replies
-
-        def is_dropped(on_answer: OnAnswer) -> bool:
-            slot = getattr(on_answer, "__self__", None)  # The callback of a write is a method of its slot.
-            return slot in queue.dropped
-
         self.close()
         if queue.open_writes:
-            self.server.gateway.withdraw_writes(is_dropped)
+            dropped: set[OnAnswer] = {slot.on_write for slot in queue.dropped}
+            dropped.update(slot.on_logged_read for slot in queue.dropped)
+            self.server.gateway.withdraw_writes(lambda on_answer: on_answer in dropped)
 
     def _on_outage(self) -> None:
         """Let the `unprocessed` requests fail fast: they have waited for a leader as long as the failed request."""
@@ -488,15 +485,15 @@ class ClientState:
         # A stale read could miss the client's earlier writes even after they are answered.
         if queue.open_writes or (self.follows_writes and self.read_mode.consistency is Consistency.STALE):
             queue.open_writes += 1
-            self.gateway.write([command], slot.on_logged_read, values_in_reply_to(command), is_read=True)
+            self.gateway.write([command], slot.on_logged_read, values_in_reply_to(command), queue, is_read=True)
             return
         slot.query = command
         queue.open_reads.append(slot)
         mode = self.read_mode
         if mode.consistency is _LINEARIZABLE:
-            self.gateway.read(command, slot.on_read)
+            self.gateway.read(command, slot.on_read, queue)
             return
-        self.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s), slot.on_read)
+        self.gateway.request(ClientQuery(command, mode.consistency, mode.max_staleness_s, caller=queue), slot.on_read)
 
     def send_write(self, request: ClientCall, slot: ReplySlot, mark: bytes = b"") -> None:
         """Send a write whose reply goes to `slot`. No read may be open. `mark` is from `TrackedKeys.mark`."""
@@ -508,8 +505,9 @@ class ClientState:
             marked = replace(request, command=together([mark, request.command])) if mark else request
             if self.last_run is not None:
                 self.last_run.is_followed = True
-            self.last_run = SessionRun(request.sequence_num, slot)
-            gateway.request(marked, self.last_run.on_answer)
+            run = SessionRun(request.sequence_num, slot)
+            self.last_run = run
+            gateway.request(marked, run.on_answer, lambda: run.is_followed)
         else:
             commands = [mark, request.command] if mark else [request.command]
-            gateway.write(commands, slot.on_write, values_in_reply_to(request.command))
+            gateway.write(commands, slot.on_write, values_in_reply_to(request.command), self.replies)

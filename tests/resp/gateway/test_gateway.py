@@ -15,6 +15,7 @@ from tfraft.core.messages import AppendEntries, Busy
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
+    Caller,
     ClientBatch,
     ClientCall,
     ClientQuery,
@@ -464,19 +465,14 @@ def test_a_request_is_repeated_only_a_few_times_after_unknown_outcomes():
 
 
 def test_a_read_is_not_repeated_after_its_client_has_left():
-    class Client:
-        has_left, answer = True, None
-
-        def on_answer(self, answer):
-            self.answer = answer
-
     async def scenario():
         async with follower("b") as lab:
-            client = Client()
-            lab.gateway.request(READ, client.on_answer)
+            caller = Caller()
+            caller.has_left = True
+            lab.ask("read", READ.read_from(caller))
             await lab.batch("b")
             lab.follow("c")
-            await eventually(lambda: client.answer)
+            await lab.answered("read")
             assert lab.leaders["c"].requests == []
 
     run_virtually(scenario())

@@ -5,7 +5,7 @@ from functools import partial
 
 from tests.resp.gateway_lab import follower, three_gateways
 from tests.support.recorder import eventually, run_virtually
-from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery
+from tfraft.core.requests import Answer, AnswerStatus, Caller, ClientBatch, ClientQuery
 
 
 def test_reads_that_arrive_before_a_round_of_heartbeats_share_it():
@@ -100,19 +100,21 @@ def test_closing_the_gateway_answers_each_read_once():
 
 
 def test_after_a_large_answer_the_reads_of_a_disconnected_client_are_skipped():
-    class Greedy:
-        answers, is_discarded = 0, False
+    class Greedy(Caller):
+        answers = 0
 
         def on_answer(self, answer):
-            self.answers, self.is_discarded = self.answers + 1, True
+            self.answers += bool(answer.response)
+            self.is_discarded = True
 
     async def story():
         async with three_gateways() as nodes:
             gateway, greedy, answers = nodes.gateways[await nodes.leader()], Greedy(), []
             gateway.write([b"x" * 100_000], answers.append)
             await eventually(lambda: answers)
-            for on_answer in (*[greedy.on_answer] * 10, answers.append):
-                gateway.read(b"r", on_answer)
+            for _ in range(10):
+                gateway.read(b"r", greedy.on_answer, greedy)
+            gateway.read(b"r", answers.append)
             await eventually(lambda: len(answers) == 2)
             assert greedy.answers == 1
 

@@ -6,18 +6,18 @@ import pytest
 
 from tests.support.overload_lab import SET, duration_of, in_lab, look, number_in, work
 from tfraft.core.messages import TimeoutNow
-from tfraft.core.requests import AnswerStatus
+from tfraft.core.requests import AnswerStatus, Caller, ClientQuery
 from tfraft.store import codec
 
 INCR = [b"INCR", b"counter"]
 AT_ANY_SERVER = pytest.mark.parametrize("server", ["a", "b"], ids=["leader", "follower"])
 
 
-class Connection:
+class Connection(Caller):
     """Stands for a Redis client."""
 
     def __init__(self, gateway):
-        self.sender = self
+        super().__init__()
         self._gateway = gateway
         self._answers = asyncio.Queue()
         self._count = 0
@@ -25,13 +25,13 @@ class Connection:
     def write(self, *commands):
         for words in commands:
             self._count += 1
-            self._gateway.write([codec.encode(words)], self._on_answer)
+            self._gateway.write([codec.encode(words)], self._on_answer, caller=self)
         return self
 
     def read(self, *commands):
         for words in commands:
             self._count += 1
-            self._gateway.read(codec.encode(words), self._on_answer)
+            self._gateway.read(codec.encode(words), self._on_answer, caller=self)
         return self
 
     def _on_answer(self, answer):
@@ -161,3 +161,18 @@ def test_cuts_need_no_padding_since_version_7(server, version, is_padded):
         return list(map(number_in, replies)), log.size_bytes(1, log.last_index) > 5000
 
     assert in_lab(scenario, version) == (list(range(1, 21)), is_padded)
+
+
+@pytest.mark.parametrize(("words", "is_same"), [(look(0), False), ([b"GET", b"key"], True)], ids=["other", "own"])
+def test_slow_reads_of_a_python_connection_delay_neither_another_one_nor_its_quick_reads(words, is_same):
+    async def scenario(lab):
+        busy = Caller(keeps_order=False)
+        for _ in range(40):
+            lab.nodes["a"].request(ClientQuery(codec.encode(look(0.3)), caller=busy), lambda answer: None)
+        await asyncio.sleep(0.01)
+        answer = asyncio.Future()
+        caller = busy if is_same else Caller(keeps_order=False)
+        lab.nodes["a"].request(ClientQuery(codec.encode(words), caller=caller), answer.set_result)
+        return await duration_of(answer)
+
+    assert in_lab(scenario) < 2

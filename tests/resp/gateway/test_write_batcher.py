@@ -198,6 +198,6 @@ def test_a_client_is_not_told_to_repeat_a_write_whose_reply_was_left_out() -> No
 def test_the_values_that_writes_return_fit_into_the_reply_to_their_batch(requests, sizes) -> None:
     stage = BatcherLab()
     for values, is_read in requests:
-        stage.together.write([b"command"], lambda answer: None, values, is_read)
+        stage.together.write([b"command"], lambda answer: None, values, is_read=is_read)
     stage.together.flush()
     assert [*map(len, stage.groups)] == sizes

@@ -204,14 +204,3 @@ def with_client_last(requests: Iterable[T], served: Collection[object], client_o
         else:
             first.append(request)
     return first + last
-
-
-def sender_of(on_answer: object) -> object:
-    """The connection or batch that waits for an answer; None if it is unknown.
-
-    A callback is usually a bound method, and the sender is the attribute `sender` of its object. So requests need no
-    extra field for the sender."""
-    while (wrapped := getattr(on_answer, "func", None)) is not None:  # As in `functools.partial`.
-        on_answer = wrapped
-    owner = getattr(on_answer, "__self__", None)
-    return getattr(owner, "sender", None)

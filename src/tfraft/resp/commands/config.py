@@ -346,15 +346,13 @@ def _store_in_cluster(client: ClientState, settings: list[bytes], on_reply: Call
     """Write the settings to the log. Reply only when this server has applied them, so that CONFIG GET shows them."""
     client.replies.open_writes += 1
     change = _ClusterChange(client, on_reply)
-    client.gateway.write([codec.encode([b"TF.CONFIG", *settings])], change.on_stored)
+    client.gateway.write([codec.encode([b"TF.CONFIG", *settings])], change.on_stored, caller=client.replies)
 
 
 class _ClusterChange:
     def __init__(self, client: ClientState, on_reply: Callable[[bytes], None]) -> None:
         self._client = client
         self._on_reply = on_reply
-        self.sender = client.replies
-        """Identifies the connection (see `sender_of` in `node/admission/backlog.py`)."""
 
     def on_stored(self, answer: Answer) -> None:
         if answer.status is AnswerStatus.NOT_LEADER:  # There is nothing to apply.

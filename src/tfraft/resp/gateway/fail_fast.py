@@ -6,9 +6,10 @@ client should try another server.
 """
 
 import asyncio
+from collections.abc import Callable
 from typing import Protocol
 
-from tfraft.core.requests import Answer, AnswerStatus, ClientCall, ClientQuery, Consistency
+from tfraft.core.requests import Answer, AnswerStatus, Caller, ClientCall, ClientQuery, Consistency
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.leader_contact import LeaderContact
 
@@ -16,13 +17,20 @@ from tfraft.resp.gateway.leader_contact import LeaderContact
 class ClientGateway(Protocol):
     """The part of `Gateway` that executes the commands of a client."""
 
-    def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
+    def request(self, request: ClientCall, on_answer: OnAnswer, is_followed: Callable[[], bool] | None = None) -> None:
         """See `Gateway`."""
 
-    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+    def write(
+        self,
+        commands: list[bytes],
+        on_answer: OnAnswer,
+        values: int = 0,
+        caller: Caller | None = None,
+        is_read: bool = False,
+    ) -> None:
         """See `Gateway`."""
 
-    def read(self, query: bytes, on_answer: OnAnswer) -> None:
+    def read(self, query: bytes, on_answer: OnAnswer, caller: Caller | None = None) -> None:
         """See `Gateway`."""
 
 
@@ -34,27 +42,34 @@ class FailFastGateway:
         self._contact = contact
         self._loop = loop
 
-    def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
+    def request(self, request: ClientCall, on_answer: OnAnswer, is_followed: Callable[[], bool] | None = None) -> None:
         """See `Gateway`."""
         is_stale_read = isinstance(request, ClientQuery) and request.consistency is Consistency.STALE
         if self._is_cut_off() and not is_stale_read:
             self._refuse(on_answer)
         else:
-            self._gateway.request(request, on_answer)
+            self._gateway.request(request, on_answer, is_followed)
 
-    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+    def write(
+        self,
+        commands: list[bytes],
+        on_answer: OnAnswer,
+        values: int = 0,
+        caller: Caller | None = None,
+        is_read: bool = False,
+    ) -> None:
         """See `Gateway`."""
         if self._is_cut_off():
             self._refuse(on_answer)
         else:
-            self._gateway.write(commands, on_answer, values, is_read)
+            self._gateway.write(commands, on_answer, values, caller, is_read)
 
-    def read(self, query: bytes, on_answer: OnAnswer) -> None:
+    def read(self, query: bytes, on_answer: OnAnswer, caller: Caller | None = None) -> None:
         """See `Gateway`."""
         if self._is_cut_off():
             self._refuse(on_answer)
         else:
-            self._gateway.read(query, on_answer)
+            self._gateway.read(query, on_answer, caller)
 
     def _is_cut_off(self) -> bool:
         return self._contact.is_cut_off(self._loop.time())

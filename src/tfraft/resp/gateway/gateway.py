@@ -10,6 +10,7 @@ from typing import Final, Protocol
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
+    Caller,
     ClientCall,
     ClientQuery,
     ClientRequest,
@@ -59,7 +60,7 @@ class Gateway(Protocol):
     def upgrade(self) -> UpgradeInProgress | None:
         """Decides what clients may do while the cluster version is older than this server's version; else None."""
 
-    def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
+    def request(self, request: ClientCall, on_answer: OnAnswer, is_followed: Callable[[], bool] | None = None) -> None:
         """Execute `request` on this node or the leader. `on_answer` is called exactly once.
 
         The status is OK, REFUSED, OVERLOADED, SESSION_EXPIRED, NOT_LEADER or, for a write, TIMEOUT. After NOT_LEADER,
@@ -67,25 +68,31 @@ class Gateway(Protocol):
         executed, or may still be. Writes are executed in the order of the calls. Reads may overtake writes and other
         reads; `Answer.index` shows which state a read has seen.
 
-        If `on_answer` is a method, two attributes of its object limit retries. If `has_left` is true, a read is not
-        repeated. If `is_followed` is true, a write in a session is not repeated once a write with a higher number has
-        been executed."""
+        A read is not repeated after its caller has left. If `is_followed` returns true, a write in a session is not
+        repeated once a write with a higher number has been executed."""
 
-    def write(self, commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+    def write(
+        self,
+        commands: list[bytes],
+        on_answer: OnAnswer,
+        values: int = 0,
+        caller: Caller | None = None,
+        is_read: bool = False,
+    ) -> None:
         """Like `request`, for commands without a session, which are most of the load. They are executed one after
         another, and the response contains all their replies, joined. They must fit into one batch. If the leader has
         executed only the first commands so far, `on_answer` gets their `answers`, and is called again for the rest.
 
         `values` is the number of stored values that the replies can contain (see `store/reply_sizes.py`). `is_read`
         says that the commands change nothing. While slow commands run, writes keep their order only within one
-        connection (see `sender_of` in `node/admission/backlog.py`)."""
+        `caller`."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """Send no further attempts of the writes whose callback `is_withdrawn`. Ignore their answers.
 
         Other writes are not affected."""
 
-    def read(self, query: bytes, on_answer: OnAnswer) -> None:
+    def read(self, query: bytes, on_answer: OnAnswer, caller: Caller | None = None) -> None:
         """Like `request`, for a `ClientQuery` with the default consistency, which is most of the load."""
 
     def query_peers(self, query: bytes, on_replies: Callable[[list[PeerReply]], None]) -> None:
@@ -204,7 +211,7 @@ class NodeGateway:
         if self._service.version.is_newest:
             self.upgrade = None
 
-    def request(self, request: ClientCall, on_answer: OnAnswer) -> None:
+    def request(self, request: ClientCall, on_answer: OnAnswer, is_followed: Callable[[], bool] | None = None) -> None:
         """See `Gateway`."""
         match request:
             case ClientRequest() if not request.client_id:
@@ -213,7 +220,9 @@ class NodeGateway:
                 numbers = (client_id, sequence_num, lowest_unanswered)
                 if min(numbers) >= 0 and max(numbers) <= MAX_SESSION_NUMBER:
                     self._batcher.flush()
-                    self._writes.request(request, on_answer)
+                    pending = self._writes.request(request, on_answer)
+                    if pending is not None:
+                        pending.is_followed = is_followed
                 else:
                     reason = f"a sequence number must be between 0 and {MAX_SESSION_NUMBER}"
                     on_answer(Answer(AnswerStatus.REFUSED, reason=reason))

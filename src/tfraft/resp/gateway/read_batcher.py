@@ -13,7 +13,7 @@ If this node is not the leader, reads go to the queue, which sends them to the l
 import asyncio
 from collections import deque
 
-from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
+from tfraft.core.requests import Answer, AnswerStatus, Caller, ClientQuery
 from tfraft.core.state import Role
 from tfraft.node.applying import QueryWithCallback, ReadBatch
 from tfraft.node.node import RaftNode
@@ -38,7 +38,7 @@ class ReadBatcher:
         self._had_several_reads = False
         """Whether the latest batch has had more than one read."""
 
-    def read(self, query: bytes, on_answer: OnAnswer) -> None:
+    def read(self, query: bytes, on_answer: OnAnswer, caller: Caller | None = None) -> None:
         """Answer `query`. See `Gateway`."""
         raft = self._raft
         batches = self._batches
@@ -48,14 +48,14 @@ class ReadBatcher:
             reads = batches[-1].reads
             self._had_several_reads = True
             if len(reads) < raft.config.max_waiting:
-                reads.append((query, on_answer))
+                reads.append((query, on_answer, caller))
             else:
                 on_answer(Answer(AnswerStatus.OVERLOADED, reason=f"{len(reads)} reads are already waiting"))
         elif raft.role is Role.LEADER:
             while batches and not batches[0].reads:
                 batches.popleft()
             batch = ReadBatch(self._on_refused)
-            batch.reads.append((query, on_answer))
+            batch.reads.append((query, on_answer, caller))
             batches.append(batch)
             if self._had_several_reads:
                 self._had_several_reads = False
@@ -64,12 +64,12 @@ class ReadBatcher:
             else:
                 self._node.read(batch)
         else:
-            self._queue.request(ClientQuery(query), on_answer)
+            self._queue.request(ClientQuery(query, caller=caller), on_answer)
 
     def abort(self) -> None:
         """Answer all open reads now. No read may follow."""
         for batch in self._batches:
-            for _, on_answer in batch.take():
+            for _, on_answer, _ in batch.take():
                 on_answer(Answer(AnswerStatus.NOT_LEADER, reason=shutting_down(self._node.server_id)))
 
     def _send_when_complete(self, batch: ReadBatch, count: int, deadline: float) -> None:
@@ -84,8 +84,8 @@ class ReadBatcher:
 
     def _on_refused(self, reads: list[QueryWithCallback], answer: Answer) -> None:
         """Handle reads that the node has refused. If it has lost its leadership, pass them to the queue."""
-        for query, on_answer in reads:
+        for query, on_answer, caller in reads:
             if answer.status is AnswerStatus.NOT_LEADER:
-                self._queue.request(ClientQuery(query), on_answer)
+                self._queue.request(ClientQuery(query, caller=caller), on_answer)
             else:
                 on_answer(answer)

@@ -11,7 +11,15 @@ from functools import partial
 from math import inf
 from typing import Final
 
-from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency, TransferLeadership
+from tfraft.core.requests import (
+    Answer,
+    AnswerStatus,
+    Caller,
+    ClientQuery,
+    ClientRequest,
+    Consistency,
+    TransferLeadership,
+)
 from tfraft.core.state import Role
 from tfraft.node.service.late_deliveries import LATE_S
 from tfraft.ports import OnAnswer
@@ -267,9 +275,15 @@ class Drills:
         write = gateway.write
         ends_at = self._loop.now + LATE_S + REST_S
 
-        def write_late(commands: list[bytes], on_answer: OnAnswer, values: int = 0, is_read: bool = False) -> None:
+        def write_late(
+            commands: list[bytes],
+            on_answer: OnAnswer,
+            values: int = 0,
+            caller: Caller | None = None,
+            is_read: bool = False,
+        ) -> None:
             if DELIVERED not in commands[0] or self._loop.now >= ends_at:
-                write(commands, on_answer, values, is_read)
+                write(commands, on_answer, values, caller, is_read)
             elif not crashes:
                 self._loop.call_at(ends_at, host.call, "confirmation", write, commands, on_answer)
 

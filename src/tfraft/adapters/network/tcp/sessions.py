@@ -50,10 +50,10 @@ from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim, Identity
 from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
 from tfraft.adapters.network.wrong_port import error_for_client
-from tfraft.core.requests import Answer, AnswerStatus, NodeRequest, states_timeout
+from tfraft.core.requests import Answer, AnswerStatus, Caller, NodeRequest, states_timeout
 from tfraft.errors import Refused
 from tfraft.node.busy import still_arriving
-from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED, Postponable, only_reads
+from tfraft.node.postponing import MAX_UNSENT_BYTES, POSTPONED, ReadRequest, only_reads
 from tfraft.node.service.waits import WaitingAnswer, may_wait
 from tfraft.ports import Handler, OnAnswer
 from tfraft.record import record
@@ -204,7 +204,8 @@ class PeerSession(asyncio.Protocol):
         """The size of the open requests."""
         self._budget = ConnectionBudget(context.budget, self._check_budget, self._on_stalled)
         self._waiting_requests = 0
-        self._postponed: list[tuple[int, int, NodeRequest]] = []
+        self._caller = Caller(self._must_postpone_reads, keeps_order=False)
+        self._postponed: list[tuple[int, int, ReadRequest]] = []
         """Open reads that wait until the client has read earlier answers, with their numbers and sizes."""
         self._is_buffer_full = False
         self._is_paused = False
@@ -366,16 +367,16 @@ class PeerSession(asyncio.Protocol):
             else:
                 self._context.handler.request(request, partial(self._answer, number, len(body)))
 
-    def _execute_read(self, number: int, size: int, request: NodeRequest) -> None:
+    def _execute_read(self, number: int, size: int, request: ReadRequest) -> None:
         on_answer = partial(self._answer_read, number, size, request)
-        self._context.handler.request(request, Postponable(on_answer, self._must_postpone_reads))
+        self._context.handler.request(request.read_from(self._caller), on_answer)
 
     def _must_postpone_reads(self) -> bool:
         """Whether reads must be postponed. If so, `resume_writing` or `connection_lost` will be called."""
         transport = self._transport
         return transport.is_closing() or (self._is_buffer_full and transport.get_write_buffer_size() > MAX_UNSENT_BYTES)
 
-    def _answer_read(self, number: int, size: int, request: NodeRequest, answer: Answer) -> None:
+    def _answer_read(self, number: int, size: int, request: ReadRequest, answer: Answer) -> None:
         if answer is POSTPONED and self._must_postpone_reads():
             self._postponed.append((number, size, request))
             return
@@ -387,9 +388,9 @@ class PeerSession(asyncio.Protocol):
             repeat = partial(self._repeat_read, request)
             budget.postpone(PostponedRead(self, reply_bytes, repeat, partial(self._answer, number, size)))
 
-    def _repeat_read(self, request: NodeRequest, on_answer: OnAnswer) -> None:
-        """Execute a read that now fits the budget. `Postponable` ends a batch after its first large answers."""
-        self._context.handler.request(request, Postponable(on_answer, is_full=lambda: False))
+    def _repeat_read(self, request: ReadRequest, on_answer: OnAnswer) -> None:
+        """Execute a read that now fits the budget. A batch still ends after its first large answers."""
+        self._context.handler.request(request.read_from(Caller(must_postpone=lambda: False)), on_answer)
 
     def _answer_waiting(self, number: int, admission: AccessGrant, request: NodeRequest, answer: Answer) -> None:
         self._waiting_requests -= 1

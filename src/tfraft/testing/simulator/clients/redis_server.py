@@ -45,12 +45,12 @@ class _WatchedReads(list[QueryWithCallback]):
     """The reads of a batch, each with a check of its answer. Reads may be added after the node has got the batch."""
 
     def __init__(self, reads: list[QueryWithCallback], watch: WatchRead) -> None:
-        super().__init__((query, watch(query, on_answer)) for query, on_answer in reads)
+        super().__init__((query, watch(query, on_answer), caller) for query, on_answer, caller in reads)
         self._watch = watch
 
     def append(self, read: QueryWithCallback) -> None:
-        query, on_answer = read
-        super().append((query, self._watch(query, on_answer)))
+        query, on_answer, caller = read
+        super().append((query, self._watch(query, on_answer), caller))
 
 
 class CheckedNode:
@@ -81,15 +81,15 @@ class CheckedNode:
             batch.reads = _WatchedReads(batch.reads, self.watch_read)
             self._node.read(batch)
             return
-        ((query, _),) = batch.reads
+        ((query, _, caller),) = batch.reads
 
         def on_checked(answer: Answer) -> None:
             if answer.status is not AnswerStatus.OK:
                 batch(answer)
-            for _, on_answer in batch.take():
+            for _, on_answer, _ in batch.take():
                 on_answer(answer)
 
-        self.request(ClientQuery(query), on_checked)
+        self.request(ClientQuery(query, caller=caller), on_checked)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._node, name)
