@@ -7,7 +7,7 @@ import pytest
 from tests.support.node_lab import CONFIG, Lab, ManualLoop, heartbeat
 from tests.support.script_lab import encoded
 from tfraft.core.messages import AppendEntriesReply
-from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
+from tfraft.core.requests import AnswerStatus, ClientQuery, ClientRequest, Consistency, RegisterClient
 from tfraft.errors import Cause
 from tfraft.node.service.costs import is_quick, slow_calls_in
 from tfraft.node.service.slicing import NOT_EXECUTED
@@ -34,6 +34,10 @@ class SlowStore(Store):
     def apply(self, command):
         self.loop.now += 0.1 * command.count(b"SUNIONSTORE")
         return super().apply(command)
+
+    def query_locally(self, query, now_ms):
+        self.loop.now += 0.1 * query.count(b"SUNION")
+        return super().query_locally(query, now_ms)
 
 
 class Leader:
@@ -206,6 +210,14 @@ def test_followers_learn_of_a_slow_commit_before_the_leader_applies_it():
     leader.lab.take_sent()
     leader.lab.commit(leader.raft.log.last_index)
     assert [message.leader_commit for _, message in leader.lab.sent] == [leader.raft.log.last_index] * 2
+
+
+def test_quick_read_overtakes_slow_ones():
+    leader = Leader().with_measured_union()
+    leader.answers.clear()
+    queries = [encoded("SUNION", "a")] * 50 + [encoded("SCARD", "a")]
+    leader.ask(*(ClientQuery(query, Consistency.STALE, 1000.0) for query in queries))
+    assert [answer.response for answer in leader.answers[2:]] == [b":500\r\n"]
 
 
 def test_filter_for_quick_commands_passes_none_that_needs_a_draft():

@@ -1,12 +1,12 @@
-"""The breaks between slow scripts, in which a node does its other work.
+"""The breaks between slow calls, such as scripts, in which a node does its other work.
 
 A commit, a new connection or a request for the status needs many iterations of the event loop. Without breaks, it would
-wait for a slow script in each iteration. A *slice* is one uninterrupted period of running the scripts of writes or of
-reads. After a slow slice, there is a break:
+wait for a slow call in each iteration. A *slice* is one uninterrupted period of running the slow calls of writes or of
+reads. After a long slice, there is a break:
 
-1. No script begins during a short pause.
-2. For the whole break, no script begins while writes are being committed. So a lease renewal waits for only one script.
-3. During the break, scripts of the other kind (reads after writes, and vice versa) go first, if any are waiting.
+1. No slow call begins during a short pause.
+2. For the whole break, none begins while writes are being committed. So a lease renewal waits for only one slice.
+3. During the break, slow calls of the other kind (reads after writes, and vice versa) go first, if any are waiting.
 """
 
 from collections.abc import Callable
@@ -30,7 +30,7 @@ SATURATED_S: Final = 5.0
 
 
 class SliceKind(Enum):
-    """What the scripts of a slice belong to."""
+    """What the calls of a slice belong to."""
 
     WRITE = auto()
     READ = auto()
@@ -81,7 +81,7 @@ class Breaks:
         self.on_break()
 
     def allows(self, kind: SliceKind) -> bool:
-        """Whether a script of this kind may begin now."""
+        """Whether a slow call of this kind may begin now."""
         if not self.is_on:
             return True
         raft = self._raft
