@@ -61,6 +61,8 @@ class Cause(IntEnum):
     """The server that is to be added has the id of a removed one."""
     IN_PROGRESS = 11
     """A transfer of leadership or a change of the membership has to end first."""
+    DISCARDED = 12
+    """The server had no memory for this large request, and now asks for it again."""
 
 
 # Older releases recognize a cause by these texts, so they must not change.

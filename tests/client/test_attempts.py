@@ -1,9 +1,13 @@
 """What the answers to several open attempts say about a request."""
 
+import asyncio
+
 import pytest
 
 from tests.client.lab import ADD, NEW, OVERLOADED, Leader, with_client
+from tests.support.recorder import run_virtually
 from tfraft.client.sending.attempts import merged
+from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientRequest
 from tfraft.errors import OutcomeUnknown
 
@@ -34,3 +38,45 @@ def test_each_attempt_states_the_time_that_its_caller_has_left():
 
     with_client(test, leader)
     assert [round(request.timeout_s) for request in leader.writes] == [8, 4]
+
+
+class SlowConnection:
+    """Like a connection over TCP, to a server that answers after 8 s."""
+
+    loses_nothing = True
+
+    def __init__(self):
+        self.requests = []
+
+    async def request(self, request, timeout_s):
+        self.requests.append(request)
+        await asyncio.sleep(8)
+        return Answer(AnswerStatus.OK)
+
+    def send(self, message): ...
+
+    def leave(self): ...
+
+    async def close(self): ...
+
+
+def requests_sent_by(call):
+    connection = SlowConnection()
+
+    async def story():
+        async with ClusterClient(lambda server, address: connection, {"a": "a", "b": "b"}) as client:
+            client.believe("a")
+            await call(client)
+
+    run_virtually(story())
+    return connection.requests
+
+
+def test_a_write_at_the_announced_leader_is_not_copied_if_its_connection_loses_nothing():
+    write = ClientRequest(b"set", client_id=1)
+    assert requests_sent_by(lambda client: client.ask(write, 10)) == [write]
+
+
+def test_a_plain_read_states_its_timeout():
+    (read,) = requests_sent_by(lambda client: client.query(b"get", 10))
+    assert read.timeout_s == 10

@@ -21,6 +21,7 @@ RELEASED_ANSWERS = {
     Cause.ROLE_MISSING: (pb.REFUSED, "this requires the role write"),
     Cause.OTHER_CLUSTER: (pb.REFUSED, "this is a server of cluster 12, not of 34"),
     Cause.ID_REMOVED: (pb.REFUSED, "n2 was removed from this cluster, and its id cannot be reused: choose another one"),
+    Cause.DISCARDED: (pb.NOT_LEADER, "too many large requests are in progress"),
     Cause.IN_PROGRESS: (pb.REFUSED, "a change of the membership is in progress"),
 }
 

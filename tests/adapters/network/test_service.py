@@ -239,7 +239,9 @@ def test_requests_and_answers_have_the_fields_of_the_proto_file() -> None:
                 await stub.transferLeadership(pb.TransferLeadership(target="n2")),
                 await stub.registerClient(pb.RegisterClient()),
             ]
-            expected = pb.Answer(status=pb.NOT_LEADER, leader_hint="n3", leader_address="host:3", reason="why")
+            expected = pb.Answer(
+                status=pb.NOT_LEADER, leader_hint="n3", leader_address="host:3", reason="why", cause=pb.Answer.OTHER
+            )
             assert answers == [expected] * 8
             assert handler.requests == [
                 ClientRequest(b"SET k v", 4, 3),

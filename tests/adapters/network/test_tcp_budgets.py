@@ -2,19 +2,23 @@
 
 import asyncio
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 import pytest
 
 from tests.adapters.network.tcp_lab import MIB, OK, batch, hello, raw_connection, serving
 from tests.support.budgets import is_waiting_for, shares_in, use_up
-from tests.support.recorder import DEADLINE_S, Recorder, eventually, run
+from tests.support.recorder import DEADLINE_S, Recorder, eventually, run, run_virtually
 from tfraft.adapters.network import reply_budget, request_budget
+from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.tcp import connection_budget
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_answer, write_request
 from tfraft.adapters.network.tcp.server import TcpServer
+from tfraft.clusters.remote.followed_server import FollowedServer
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
+from tfraft.errors import Cause
 from tfraft.server.config.transports import Transport, client_of, connector_of
 
 LARGE = ClientRequest(bytes(MIB))
@@ -90,11 +94,106 @@ def test_small_request_passes_large_ones_that_are_asked_for_again_when_there_is_
             assert await client.request(SMALL, DEADLINE_S) == OK
             assert not writes.done()
             answer()
-            assert await writes == [connection_budget.RESEND, connection_budget.RESEND]
-            assert handler.requests == [SMALL]
+            assert await writes == [OK, OK]
+            assert handler.requests == [SMALL, LARGE, LARGE]
             await eventually(lambda: not shares_in(budget))
 
     run(story())
+
+
+@on_each_transport
+@pytest.mark.parametrize("max_pause_s", [0.0, DEADLINE_S], ids=["discarded", "paused"])
+def test_wait_for_memory_is_taken_off_the_timeout(transport, max_pause_s, monkeypatch):
+    monkeypatch.setattr(connection_budget, "MAX_PAUSE_S", max_pause_s)
+
+    async def story():
+        budget = RequestBudget()
+        answer = use_up(budget)
+        handler = Recorder(answer=lambda _: OK)
+        time = asyncio.get_running_loop().time
+        async with server_with(budget, handler) as server, client_at(server, transport) as client:
+            write = asyncio.create_task(client.request(replace(LARGE, timeout_s=100), DEADLINE_S))
+            await eventually(lambda: is_waiting_for(budget))
+            paused_at = time()
+            await eventually(lambda: time() > paused_at + 0.05)
+            answer()
+            assert await write == OK
+            assert 100 - DEADLINE_S < handler.requests[0].timeout_s < 99.96
+
+    run(story())
+
+
+@asynccontextmanager
+async def leavable_client_at(server):
+    client = FollowedServer(server.address, lambda: None, NO_CREDENTIALS, lambda _: False, lambda: None)
+    try:
+        yield client
+    finally:
+        await client.close()
+
+
+def test_discarded_write_that_is_given_up_was_not_executed(monkeypatch):
+    monkeypatch.setattr(connection_budget, "MAX_PAUSE_S", 0.0)
+
+    async def story():
+        budget = RequestBudget()
+        use_up(budget)
+        async with server_with(budget) as server, leavable_client_at(server) as client:
+            write = asyncio.create_task(client.request(replace(LARGE, client_id=1), DEADLINE_S))
+            await eventually(lambda: is_waiting_for(budget))
+            await client.request(SMALL, DEADLINE_S)
+            client.leave()
+            assert (await write).status is AnswerStatus.NOT_LEADER
+
+    run(story())
+
+
+def test_write_that_never_left_the_client_is_not_executed():
+    huge = ClientRequest(bytes(16 * MIB))
+
+    async def story():
+        budget = RequestBudget()
+        answer = use_up(budget)
+        handler = Recorder(answer=lambda _: OK)
+        async with server_with(budget, handler) as server, leavable_client_at(server) as client:
+            first = asyncio.create_task(client.request(huge, DEADLINE_S))
+            await eventually(lambda: is_waiting_for(budget))
+            assert (await client.request(LARGE, 0.01)).status is AnswerStatus.NOT_LEADER
+            answer()
+            assert [await client.request(SMALL, DEADLINE_S), await first] == [OK, OK]
+            assert LARGE not in handler.requests
+
+    run(story())
+
+
+def test_discarded_write_with_little_time_left_is_refused_instead_of_sent_again():
+    async def story():
+        handler = Recorder(answer=lambda _: connection_budget.RESEND)
+        async with server_with(RequestBudget(), handler) as server, client_at(server) as client:
+            answer = await client.request(SMALL, connection_budget.MAX_PAUSE_S)
+            assert (answer.cause, handler.requests) == (Cause.TOO_LATE, [SMALL])
+
+    run(story())
+
+
+def test_earlier_pauses_count_towards_the_longest_wait_of_a_connection():
+    async def story():
+        budget = RequestBudget()
+        answer = use_up(budget)
+        changed = asyncio.Event()
+        connection = connection_budget.ConnectionBudget(budget, changed.set, lambda: None)
+        time = asyncio.get_running_loop().time
+        began_at = time()
+        connection.unread.set_paused(True, began_at - 1.5)
+        connection.unread.set_paused(False, began_at)
+        connection.unread.measure(1.0, began_at)
+        connection.update_and_check_pause(MIB, 0, is_executing=True)
+        await changed.wait()
+        assert connection.must_discard
+        assert time() - began_at == pytest.approx(connection_budget.MAX_PAUSE_S - 1.5, abs=0.1)
+        answer()
+
+    run_virtually(story())
 
 
 def test_stalled_client_is_asked_to_repeat_its_request_and_stays_connected(monkeypatch):

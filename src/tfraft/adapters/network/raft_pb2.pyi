@@ -642,6 +642,7 @@ class ClientRequest(_message.Message):
     LOWEST_UNANSWERED_FIELD_NUMBER: _builtins.int
     IN_ORDER_FIELD_NUMBER: _builtins.int
     TIMEOUT_S_FIELD_NUMBER: _builtins.int
+    SENT_AT_FIELD_NUMBER: _builtins.int
     command: _builtins.bytes
     client_id: _builtins.int
     sequence_num: _builtins.int
@@ -650,6 +651,10 @@ class ClientRequest(_message.Message):
     """refuse it once a higher number has been applied; ignored before cluster version 4"""
     timeout_s: _builtins.float
     """how long the caller still waits, or 0; what cannot begin by then is refused as OVERLOADED"""
+    sent_at: _builtins.float
+    """When timeout_s began, in seconds of any steady clock of the client, or 0. With it, the time that the request waits
+    unread in its connection counts, too. Over TCP, it must be the first field.
+    """
     def __init__(
         self,
         *,
@@ -659,10 +664,11 @@ class ClientRequest(_message.Message):
         lowest_unanswered: _builtins.int = ...,
         in_order: _builtins.bool = ...,
         timeout_s: _builtins.float = ...,
+        sent_at: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["client_id", b"client_id", "command", b"command", "in_order", b"in_order", "lowest_unanswered", b"lowest_unanswered", "sequence_num", b"sequence_num", "timeout_s", b"timeout_s"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["client_id", b"client_id", "command", b"command", "in_order", b"in_order", "lowest_unanswered", b"lowest_unanswered", "sent_at", b"sent_at", "sequence_num", b"sequence_num", "timeout_s", b"timeout_s"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -677,11 +683,13 @@ class ClientQuery(_message.Message):
     MAX_STALENESS_S_FIELD_NUMBER: _builtins.int
     WITNESS_FIELD_NUMBER: _builtins.int
     TIMEOUT_S_FIELD_NUMBER: _builtins.int
+    SENT_AT_FIELD_NUMBER: _builtins.int
     query: _builtins.bytes
     consistency: Global___Consistency.ValueType
     max_staleness_s: _builtins.float
     timeout_s: _builtins.float
     """as in ClientRequest"""
+    sent_at: _builtins.float
     @_builtins.property
     def witness(self) -> Global___Witness: ...
     def __init__(
@@ -692,10 +700,11 @@ class ClientQuery(_message.Message):
         max_staleness_s: _builtins.float = ...,
         witness: Global___Witness | None = ...,
         timeout_s: _builtins.float = ...,
+        sent_at: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["witness", b"witness"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["consistency", b"consistency", "max_staleness_s", b"max_staleness_s", "query", b"query", "timeout_s", b"timeout_s", "witness", b"witness"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consistency", b"consistency", "max_staleness_s", b"max_staleness_s", "query", b"query", "sent_at", b"sent_at", "timeout_s", b"timeout_s", "witness", b"witness"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -735,9 +744,12 @@ class ClientBatch(_message.Message):
     REQUESTS_FIELD_NUMBER: _builtins.int
     CHAIN_FIELD_NUMBER: _builtins.int
     POSITION_FIELD_NUMBER: _builtins.int
+    SENT_AT_FIELD_NUMBER: _builtins.int
     chain: _builtins.str
     """Between servers, since cluster version 4: the name of a series of batches, and how many of them precede this one."""
     position: _builtins.int
+    sent_at: _builtins.float
+    """as in ClientRequest, for all its requests"""
     @_builtins.property
     def requests(self) -> _containers.RepeatedCompositeFieldContainer[Global___ClientCall]: ...
     def __init__(
@@ -746,10 +758,11 @@ class ClientBatch(_message.Message):
         requests: _abc.Iterable[Global___ClientCall] | None = ...,
         chain: _builtins.str = ...,
         position: _builtins.int = ...,
+        sent_at: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chain", b"chain", "position", b"position", "requests", b"requests"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chain", b"chain", "position", b"position", "requests", b"requests", "sent_at", b"sent_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -835,6 +848,8 @@ class Answer(_message.Message):
         """the server that is to be added has the id of a removed one"""
         IN_PROGRESS: Answer._Cause.ValueType  # 11
         """a transfer of leadership or a change of the membership has to end first"""
+        DISCARDED: Answer._Cause.ValueType  # 12
+        """there was no memory for this large request: send it again now"""
 
     class Cause(_Cause, metaclass=_CauseEnumTypeWrapper): ...
     NOT_STATED: Answer.Cause.ValueType  # 0
@@ -857,6 +872,8 @@ class Answer(_message.Message):
     """the server that is to be added has the id of a removed one"""
     IN_PROGRESS: Answer.Cause.ValueType  # 11
     """a transfer of leadership or a change of the membership has to end first"""
+    DISCARDED: Answer.Cause.ValueType  # 12
+    """there was no memory for this large request: send it again now"""
 
     STATUS_FIELD_NUMBER: _builtins.int
     RESPONSE_FIELD_NUMBER: _builtins.int

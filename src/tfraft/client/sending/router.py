@@ -7,7 +7,8 @@ may answer are distributed over all servers.
 **Slow servers.** If a request may be queued behind writes or scripts at a server, we keep waiting for its answer while
 we ask other servers (`attempts.py`). A server executes every copy of a read, however long that takes, so needless
 copies are avoided: a read keeps waiting at the *announced* leader (the one passed to `believe`) until another leader is
-announced. And no server gets a third copy of an unanswered read.
+announced. So does a write, if the connection has the attribute `loses_nothing`: a copy would only wait behind it, and
+its outcome would be unknown until that copy is refused, too. And no server gets a third copy of an unanswered read.
 """
 
 import asyncio
@@ -229,12 +230,14 @@ class Router:
         goes_to_known_leader = leader is not None and preferred is None and cluster_id == self.cluster_id
         if attempts is None or not goes_to_known_leader:
             return await self._search(pending, None)
-        if self._closed or not self._may_try_others(pending, leader, left_s):
+        if self._closed or left_s <= 0:
             return await self._search(pending, None)
         # The usual case of a write: the first attempt is made here, without a task.
         server = pending.search.next(leader, self._members)
         assert server is not None, "a known leader is asked first"
         attempt = self._peer(server).request(pending.next_request(left_s), left_s)
+        if not self._may_try_others(pending, server, left_s):
+            return await self._search(pending, (server, await attempt))
         return await attempts.begin(server, attempt, left_s / 2, partial(self._search, pending))
 
     async def _search(self, pending: _PendingRequest, reply: Reply | None) -> tuple[Answer, bool]:
@@ -351,8 +354,10 @@ class Router:
         return await self._peer(server).request(request, timeout_s)
 
     def _must_keep_waiting_at(self, server: ServerId | None, request: NodeRequest) -> bool:
-        """Whether `request` is a read that only `server` can answer, until another leader is announced."""
-        return server == self._announced and is_read(request) and not answered_anywhere(request)
+        """Whether a copy of `request` would be useless until another leader than `server` is announced."""
+        if server is None or server != self._announced or answered_anywhere(request):
+            return False
+        return getattr(self._peer(server), "loses_nothing", False) or is_read(request)
 
     async def _pause(self, seconds: float) -> None:
         """Sleep, or return early when a leader is found, by another request or by a notification."""
@@ -383,7 +388,7 @@ class Router:
         elif answer.status in (AnswerStatus.OK, AnswerStatus.FAILED):
             if not answered_anywhere(request) and self._leader != server:
                 self._set_leader(server, self._leader_address)
-        elif answer.status is not AnswerStatus.REFUSED and self._leader == server:
+        elif answer.status is not AnswerStatus.REFUSED and not is_late(answer) and self._leader == server:
             self._leader = None
 
     def _peer(self, server: ServerId) -> LeavablePeer:

@@ -28,6 +28,9 @@ class FollowedServer(TcpRequester):
     `on_relative` is called when a server of a related cluster has refused the client. A related cluster is one that was
     restored or recovered from the client's cluster (see `succession.py`)."""
 
+    loses_nothing = True
+    """A request is answered, or ends with its link. So `Router` need not send copies."""
+
     def __init__(
         self,
         address: str,

@@ -11,6 +11,7 @@ from typing import Final
 
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.request_budget import SMALL_BYTES, RequestBudget, Share
+from tfraft.adapters.network.unread_time import UnreadTime
 
 MIN_COUNTED_BYTES: Final = 1024
 """Shorter reads are not counted. The pings of an idle connection would add up to a request that never ends."""
@@ -26,6 +27,8 @@ class BudgetedRelayEnd(RelayEnd):
         self._share: Share | None = None
         self._arriving_bytes = 0
         self._unanswered_bytes = 0
+        self._unread = UnreadTime()
+        self._time = asyncio.get_running_loop().time
         self.is_peer = False
         """Whether the caller is another server, which never waits for the budget."""
 
@@ -54,6 +57,10 @@ class BudgetedRelayEnd(RelayEnd):
             self._unanswered_bytes -= size_bytes
             self._update()
 
+    def waited_s(self, sent_at: float) -> float:
+        """How long the call that has just arrived has waited for the budget."""
+        return self._unread.measure(sent_at, self._time())
+
     def _update(self) -> None:
         held_bytes = self._arriving_bytes + self._unanswered_bytes
         if held_bytes > SMALL_BYTES and not self.is_peer and self._transport is not None:
@@ -63,4 +70,6 @@ class BudgetedRelayEnd(RelayEnd):
         elif self._share is not None:
             self._budget.release(self._share)
             self._share = None
-        self.set_paused("budget", self._share is not None and self._share.is_waiting)
+        must_pause = self._share is not None and self._share.is_waiting
+        self._unread.set_paused(must_pause, self._time())
+        self.set_paused("budget", must_pause)

@@ -31,6 +31,9 @@ class CallerLookup(Protocol):
     def executing(self, peer: str) -> AbstractContextManager[None]:
         """A context in which a call of this client counts in the request budget."""
 
+    def waited_s(self, peer: str, sent_at: float) -> float:
+        """How long a call that this client has sent at this time of its own has waited for the request budget."""
+
 
 class AddressOnly:
     """The `CallerLookup` of a gRPC server with its own port."""
@@ -45,6 +48,10 @@ class AddressOnly:
     def executing(self, peer: str) -> AbstractContextManager[None]:
         """Such a server has no budget."""
         return nullcontext()
+
+    def waited_s(self, peer: str, sent_at: float) -> float:
+        """Without a budget, no call waits."""
+        return 0.0
 
 
 class GrpcGate:
@@ -92,6 +99,10 @@ class GrpcGate:
     def executing(self, context: Context) -> AbstractContextManager[None]:
         """A context in which this call counts in the request budget."""
         return self._callers.executing(context.peer())
+
+    def waited_s(self, context: Context, sent_at: float) -> float:
+        """See `CallerLookup.waited_s`."""
+        return self._callers.waited_s(context.peer(), sent_at)
 
     async def check_claim(self, claim: Claim | None, context: Context) -> None:
         """Return if a call with this claim is for this server; otherwise end the call."""

@@ -160,6 +160,8 @@ class GrpcPeerConnection:
             message = protobuf_requests.write_request(request)
         except UnfitRequest as error:
             return Answer(AnswerStatus.REFUSED, reason=str(error))
+        if isinstance(message, protobuf_requests.TimedMessage):
+            message.sent_at = asyncio.get_running_loop().time()
         if message.ByteSize() > MAX_MESSAGE_BYTES:
             return Answer(AnswerStatus.REFUSED, reason=f"a request can have at most {MAX_MESSAGE_BYTES} bytes")
         if self._sender is not None:

@@ -14,6 +14,7 @@ from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import Context
 from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeServicer
+from tfraft.adapters.network.unread_time import after_waiting
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.adapters.network.wire import protobuf, protobuf_requests
 from tfraft.adapters.network.wire.identity import Claim, rival_in
@@ -99,7 +100,7 @@ class GuardedService(RaftNodeServicer):
 
     async def clientBatch(self, request: pb.ClientBatch, context: Context) -> None:  # type: ignore[override]
         async with self._call_context(context, "clientBatch") as admission:
-            for part in protobuf_requests.write_answers(await self._answer_of(request, admission)):
+            for part in protobuf_requests.write_answers(await self._answer_of(request, context, admission)):
                 await context.write(part)
 
     async def pubSub(self, request: pb.PubSub, context: Context) -> pb.Answer:
@@ -146,14 +147,16 @@ class GuardedService(RaftNodeServicer):
 
     async def _answer(self, message: RequestMessage, context: Context) -> pb.Answer:
         async with self._call_context(context, call_of(type(message))) as admission:
-            return protobuf_requests.write_answer(await self._answer_of(message, admission))
+            return protobuf_requests.write_answer(await self._answer_of(message, context, admission))
 
-    async def _answer_of(self, message: RequestMessage, admission: AccessGrant) -> Answer:
+    async def _answer_of(self, message: RequestMessage, context: Context, admission: AccessGrant) -> Answer:
         answer: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
         try:
             request = protobuf_requests.read_request(message)
             if refusal := self._gate.guard.refusal(admission, request):
                 return refusal
+            if isinstance(message, protobuf_requests.TimedMessage):
+                request = after_waiting(request, self._gate.waited_s(context, message.sent_at))
             self._handler.request(request, partial(settle, answer))
         except UnfitRequest as error:
             settle(answer, Answer(AnswerStatus.REFUSED, reason=str(error)))

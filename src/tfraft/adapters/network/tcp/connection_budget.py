@@ -5,8 +5,9 @@ the server stops reading connections with large requests, and they wait in a que
 
 A long pause would do harm. All tasks of a Python client share one connection, so the renewal of a lock may be queued
 behind a large write. And the client's operating system may close a connection that is not read for 4 s (see
-`enable_keepalive` in `network/sockets.py`). So after `MAX_PAUSE_S`, the server resumes reading. It executes small
-requests, and discards the large ones.
+`enable_keepalive` in `network/sockets.py`). So once requests have waited unread for `MAX_PAUSE_S`, in one pause or in
+many (`unread_time.py`), the server resumes reading. It executes small requests, and discards the large ones. It tells
+the client so at once: if their time runs out, it is certain that they were not executed.
 
 The connection stays in the queue meanwhile. When its turn comes, the discarded requests get the answer `RESEND`, and
 memory is reserved while the client sends them again. If `RESEND` were sent at once, the waiting clients would resend
@@ -18,13 +19,15 @@ from collections.abc import Callable
 from typing import Final
 
 from tfraft.adapters.network.request_budget import BUDGET_BYTES, SMALL_BYTES, RequestBudget, Share
+from tfraft.adapters.network.unread_time import UnreadTime
 from tfraft.core.requests import Answer, AnswerStatus
+from tfraft.errors import Cause
 
 MAX_PAUSE_S: Final = 2.0
 """How long reading may pause, and how long memory stays reserved for requests that the client has to resend."""
 NEVER_DISCARD_BYTES: Final = 4 * 1024
 """`PeerSession` executes requests up to this size even while `must_discard` is set."""
-RESEND: Final = Answer(AnswerStatus.NOT_LEADER, reason="too many large requests are in progress")
+RESEND: Final = Answer(AnswerStatus.NOT_LEADER, reason="too many large requests are in progress", cause=Cause.DISCARDED)
 """The status is NOT_LEADER even on a leader, because clients of all releases repeat a request after that status."""
 
 
@@ -43,6 +46,7 @@ class ConnectionBudget:
         """The connection's entry in the budget; None while its requests take at most `SMALL_BYTES`."""
         self.must_discard = False
         """Whether reading has resumed although there is still no memory, so that large requests must be discarded."""
+        self.unread = UnreadTime()
         self._resend_callbacks: list[Callable[[], None]] = []
         self._reserved_bytes = 0
         self._pause_timer: asyncio.TimerHandle | None = None
@@ -65,11 +69,13 @@ class ConnectionBudget:
             # turn.
             self.share.is_counted = False
         self._budget.update(self.share, held_bytes, is_executing=is_executing)
+        must_pause = self.share.is_waiting and not self.must_discard
+        self.unread.set_paused(must_pause, self._loop.time())
         if not self.share.is_waiting:
             self._end_wait()
         elif self._pause_timer is None:
-            self._pause_timer = self._loop.call_later(MAX_PAUSE_S, self._begin_to_discard)
-        return self.share.is_waiting and not self.must_discard
+            self._pause_timer = self._loop.call_later(MAX_PAUSE_S - self.unread.waited_s, self._begin_to_discard)
+        return must_pause
 
     def note_discarded(self, size_bytes: int, ask_to_resend: Callable[[], None]) -> None:
         """Remember a discarded request. Once there is memory for `size_bytes`, `ask_to_resend` is called."""
@@ -88,11 +94,13 @@ class ConnectionBudget:
         if self.share is not None:
             self._budget.release(self.share)
             self.share = None
+            self.unread.set_paused(False, self._loop.time())
             self._end_wait()
             self.end_reservation()
 
     def _begin_to_discard(self) -> None:
         self.must_discard = True
+        self.unread.waited_s = 0.0  # What is sent again has not waited yet.
         self.end_reservation()
         self._on_change()
 

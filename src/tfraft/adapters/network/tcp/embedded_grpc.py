@@ -91,6 +91,11 @@ class EmbeddedGrpcServer:
         detector = self._callers.get(peer)
         return self._outer_ends[detector].executing() if detector in self._outer_ends else nullcontext()
 
+    def waited_s(self, peer: str, sent_at: float) -> float:
+        """See `BudgetedRelayEnd.waited_s`."""
+        detector = self._callers.get(peer)
+        return self._outer_ends[detector].waited_s(sent_at) if detector in self._outer_ends else 0.0
+
     # --- Relaying ---
 
     async def _relay(self, detector: ProtocolDetector, outer: RelayEnd, received: bytes) -> None:

@@ -107,6 +107,13 @@ class TcpLink(asyncio.Protocol):
         self._transport.write(header(_REQUEST, len(request)) + request)
         self._has_sent = True
 
+    def was_discarded(self, number: int) -> bool:
+        """Whether the server has said that it has discarded this request (see `requests.py`)."""
+        if number not in self._pending:
+            return False
+        _, parts = self._pending[number]
+        return len(parts) == 1 and not parts[0].answers
+
     def forget(self, number: int) -> None:
         """Stop waiting for the answer to a request. Call this for every request, also after its answer has arrived."""
         self._pending.pop(number, None)

@@ -31,6 +31,8 @@ _LONGEST_PAUSE_S: Final = 0.5
 class TcpPeerConnection(TcpRequester):
     """A connection to `server_id` at `address`, opened when the first message or request is sent."""
 
+    _holds_back = False  # `partial_reads` sees only the bytes that the link has got.
+
     def __init__(
         self,
         server_id: ServerId,

@@ -5,6 +5,7 @@ A *link* (`link.py`) is one such connection. A requester outlives its links, and
 
 import asyncio
 import ssl
+from collections import OrderedDict
 from collections.abc import Callable
 from itertools import count
 from math import inf
@@ -13,9 +14,11 @@ from typing import Final, TypeAlias
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
+from tfraft.adapters.network.tcp.connection_budget import MAX_PAUSE_S
 from tfraft.adapters.network.tcp.frames import MAX_FRAME_BYTES
 from tfraft.adapters.network.tcp.link import UNKNOWN, ConnectionRefused, TcpLink
 from tfraft.adapters.network.tcp.requests import identification_in, write_identify, write_request
+from tfraft.adapters.network.unread_time import after_waiting
 from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.identity import Claim, Identification
 from tfraft.adapters.network.wire.names import address_fault
@@ -23,7 +26,7 @@ from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
-from tfraft.errors import NotLetIn, Unavailable
+from tfraft.errors import TOO_LATE_TO_BEGIN, Cause, NotLetIn, Unavailable
 
 FIRST_PAUSE_S: Final = 0.1
 """Minimum pause between attempts to connect."""
@@ -37,6 +40,11 @@ _MAX_REQUEST_BYTES: Final = MAX_FRAME_BYTES - 1024
 
 _NOT_DELIVERED: Final = Answer(AnswerStatus.NOT_LEADER)
 """`ports.PeerConnection` prescribes this status for a request that the server has certainly not received."""
+_TOO_LATE: Final = Answer(
+    AnswerStatus.OVERLOADED, reason=f"{TOO_LATE_TO_BEGIN}: it has waited behind large requests", cause=Cause.TOO_LATE
+)
+_DISCARDED: Final = Cause.DISCARDED
+"""An alias, because looking up a member of an enum is slow."""
 
 
 OpenRequest: TypeAlias = tuple[asyncio.Future[Answer], float, float, NodeRequest | None]
@@ -50,6 +58,9 @@ class TcpRequester:
     `refusal` is why the server refuses us, or why we do not trust its certificate; empty if neither is the case.
     `failure` is the error of the last attempt to connect; None if it has succeeded. `was_reached` is whether something
     accepted the TCP connection of that attempt."""
+
+    _holds_back = True
+    """Whether requests wait here while the socket is full. Those whose time runs out are then never sent."""
 
     def __init__(
         self,
@@ -76,22 +87,33 @@ class TcpRequester:
         """The requests without an answer by their numbers, the oldest first."""
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = inf
-        self._unsent: dict[int, bytes] = {}
-        """The bodies of the open requests that wait for a link."""
+        self._unsent: OrderedDict[int, bytes] = OrderedDict()
+        """The bodies of the open requests that wait for a link, or for room in its socket."""
 
     def send(self, message: Message) -> None:
         """Drop `message`: servers accept messages only from their peers."""
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
-        """Send a request. It counts as delivered once it was written to a connection."""
-        number = next(self._numbers)
-        try:
-            body = write_request(number, request)
-        except UnfitRequest as error:
-            return Answer(AnswerStatus.REFUSED, reason=str(error))
-        if len(body) > _MAX_REQUEST_BYTES:
-            return Answer(AnswerStatus.REFUSED, reason=f"a request can have at most {_MAX_REQUEST_BYTES} bytes")
-        return await self._ask(number, body, timeout_s, request)
+        """Send a request. It counts as delivered once it was written to a connection, unless the server discards it.
+
+        It is sent again when the server asks for that (see `connection_budget.py`)."""
+        while True:
+            number = next(self._numbers)
+            sent_at = self._loop.time()
+            try:
+                body = write_request(number, request, sent_at)
+            except UnfitRequest as error:
+                return Answer(AnswerStatus.REFUSED, reason=str(error))
+            if len(body) > _MAX_REQUEST_BYTES:
+                return Answer(AnswerStatus.REFUSED, reason=f"a request can have at most {_MAX_REQUEST_BYTES} bytes")
+            answer = await self._ask(number, body, sent_at, timeout_s, request)
+            if answer.cause is not _DISCARDED:
+                return answer
+            waited_s = self._loop.time() - sent_at
+            timeout_s -= waited_s
+            if timeout_s <= MAX_PAUSE_S:  # It might still be unread when its time is up.
+                return _TOO_LATE
+            request = after_waiting(request, waited_s)
 
     async def identify(self, timeout_s: float, known: Identification | None = None) -> Identification | None:
         """The server's identification; None if its version does not support it. If `known` is given, newer servers
@@ -99,25 +121,25 @@ class TcpRequester:
 
         Raises `Unavailable` if the server does not answer, and `NotLetIn` if it refuses us."""
         number = next(self._numbers)
-        answer = await self._ask(number, write_identify(number, known), timeout_s)
+        answer = await self._ask(number, write_identify(number, known), self._loop.time(), timeout_s)
         if self.refusal:
             raise NotLetIn(f"{self.address}: {self.refusal}")
         if answer.status in (AnswerStatus.NOT_LEADER, AnswerStatus.TIMEOUT):
             raise Unavailable(f"no server answers at {self.address}")
         return identification_in(answer)
 
-    async def _ask(self, number: int, body: bytes, timeout_s: float, request: NodeRequest | None = None) -> Answer:
-        loop = self._loop
+    async def _ask(
+        self, number: int, body: bytes, now: float, timeout_s: float, request: NodeRequest | None = None
+    ) -> Answer:
         link = self._link
-        answer: asyncio.Future[Answer] = loop.create_future()
-        if link is not None and link.is_open:
+        answer: asyncio.Future[Answer] = self._loop.create_future()
+        if link is not None and link.is_open and (link.is_writable or not self._holds_back):
             link.ask(number, body, answer)
         elif self._closed or (self._is_pausing and link is None):
             return self._undelivered()
         else:
             self._unsent[number] = body
             self.keep_connected()
-        now = loop.time()
         self._open[number] = answer, now, now + timeout_s, request
         if now + timeout_s < self._timer_at:
             self._set_timer(now + timeout_s)
@@ -149,7 +171,12 @@ class TcpRequester:
         """End an open request without its answer."""
         answer, _, _, _ = self._open[number]
         was_sent = self._unsent.pop(number, None) is None
-        settle(answer, UNKNOWN if was_sent else self._undelivered())
+        if not was_sent:
+            settle(answer, self._undelivered())
+        elif self._link is not None and self._link.was_discarded(number):
+            settle(answer, _NOT_DELIVERED)
+        else:
+            settle(answer, UNKNOWN)
 
     def _undelivered(self) -> Answer:
         return read_refusal(self.refusal) if self.refusal else _NOT_DELIVERED
@@ -184,7 +211,7 @@ class TcpRequester:
     async def _connect(self) -> bool:
         """Open a link and wait until it ends; False if it was never accepted."""
         credentials = self._credentials
-        link = TcpLink(self._claim(), credentials.login, self._loop, self._on_writable)
+        link = TcpLink(self._claim(), credentials.login, self._loop, self._send_unsent)
         self.was_reached = False
         try:
             async with asyncio.timeout(_CONNECT_TIMEOUT_S) as attempt:
@@ -202,9 +229,7 @@ class TcpRequester:
             self.refusal = ""
             self.failure = None
             self._on_link_opened()
-            if link.is_open:
-                self._send_unsent(link)
-            self._on_writable()
+            self._send_unsent()
             await link.lost
         except ConnectionRefused as refused:
             self._on_refused(str(refused))
@@ -223,12 +248,13 @@ class TcpRequester:
             link.close()
         return True
 
-    def _send_unsent(self, link: TcpLink) -> None:
-        unsent = self._unsent
-        self._unsent = {}
-        for number, body in unsent.items():
+    def _send_unsent(self) -> None:
+        link = self._link
+        while self._unsent and link is not None and link.is_open and (link.is_writable or not self._holds_back):
+            number, body = self._unsent.popitem(last=False)
             answer, _, _, _ = self._open[number]
             link.ask(number, body, answer)
+        self._on_writable()
 
     def _end_unsent(self) -> None:
         for number in list(self._unsent):

@@ -7,7 +7,10 @@ A REQUEST of kind 11 asks the server to identify itself; the response in its ans
 request may contain the client's last Identification (see `announcements.py`); older servers ignore that.
 
 The client chooses the number, which links answers to requests. The parts of one answer arrive in order, but parts of
-other answers can be between them.
+other answers can be between them. An empty first part says that the request was discarded, and that its answer will ask
+for it again (see `connection_budget.py`). It changes nothing for older clients.
+
+The message of a request may begin with the field `sent_at` (see `unread_time.py`), which older servers skip.
 """
 
 from struct import Struct
@@ -23,6 +26,11 @@ from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, Unfit
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, NodeRequest
 
 _NUMBER_AND_KIND: Final = Struct("<QB")
+_WITH_SENT_AT: Final = Struct("<QBBd")
+_WITH_SENT_AT_AND_TIMEOUT: Final = Struct("<QBBdBd")
+_SENT_AT_TAG: Final = 0x79
+_QUERY_TIMEOUT_TAG: Final = 0x29
+"""In protobuf, these bytes precede a double in field 15 and in field 5."""
 
 REQUEST_KINDS: Final[dict[int, type[RequestMessage]]] = {
     1: pb.ClientRequest,
@@ -42,15 +50,19 @@ _QUERY_KIND: Final = KIND_OF_REQUEST[pb.ClientQuery]
 _IDENTIFY_KIND: Final = 11
 
 
-def write_request(number: int, request: NodeRequest) -> bytes:
+def write_request(number: int, request: NodeRequest, sent_at: float = 0.0) -> bytes:
     """The body of a REQUEST. Raises `UnfitRequest`."""
     if type(request) is ClientQuery:
-        has_options = request.consistency or request.max_staleness_s or request.witness or request.timeout_s
+        has_options = request.consistency or request.max_staleness_s or request.witness
         if not has_options:
-            # The usual read has only its first field. Building a message would add a tenth to the cost of a call.
-            return _NUMBER_AND_KIND.pack(number, _QUERY_KIND) + _first_field(request.query)
+            # For the usual read, building a message would add a tenth to the cost of a call.
+            start = _WITH_SENT_AT_AND_TIMEOUT.pack(
+                number, _QUERY_KIND, _SENT_AT_TAG, sent_at, _QUERY_TIMEOUT_TAG, request.timeout_s
+            )
+            return start + _first_field(request.query)
     message = protobuf_requests.write_request(request)
-    return _NUMBER_AND_KIND.pack(number, KIND_OF_REQUEST[type(message)]) + message.SerializeToString()
+    start = _WITH_SENT_AT.pack(number, KIND_OF_REQUEST[type(message)], _SENT_AT_TAG, sent_at)
+    return start + message.SerializeToString()
 
 
 def _first_field(data: bytes) -> bytes:
@@ -64,6 +76,14 @@ def read_number(body: bytes) -> int:
     """The number of a REQUEST or an ANSWER. Raises `MalformedMessage`."""
     number, _ = _unpack_header(body)
     return number
+
+
+def read_sent_at(body: bytes) -> float:
+    """When a REQUEST was sent, by the clock of its client; 0 if it does not say."""
+    if len(body) < _WITH_SENT_AT.size:
+        return 0.0
+    _, _, tag, sent_at = _WITH_SENT_AT.unpack_from(body)
+    return float(sent_at) if tag == _SENT_AT_TAG else 0.0
 
 
 def read_request(body: bytes) -> NodeRequest:
@@ -115,6 +135,11 @@ def write_answer(number: int, answer: Answer) -> list[bytes]:
         _NUMBER_AND_KIND.pack(number, position == len(parts)) + part.SerializeToString()
         for position, part in enumerate(parts, 1)
     ]
+
+
+def write_discarded(number: int) -> bytes:
+    """The body of the ANSWER frame that says that a request was discarded."""
+    return _NUMBER_AND_KIND.pack(number, False)
 
 
 def read_part(body: bytes) -> tuple[pb.Answers, bool]:

@@ -44,7 +44,16 @@ from tfraft.adapters.network.tcp.frames import (
     read_hello,
     read_login,
 )
-from tfraft.adapters.network.tcp.requests import is_identify, read_identify, read_number, read_request, write_answer
+from tfraft.adapters.network.tcp.requests import (
+    is_identify,
+    read_identify,
+    read_number,
+    read_request,
+    read_sent_at,
+    write_answer,
+    write_discarded,
+)
+from tfraft.adapters.network.unread_time import after_waiting
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim, Identity
@@ -337,9 +346,13 @@ class PeerSession(asyncio.Protocol):
         if is_identify(body):
             self._context.announcements.ask(self, read_identify(body), partial(self._send, number))
             return
-        if len(body) > NEVER_DISCARD_BYTES:
+        is_large = len(body) > NEVER_DISCARD_BYTES
+        waited_s = 0.0
+        if is_large or self._budget.unread.paused_s:
+            waited_s = self._budget.unread.measure(read_sent_at(body), asyncio.get_running_loop().time())
+        if is_large:
             if self._budget.must_discard:
-                self._budget.note_discarded(len(body), partial(self._send, number, RESEND))
+                self._note_discarded(number, len(body))
                 return
             self._budget.end_reservation()
         try:
@@ -347,6 +360,8 @@ class PeerSession(asyncio.Protocol):
         except UnfitRequest as error:
             self._send(number, Answer(AnswerStatus.REFUSED, reason=str(error)))
             return
+        if waited_s:
+            request = after_waiting(request, waited_s)
         if refusal := self._context.guard.refusal(admission, request):
             self._send(number, refusal)
             if self._context.guard.is_outdated(admission):
@@ -442,8 +457,13 @@ class PeerSession(asyncio.Protocol):
         self._pause_or_resume()
         if self._budget.must_discard and self._reader.request_bytes > NEVER_DISCARD_BYTES:
             beginning, size = self._reader.discard()
-            self._budget.note_discarded(size, partial(self._send, read_number(beginning), RESEND))
+            self._note_discarded(read_number(beginning), size)
             self._pause_or_resume()
+
+    def _note_discarded(self, number: int, size: int) -> None:
+        self._budget.note_discarded(size, partial(self._send, number, RESEND))
+        if not self._transport.is_closing():
+            self._transport.write(frame(FrameKind.ANSWER, write_discarded(number)))
 
     def _on_stalled(self) -> None:
         """Free the memory of a stalled client: discard its incomplete request if that is enough, or else disconnect."""

@@ -9,7 +9,10 @@ from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import OTHER_CLUSTER, OVERTAKEN, REQUIRES_ROLE, SESSION_FULL, TOO_LATE_TO_BEGIN, Cause
 
 _CAUSE_OF_TEXT: Final = {
-    AnswerStatus.NOT_LEADER: {"earlier replies have not been read yet": Cause.POSTPONED},
+    AnswerStatus.NOT_LEADER: {
+        "earlier replies have not been read yet": Cause.POSTPONED,
+        "too many large requests are in progress": Cause.DISCARDED,
+    },
     AnswerStatus.OVERLOADED: {
         TOO_LATE_TO_BEGIN: Cause.TOO_LATE,
         "command not allowed when used memory": Cause.NO_MEMORY,

@@ -42,6 +42,8 @@ RequestMessage: TypeAlias = (
     | pb.ChangeServers
     | pb.TransferLeadership
 )
+TimedMessage: TypeAlias = pb.ClientRequest | pb.ClientQuery | pb.ClientBatch
+"""The requests that have the field `sent_at`."""
 
 _STATUS_TO_PROTOBUF = {
     AnswerStatus.OK: pb.OK,
