@@ -289,12 +289,17 @@ class Plan:
         return self.commit_s * writes / self.entries_per_commit
 
     @property
+    def link_turn_s(self) -> float:
+        """How long the entries in the log may need to pass full links; 0 if the links are not full."""
+        return TURN_TIMEOUTS * self.config.election_timeout_s if self.has_full_links else 0.0
+
+    @property
     def link_wait_s(self) -> float:
-        """How long a write may wait for full links: for the entries in the log, and one turn of each slow client."""
+        """How long a request may wait for full links: for the entries in the log, and one turn of each slow client."""
         if self.overload is None or not self.has_full_links:
             return 0.0
         turns = 1 + max(self.overload.python_clients, 1)
-        return turns * TURN_TIMEOUTS * self.config.election_timeout_s
+        return turns * (self.link_turn_s + self.overload.call_s)  # The last write of a turn may exceed the limit.
 
     def near_a_burst(self, at_s: float, draw: Draw) -> float:
         """The time for an event that is planned for `at_s`. Most are moved into the nearest burst of requests."""

@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import accumulate
+from itertools import accumulate, groupby
 from typing import Final
 
 from tfraft.resp.gateway.gateway import ANSWER_WAIT_S
@@ -63,6 +63,12 @@ FINAL_READS: Final = tuple(ClientOperation(((b"GET", key),)) for key in (*KEYS, 
 def request_of(*words: bytes) -> bytes:
     """A request in the Redis protocol."""
     return b"*%d\r\n%b" % (len(words), b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words))
+
+
+def _count_rounds(requests: list[Words]) -> int:
+    """How often a server asks its leader for a pipeline. Only consecutive reads, or writes, are sent together."""
+    kinds = [words[0] if words[0] in (b"GET", b"WATCH") else b"write" for words in requests]
+    return len(list(groupby(kinds)))
 
 
 @dataclass(slots=True)
@@ -194,6 +200,8 @@ class RedisClient:
         self, requests: list[Words], on_replies: Callable[[list[bytes]], None], *operations: int, wait_s: float = 0.0
     ) -> None:
         """Send requests together, which may block for `wait_s`. Close the connection if the replies are late."""
+        if self.plan.has_full_links:
+            wait_s += (_count_rounds(requests) - 1) * self.plan.link_wait_s
         awaited = self._service.sent(requests, self._host, wait_s)
         step = SentRequests(len(requests), on_replies, set(operations), awaited)
         self._step = step

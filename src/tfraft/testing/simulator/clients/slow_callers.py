@@ -18,6 +18,8 @@ from tfraft.testing.simulator.violation import Violation
 
 TTLS_S: Final = (3.0, 10.0)
 """Lifetimes of a lease: the minimum that the manual advises, and the default."""
+TTL_PER_WAIT: Final = 4
+"""The manual also advises this many times the wait of a renewal."""
 THINK_TIME_S: Final = 0.5
 
 
@@ -54,7 +56,7 @@ class Bystander(LeaseHolder):
             self._record_write(token, await self._settle("SET", call, TIMEOUT_S))
 
     async def _hold_lock(self) -> None:
-        ttl_s = pick(self._draw, TTLS_S)
+        ttl_s = max(pick(self._draw, TTLS_S), TTL_PER_WAIT * self._world.plan.link_turn_s)
         while not self._is_stopped:
             with suppress(Refused, Unavailable):
                 async with self._client.lock(f"lock of {self._name}", ttl_s, wait_s=TIMEOUT_S) as lease:
