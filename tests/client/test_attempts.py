@@ -80,3 +80,28 @@ def test_a_write_at_the_announced_leader_is_not_copied_if_its_connection_loses_n
 def test_a_plain_read_states_its_timeout():
     (read,) = requests_sent_by(lambda client: client.query(b"get", 10))
     assert read.timeout_s == 10
+
+
+class BusyServer(SlowConnection):
+    """The leader refuses a write 0.1 s before its timeout. A follower needs 0.4 s to name the leader."""
+
+    loses_nothing = False
+
+    def __init__(self, server, address):
+        self.is_leader = server == "a"
+
+    async def request(self, request, timeout_s):
+        if self.is_leader:
+            await asyncio.sleep(timeout_s - 0.1)
+            return OVERLOADED
+        await asyncio.sleep(min(0.4, timeout_s))
+        return Answer(AnswerStatus.NOT_LEADER, leader_hint="a") if timeout_s > 0.4 else UNKNOWN
+
+
+def test_a_busy_follower_does_not_make_the_outcome_of_a_refused_write_unknown():
+    async def story():
+        async with ClusterClient(BusyServer, {"a": "a", "b": "b", "c": "c"}) as client:
+            client.believe("a")
+            assert await client.ask(ClientRequest(b"set", client_id=1), 10) == OVERLOADED
+
+    run_virtually(story())

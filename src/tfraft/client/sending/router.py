@@ -55,6 +55,9 @@ from tfraft.core.requests import (
 from tfraft.errors import Cause
 from tfraft.ports import PeerConnection, PeerFactory
 
+LAST_FRACTION: Final = 0.2
+"""In this last part of its timeout, a request with an open attempt is sent only to a presumed leader. A busy follower
+might not answer in time, and the outcome would be unknown although the leader has refused the request."""
 _SINGLE_CALLS: Final = (ClientQuery, ClientRequest)
 _OK: Final = AnswerStatus.OK
 """An alias, because looking up a member of an enum is slow."""
@@ -303,6 +306,8 @@ class Router:
                 return await attempts.next_answer(pause_s)
             await self._pause(pause_s)
             return None
+        if attempts and server != self._leader and left_s < LAST_FRACTION * pending.deadline.timeout_s:
+            return await attempts.next_answer()
         request = pending.next_request(left_s)
         may_try_others = self._may_try_others(pending, server, left_s)
         wait_s = left_s / 2 if may_try_others else left_s

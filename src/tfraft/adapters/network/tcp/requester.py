@@ -163,18 +163,18 @@ class TcpRequester:
         now = max(self._loop.time(), self._timer_at)
         for number, (_, _, ends_at, _) in self._open.items():
             if ends_at <= now:
-                self._give_up(number)
+                self._give_up(number, if_discarded=_TOO_LATE)
         later_timeouts = [ends_at for _, _, ends_at, _ in self._open.values() if ends_at > now]
         self._set_timer(min(later_timeouts, default=inf))
 
-    def _give_up(self, number: int) -> None:
+    def _give_up(self, number: int, if_discarded: Answer = _NOT_DELIVERED) -> None:
         """End an open request without its answer."""
         answer, _, _, _ = self._open[number]
         was_sent = self._unsent.pop(number, None) is None
         if not was_sent:
             settle(answer, self._undelivered())
         elif self._link is not None and self._link.was_discarded(number):
-            settle(answer, _NOT_DELIVERED)
+            settle(answer, if_discarded)
         else:
             settle(answer, UNKNOWN)
 
