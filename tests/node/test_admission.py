@@ -17,7 +17,7 @@ from tfraft.store.scripting.finding import needs_draft
 from tfraft.store.store import Store
 from tfraft.store.transactions import CUT, apart, together, transaction
 
-WINDOW = 64_000
+WINDOW = CONFIG.max_batch_bytes
 LARGE = codec.encode([b"SET", b"k", bytes(WINDOW // 32)])
 SMALL = encoded("INCR", "n")
 UNION = encoded("SUNIONSTORE", "union", "a")
@@ -43,7 +43,7 @@ class SlowStore(Store):
 class Leader:
     def __init__(self):
         loop = ManualLoop()
-        config = replace(CONFIG, max_batch_bytes=WINDOW, election_timeout_s=100.0)
+        config = replace(CONFIG, election_timeout_s=100.0)
         self.lab = Lab(machine=SlowStore(loop), loop=loop, config=config, work_clock=loop.time).lead()
         self.raft = self.lab.node.raft.state
         self.answers = self.lab.answers
@@ -92,6 +92,10 @@ def test_first_burst_fills_one_window():
     assert len(Leader().ask(*[LARGE] * 100).tail) == 32
 
 
+def test_write_that_is_larger_than_the_window_needs_no_empty_tail():
+    assert len(Leader().ask(SMALL, together([LARGE] * 100)).tail) == 2
+
+
 def test_window_doubles_after_a_quick_commit():
     assert len(Leader().ask(*[LARGE] * 200).commit().tail) == 64
 
@@ -124,6 +128,14 @@ def test_slow_commit_is_forgotten_by_an_idle_leader():
 
 def test_renewal_enters_a_full_tail():
     assert full_leader().ask(SMALL, RENEW).tail[32:] == [RENEW]
+
+
+def test_renewal_does_not_wait_for_a_long_tail_together_with_a_script():
+    assert full_leader().ask(encoded("EVAL", "return 1", "0"), RENEW).tail[32:] == [RENEW]
+
+
+def test_two_writes_that_nearly_fill_a_window_each_do_not_enter_together():
+    assert len(Leader().ask(*[together([LARGE] * 30)] * 2).tail) == 1
 
 
 def test_session_is_opened_while_writes_wait():

@@ -50,7 +50,7 @@ class Admission:
             self._propose(request, on_answer)
 
     def _must_wait(self, request: ClientRequest) -> bool:
-        if self.held or self.tail.is_full() or self._pace.is_active:
+        if self.held or self.tail.is_full(len(request.command)) or self._pace.is_active:
             return True
         return 0.0 < request.timeout_s < 2 * self.tail.delay_s  # It may be late already, which the backlog decides.
 
@@ -81,15 +81,18 @@ class Admission:
             return False
         if self.held[0].is_urgent:
             return True
-        return not self.tail.is_full() and self._pace.admits_write()
+        return not self._is_tail_full() and self._pace.admits_write()
+
+    def _is_tail_full(self) -> bool:
+        return self.tail.is_full(len(self.held[0].request.command) if self.held else 0)
 
     def _propose_held(self) -> None:
-        if not self.tail.is_full():
+        if not self._is_tail_full():
             self.writes.backlog.begin_turn()
         while self._may_begin():
             write = self.writes.take()
             self._begin(write)
-            if self.tail.is_full() and not write.is_urgent:
+            if self._is_tail_full() and not write.is_urgent:
                 self.writes.backlog.end_turn_after(write)
 
     def _begin(self, write: HeldWrite) -> None:

@@ -23,8 +23,8 @@ QUEUE_S: Final = 0.5
 """How long a write should wait behind the bytes of the tail."""
 ROUND_TRIPS: Final = 3
 """The target has room for this many commits of a single write. Under load, a write waits for two syncs of a disk."""
-MIN_WINDOW_SHARE: Final = 1 / 16
-"""The smallest window, as a fraction of the first one, which is `max_batch_bytes`."""
+SHORT_BYTES: Final = 64 * 1024
+"""A tail of this size causes no noticeable wait. It is the smallest window; the first one is `max_batch_bytes`."""
 
 
 class Tail:
@@ -35,8 +35,8 @@ class Tail:
         self._time = time
         self._term = 0
         self._first_window = raft.config.max_batch_bytes
-        self._min_window = MIN_WINDOW_SHARE * self._first_window
-        self._window: float = self._first_window
+        self._min_window = min(SHORT_BYTES, self._first_window)
+        self.window: float = self._first_window
         self._sent: deque[tuple[int, float, int, bool]] = deque()
         """For each turn with uncommitted entries: the last index, the time, the size of the tail, and whether that was
         too short to cause a wait. A record would take longer to create."""
@@ -53,10 +53,12 @@ class Tail:
         self.timed: dict[int, Callable[[float], None]] = {}
         """For each slow entry, the callback for the time that it has really taken."""
 
-    def is_full(self) -> bool:
-        """Whether one of the two limits is reached."""
+    def is_full(self, size_bytes: int = 0) -> bool:
+        """Whether a write of this size must wait. Half of it must fit, or half of the window must be free."""
         raft = self._raft
-        return raft.uncommitted_bytes + raft.delayed_bytes >= self._window or self.cost_s >= SLICE_S
+        free_bytes = self.window - raft.uncommitted_bytes - raft.delayed_bytes
+        lacks_bytes = 2 * free_bytes <= size_bytes and 2 * free_bytes <= self.window
+        return lacks_bytes or self.cost_s >= SLICE_S
 
     def expected_wait_s(self) -> tuple[float, float]:
         """How long a commit takes with a short tail, and how much longer it would take now."""
@@ -93,7 +95,8 @@ class Tail:
         last_index = raft.log.last_index
         if last_index > self._sent_index:
             self._sent_index = last_index
-            is_short = raft.uncommitted_bytes <= self._min_window or last_index == raft.commit_index + 1
+            cannot_be_shorter = self.window == self._min_window and last_index == raft.commit_index + 1
+            is_short = raft.uncommitted_bytes <= self._min_window or cannot_be_shorter
             self._sent.append((last_index, self._time(), raft.uncommitted_bytes, is_short))
 
     def note_committed(self) -> None:
@@ -105,7 +108,7 @@ class Tail:
             took_s = self._measured_at - sent_at
             if is_short or took_s < self._commit_s:
                 self._commit_s = took_s
-            if is_short and self._window == self._first_window and 2 * size_bytes < self._window:
+            if is_short and self.window == self._first_window and 2 * size_bytes < self.window:
                 self.delay_s = 0.0  # The usual case, in which nothing else changes.
             else:
                 self._resize(size_bytes, took_s)
@@ -117,9 +120,9 @@ class Tail:
         fitting_bytes = size_bytes * target_s / max(took_s, target_s / 2)  # At most twice as many as were tried.
         if took_s <= target_s:
             # A tail that did not fill the window is no reason to shrink it, but a large window soon becomes outdated.
-            self._window = max(fitting_bytes, min(self._window, self._first_window))
+            self.window = max(fitting_bytes, min(self.window, self._first_window))
         elif size_bytes > self._min_window:
-            self._window = max(fitting_bytes, self._min_window)
+            self.window = max(fitting_bytes, self._min_window)
 
     def _begin_term(self) -> None:
         """Forget the entries of the last term, which another leader may replace."""
