@@ -201,7 +201,9 @@ class RedisClient:
     ) -> None:
         """Send requests together, which may block for `wait_s`. Close the connection if the replies are late."""
         if self.plan.has_full_links:
-            wait_s += (_count_rounds(requests) - 1) * self.plan.link_wait_s
+            # A request that arrives alone is forwarded alone, and the next ones may wait for its answer.
+            rounds = min(len(requests), _count_rounds(requests) * (2 if self.gap_s else 1))
+            wait_s += (rounds - 1) * self.plan.link_wait_s
         awaited = self._service.sent(requests, self._host, wait_s)
         step = SentRequests(len(requests), on_replies, set(operations), awaited)
         self._step = step
