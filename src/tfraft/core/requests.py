@@ -102,7 +102,7 @@ class Witness:
 class Caller:
     """The connection or batch from which a server has read a request. It is never sent over a network."""
 
-    __slots__ = ("has_left", "is_discarded", "keeps_order", "must_postpone")
+    __slots__ = ("has_given_up", "has_left", "is_discarded", "keeps_order", "last_received_s", "must_postpone")
 
     def __init__(self, must_postpone: Callable[[], bool] | None = None, keeps_order: bool = True) -> None:
         self.must_postpone = must_postpone
@@ -111,8 +111,15 @@ class Caller:
         """Whether its reads must not overtake each other."""
         self.has_left = False
         """Whether the client has closed the connection or its sending side. After QUIT, it still waits for replies."""
+        self.has_given_up = False
+        """Whether it has left after waiting for a reply (see `node/admission/turns.py`)."""
+        self.last_received_s = 0.0
+        """When a Redis client has last sent something."""
         self.is_discarded = False
-        """Whether its replies are discarded, so that its reads need no answer."""
+        """Whether its replies are discarded, so that its reads need not be executed."""
+
+    def stop(self) -> None:
+        """Pass on no further request of this caller."""
 
 
 @record

@@ -134,7 +134,9 @@ class BlockingCommand:
             mode = AT_MOST_ONCE if self._at_most_once else AT_LEAST_ONCE
             words = [BLOCK, *self._words, self._ticket, b"%d" % self._attempts, mode]
         encoded = codec.encode(in_database(self._client.database, words))
-        self._client.gateway.write([encoded], self._on_answer, values, self._client.replies)
+        # A repetition is a write of the server, like the reports about its ticket, which must not overtake it.
+        caller = None if self.is_blocked else self._client.replies
+        self._client.gateway.write([encoded], self._on_answer, values, caller)
 
     def call(self) -> None:
         """Continue soon, because the store has applied an entry that concerns this command."""
@@ -245,9 +247,7 @@ class BlockingCommand:
         """End the wait in the log first: an entry that this server has not applied yet may have served the client."""
         if self._attempts and not self._client.is_closing:
             self._is_in_flight = True
-            self._server.gateway.write(
-                [codec.encode([UNBLOCK, self._ticket])], self._on_unblocked, caller=self._client.replies
-            )
+            self._server.gateway.write([codec.encode([UNBLOCK, self._ticket])], self._on_unblocked)
         else:
             self._leave()
 

@@ -18,6 +18,7 @@ from typing import Final, cast
 from tfraft.adapters.network.reply_budget import PostponedRead
 from tfraft.adapters.network.request_budget import SMALL_BYTES, Share
 from tfraft.core.requests import Consistency
+from tfraft.node.admission.tail import SLICE_S
 from tfraft.resp.blocking_command import BlockingCommand
 from tfraft.resp.dispatch import dispatch
 from tfraft.resp.fast_path import dispatch_single_request
@@ -99,7 +100,7 @@ class Connection(asyncio.Protocol):
         if self._client is not None:
             del self._server.clients[self._client.connection_id]
             self._client.close()
-            self._client.replies.has_left = True
+            self._note_left()
             self._server.blocked_clients.reports.on_disconnected(self._client)
         self._transport = None
         self._client = None
@@ -116,7 +117,7 @@ class Connection(asyncio.Protocol):
         size = len(data)
         if client is None or client.is_closing or self._reader.failure is not None:
             return
-        client.last_received_s = server.loop.time()
+        queue.last_received_s = server.loop.time()
         server.statistics.input_bytes += size
         self._waiting_bytes += size
         if self._share is not None:
@@ -137,7 +138,7 @@ class Connection(asyncio.Protocol):
                 self._is_send_scheduled = False  # The usual case: there is nothing to do until the reply comes.
                 return
         elif self._incomplete_since_s is None or requests:
-            self._incomplete_since_s = client.last_received_s
+            self._incomplete_since_s = queue.last_received_s
         self._finish_processing(client)
 
     def eof_received(self) -> bool:
@@ -147,11 +148,19 @@ class Connection(asyncio.Protocol):
         self._is_half_closed = True
         if self._client is not None:
             self._client.is_closing = True
-            self._replies.has_left = True
+            self._note_left()
             self._client.unblock()
             self._process_soon()
         # TLS closes both directions together, and asyncio logs a warning if this returns True.
         return self._client is not None and self._transport is not None and self._transport.can_write_eof()
+
+    def _note_left(self) -> None:
+        """Note that the client has left, and whether it has first waited for its replies (see `input_clock.py`)."""
+        queue = self._replies
+        if not queue.has_left and not self._is_paused:
+            waited_s = self._server.input_clock.read_until_s - queue.last_received_s
+            queue.has_given_up = waited_s >= SLICE_S and not any(slot.is_silent for slot in queue.slots)
+        queue.has_left = True
 
     def pause_writing(self) -> None:
         """Stop reading from a client that has too much unread output."""
@@ -217,7 +226,7 @@ class Connection(asyncio.Protocol):
         timeout_s = self._server.limits.timeout_s
         if not timeout_s or self._replies.slots or client.unprocessed or client.subscriptions.are_any:
             return False
-        return now_s - client.last_received_s > timeout_s
+        return now_s - self._replies.last_received_s > timeout_s
 
     def _read_while_blocked(self, blocked: BlockingCommand, client: ClientState) -> None:
         """Keep reading from a client that is blocked, as in BLPOP. If its requests exceed a limit, end the wait.
@@ -434,6 +443,7 @@ class Connection(asyncio.Protocol):
             self._transport.pause_reading()
         elif self._is_paused and not must_pause:
             self._transport.resume_reading()
+            self._replies.last_received_s = self._server.loop.time()  # Its input may have waited until now.
             self._incomplete_since_s = None if self._reader.is_between_requests else self._server.loop.time()
         self._is_paused = must_pause
 

@@ -180,6 +180,9 @@ class ReplyQueue(Caller):
         self._write_window = max(2, min(window, MAX_OPEN_COMMANDS, replies_that_fit))
         self.is_window_used = self.is_window_used and self.open_writes > 0
 
+    def stop(self) -> None:
+        self.on_drop()
+
     def clear(self) -> None:
         """Remove all slots. Answers that arrive later are discarded."""
         self.is_discarded = True
@@ -249,7 +252,7 @@ class ReplySlot:
     `command` is the name of the command; empty if none was executed. If `is_silent` is set, the client has turned this
     reply off with CLIENT REPLY."""
 
-    __slots__ = ("_in_resp2", "_is_silent", "_queue", "command", "query", "reply")
+    __slots__ = ("_in_resp2", "_queue", "command", "is_silent", "query", "reply")
 
     query: bytes
     """For an open read: the encoded command, in case it must be repeated. Empty once it has been repeated."""
@@ -260,7 +263,7 @@ class ReplySlot:
         self._queue = queue
         self.command = command
         self._in_resp2 = in_resp2
-        self._is_silent = is_silent
+        self.is_silent = is_silent
         self.reply: bytes | None = None
         queue.slots.append(self)
         queue.pending += self.count
@@ -273,13 +276,13 @@ class ReplySlot:
         """Set the reply, given in RESP3."""
         queue = self._queue
         statistics = queue.statistics
-        if self._is_silent or self.count > 1 or reply[0] not in _PLAIN_REPLY_TYPES:
+        if self.is_silent or self.count > 1 or reply[0] not in _PLAIN_REPLY_TYPES:
             if reply is NO_REPLY or (queue.disconnects_on_outage and self._is_outage(reply)):
                 self.skip()
                 return
             if type(reply) is OutageError:
                 queue.on_outage()
-            reply = b"" if self._is_silent else self._in_client_protocol(reply, self.command)
+            reply = b"" if self.is_silent else self._in_client_protocol(reply, self.command)
         self.reply = reply
         if statistics.timed is self:
             statistics.timed = None

@@ -89,6 +89,7 @@ class RespServer:
         configured = self._advertised
         state.advertised = replace(configured, host=configured.host or self.host, port=configured.port or self.port)
         state.redis_addresses = self._redis_addresses
+        state.input_clock.start()
         self._leader_watch = LeaderWatch(state)
         self._outage_watch = OutageWatch(state)
         self._timer = loop.call_later(CHECK_INTERVAL_S, self._check_connections, state)
@@ -136,6 +137,7 @@ class RespServer:
         if server is None or self._state is None:
             return
         server.close()
+        self._state.input_clock.stop()
         self._state.blocked_clients.stop()
         self._redis_addresses.close()
         for client in list(self._state.clients.values()):

@@ -22,6 +22,7 @@ from tfraft.resp.blocking_command import Blocker
 from tfraft.resp.gateway.fail_fast import ClientGateway, FailFastGateway
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.gateway.leader_contact import LeaderContact
+from tfraft.resp.input_clock import InputClock
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.notifications import KeyspaceNotifier
 from tfraft.resp.pubsub import ALL_COMMANDS, Subscribers, SubscriptionKind, Subscriptions, monitor_line
@@ -64,6 +65,7 @@ class ServerState:
         "durable",
         "gateway",
         "host",
+        "input_clock",
         "last_id",
         "leader_contact",
         "limits",
@@ -102,6 +104,7 @@ class ServerState:
         self.remembered: dict[str, str] = {}
         """Settings that were changed with CONFIG SET but have no effect here."""
         self.loop = loop
+        self.input_clock = InputClock(loop)
         self.redis_addresses = RedisAddresses()
         self.pause: ClientPause | None = None
         """The current CLIENT PAUSE, if any."""
@@ -294,7 +297,6 @@ class ClientState:
         "is_closed",
         "is_closing",
         "last_command",
-        "last_received_s",
         "last_run",
         "name",
         "read_mode",
@@ -325,7 +327,7 @@ class ClientState:
             self.authentication = Authentication(server.users, identity.address.rpartition(":")[0], queue)
         self.unprocessed: deque[list[bytes]] = deque()
         """Requests that are received and not yet dispatched: they have just arrived, or wait for earlier replies."""
-        self.last_received_s = identity.connected_at_s
+        queue.last_received_s = identity.connected_at_s
         self.last_command = ""
         self.is_closing = False
         """Whether no more requests will arrive."""

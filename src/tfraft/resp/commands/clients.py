@@ -91,7 +91,7 @@ def _describe_client(client: ClientState, args: Sequence[bytes] = ()) -> str:
         "fd": identity.descriptor,
         "name": client.name.decode(),
         "age": int(now_s - identity.connected_at_s),
-        "idle": int(now_s - client.last_received_s),
+        "idle": int(now_s - client.replies.last_received_s),
         "flags": _flags(client),
         "db": client.database,
         "sub": client.subscriptions.count(SubscriptionKind.CHANNEL),

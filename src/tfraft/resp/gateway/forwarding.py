@@ -126,6 +126,9 @@ class Forwarder:
         self._max_batches = max_batches
         self.in_flight: dict[asyncio.Task[None], ForwardedBatch] = {}
         """Oldest first."""
+        self.holds_back_slow_reads = False
+        """Whether a batch ends with its first slow read. The leader would not notice if their clients gave up, and it
+        answers a batch only as a whole. This is reset when no request waits."""
         self._chain_numbers = count()
         self._overlap = Overlap(self._raft.config.overlap_from_s)
         self._chain: Chain | None = None
@@ -190,6 +193,10 @@ class Forwarder:
             batch.append(pending)
             call = pending.without_session() if session is None else session.request_for(pending)
             requests.append(self._with_witness(call))
+            if self.holds_back_slow_reads and pending.is_slow_read():
+                break
+        if not waiting:
+            self.holds_back_slow_reads = False
         request = ClientBatch(tuple(requests))
         if self._chain is not None:
             request = ClientBatch(request.requests, self._chain.name, self._chain.sent)

@@ -85,7 +85,7 @@ class Gateway(Protocol):
 
         `values` is the number of stored values that the replies can contain (see `store/reply_sizes.py`). `is_read`
         says that the commands change nothing. While slow commands run, writes keep their order only within one
-        `caller`."""
+        `caller`. Those without a caller are never overtaken."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """Send no further attempts of the writes whose callback `is_withdrawn`. Ignore their answers.

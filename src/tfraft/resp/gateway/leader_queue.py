@@ -34,6 +34,7 @@ from tfraft.core.requests import (
 )
 from tfraft.core.state import Role
 from tfraft.errors import Cause
+from tfraft.node.admission.turns import GIVEN_UP, next_turns
 from tfraft.node.node import RaftNode
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.alarm import Alarm
@@ -206,6 +207,7 @@ class LeaderQueue:
         self._forwarder.check(now)
         self._is_backing_off = False
         if self._waiting:
+            self._refuse_given_up_reads()
             self._expire_waiting(now)
             self._send_waiting()
         if self._forwarder.in_flight:
@@ -216,6 +218,22 @@ class LeaderQueue:
         if self._raft.role is Role.LEADER:
             return self._local.has_unanswered()
         return self._forwarder.has_unfailed_batch() and not self._node.lag.is_behind
+
+    def _refuse_given_up_reads(self) -> None:
+        """If clients give up slow reads, let these take turns here (see `node/admission/turns.py`)."""
+        has_unsent = any(_is_given_up(pending) for _, pending in self._waiting)
+        sent = (pending for batch in self._forwarder.in_flight.values() for pending in batch.requests)
+        if has_unsent or any(map(_is_given_up, sent)):
+            self._forwarder.holds_back_slow_reads = True
+        if not has_unsent:
+            return
+        reads = [pending for _, pending in sorted(self._waiting)]
+        kept, given_up = next_turns(reads, lambda read: read.reader, PendingRequest.is_slow_read, served=())
+        for pending in kept:
+            pending.number = next(self._numbers)
+        self._waiting = [(pending.number, pending) for pending in kept]
+        for pending in given_up:
+            pending.finish(GIVEN_UP)
 
     def _expire_waiting(self, now: float) -> None:
         expired = {number: pending for number, pending in self._waiting if self._should_give_up(pending, now)}
@@ -304,3 +322,8 @@ class LeaderQueue:
         self._is_backing_off = True
         self._forwarder.end_chain()
         self._alarm.fire_by(self._loop.time() + RETRY_INTERVAL_S)
+
+
+def _is_given_up(pending: PendingRequest) -> bool:
+    reader = pending.reader
+    return reader is not None and reader.has_given_up and pending.is_slow_read()

@@ -1,0 +1,37 @@
+"""Tells a client that has waited before it closed its connection from one that has closed it at once.
+
+The first has given up (see `node/admission/turns.py`). The second relies on its requests being executed. The times at
+which the server reads the request and the end of the connection do not show the difference, since a slow command may
+block the event loop in between. But the loop reads its sockets between two timers, so what it reads after the second
+timer has arrived after the first.
+"""
+
+import asyncio
+from math import inf
+from typing import Final
+
+TICK_S: Final = 0.1
+_NEXT_ITERATION_S: Final = 0.002
+"""uvloop would treat a much shorter delay like `call_soon`."""
+
+
+class InputClock:
+    """Input that is read now has arrived after `read_until_s`, unless its socket was paused or had earlier input."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._timer: asyncio.TimerHandle | None = None
+        self.read_until_s = -inf
+
+    def start(self) -> None:
+        """Advance `read_until_s` from now on."""
+        self._timer = self._loop.call_later(_NEXT_ITERATION_S, self._advance, self._loop.time())
+
+    def stop(self) -> None:
+        """Cancel the timer."""
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def _advance(self, time_s: float) -> None:
+        self.read_until_s = time_s
+        self._timer = self._loop.call_later(TICK_S, self.start)
