@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tfraft.node.admission.backlog import Backlog
-from tfraft.node.service import held_writes
+from tfraft.node.service import admission
 from tfraft.testing.simulator.checks.excuses import RULE
 from tfraft.testing.simulator.checks.overload_checker import FREE
 from tfraft.testing.simulator.clients import slow_callers
@@ -62,6 +62,6 @@ def test_leader_that_runs_late_calls_is_detected(monkeypatch):
 
 
 def test_renewal_that_waits_behind_slow_calls_is_detected(monkeypatch):
-    monkeypatch.setattr(held_writes, "is_independent", lambda command: not command)
+    monkeypatch.setattr(admission, "is_urgent", lambda command: not command)
     monkeypatch.setattr(slow_callers, "TTLS_S", (3.0,))
     assert broken_rule(FITTING) == RULE

@@ -148,7 +148,7 @@ class Drills:
 
         If its disk hangs, it may also miss the next election, so that its own election timer expires."""
         if has_lua():
-            words = publishing_script(b"drill %d" % self._number)
+            words = list(publishing_script(b"drill %d" % self._number))
             self._world.request_checker.send(leader, ClientRequest(codec.encode(words)), lambda answer: None)
         if kind is FaultKind.STALL_DISK:
             self._write()

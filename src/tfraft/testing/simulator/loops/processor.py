@@ -4,7 +4,7 @@ Virtual time stands still while a node runs. So a slow call only states its dura
 The clocks of the node jump ahead by that time. After the event, the node is blocked until virtual time has caught up
 (see `long_commands.py`), and only then do its messages and answers leave.
 
-A built-in command on `LARGE_SET` states no duration. It takes `MEMBER_S` for each member of each key that it names, at
+A built-in `slow_command` states no duration. It takes `MEMBER_S` for each member of each key that it names, at
 every server that executes it.
 """
 
@@ -102,8 +102,8 @@ class Processor:
         members = len(database.get(LARGE_SET) or ())
         token = b""
         for word, equal_words in groupby(arguments):
-            if word == LARGE_SET and members:
-                self._spend(token, len(list(equal_words)) * members * MEMBER_S)
+            if word == LARGE_SET and members and len(list(equal_words)) == REPEATS:
+                self._spend(token, REPEATS * members * MEMBER_S)
             token = word
 
     def end_event(self, now: float) -> None:
