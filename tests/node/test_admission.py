@@ -104,9 +104,11 @@ def test_window_shrinks_to_what_is_committed_in_half_a_second():
     assert len(Leader().ask(*[LARGE] * 100).commit(after_s=2.0).tail) == 8
 
 
-def test_window_grows_if_a_single_write_takes_as_long():
-    leader = Leader().ask(SMALL).commit(after_s=2.0)
-    assert len(leader.ask(*[LARGE] * 200).commit(after_s=2.0).tail) == 64
+def test_window_grows_if_a_small_write_is_slow_too():
+    leader = Leader()
+    for _ in range(4):
+        leader.ask(SMALL).commit(after_s=0.5)
+    assert len(leader.ask(*[LARGE] * 200).commit(after_s=0.9).tail) == 64
 
 
 def test_write_that_cannot_begin_in_time_is_refused():
@@ -167,6 +169,19 @@ def test_copy_gets_the_answer_of_its_original_without_an_entry(commits_in_betwee
         leader.commit()
     leader.ask(write, write).commit().commit()
     assert ([answer.response for answer in leader.answers[32:]], leader.raft.log.last_index) == ([b":1\r\n"] * 3, 35)
+
+
+def test_copy_with_a_new_timeout_is_not_refused_with_its_original():
+    leader = Leader()
+    write = ClientRequest(SMALL, leader.session(), 1, 1, timeout_s=1.0)
+    leader.ask(*[LARGE] * 32, write, replace(write, timeout_s=10.0)).commit(after_s=0.9).commit()
+    assert (leader.answers[0].cause, leader.answers[-1].response) == (Cause.TOO_LATE, b":1\r\n")
+
+
+def test_copy_with_a_new_timeout_takes_no_entry_if_its_original_begins():
+    leader = Leader()
+    write = ClientRequest(SMALL, leader.session(), 1, 1, timeout_s=1.0)
+    assert leader.ask(*[LARGE] * 32, write, replace(write, timeout_s=10.0)).commit().tail == [SMALL]
 
 
 def test_copy_that_acknowledges_more_responses_takes_an_entry():

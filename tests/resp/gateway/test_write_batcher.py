@@ -67,6 +67,9 @@ class BatcherLab:
             elif not one.is_cancelled:
                 one.call()
 
+    def send_soon(self):
+        pass
+
     def answer(self, number: int) -> None:
         """Answer request number `number`, with a reply for each command."""
         commands = apart(self.asked[number].command)

@@ -167,6 +167,20 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(95, id="Redis connection behind a chain of large batches"),
+        pytest.param(171, id="Redis connection behind the large pipeline of another"),
+        pytest.param(102, id="pipeline of slow built-in reads"),
+        pytest.param(267, id="renewal behind a script and a long tail"),
+    ],
+)
+def test_seeds_with_slow_commands_or_narrow_links_break_no_rule(seed):
+    assert run_plan(plan_of(seed), Trace()).violation is None
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [8, 10, 18])
 def test_mixed_seed_gives_the_same_run_each_time(seed):
     assert len({run_plan(plan_of(seed, 8.0), Trace()).checksum for _ in range(2)}) == 1

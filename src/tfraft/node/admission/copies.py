@@ -8,12 +8,11 @@ if the copy had arrived directly behind it. Any other copy enters the log, where
 from tfraft.core.effects import Settled
 from tfraft.core.entry import EntryKind
 from tfraft.core.requests import Answer, ClientRequest
-from tfraft.core.state import RaftState
 from tfraft.node.admission.held_writes import HeldWrite, Numbers
 from tfraft.node.applying import STATUS_OF
+from tfraft.node.parts import NodeParts
 from tfraft.ports import OnAnswer
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.sessions import Sessions
 
 
 class Joined:
@@ -31,9 +30,10 @@ class Joined:
 class Copies:
     """Finds the originals at one leader. `held` has the writes in its backlog."""
 
-    def __init__(self, raft: RaftState, sessions: Sessions, held: dict[Numbers, HeldWrite]) -> None:
-        self._raft = raft
-        self._sessions = sessions
+    def __init__(self, node: NodeParts, held: dict[Numbers, HeldWrite]) -> None:
+        self._raft = node.raft.state
+        self._time = node.loop.time
+        self._sessions = node.sessions
         self._held = held
         self.indexes: dict[Numbers, int] = {}
         """Where recent writes were to be appended to the log. The core may have refused, delayed or replaced them."""
@@ -41,18 +41,31 @@ class Copies:
     def try_join(self, request: ClientRequest, on_answer: OnAnswer) -> bool:
         """Returns True if `request` is a copy, and will get the answer of its original."""
         numbers = request.client_id, request.sequence_num
-        if self._sessions.has_outcome(*numbers):
-            self.answer_from_session(request, on_answer)
-            return True
-        if numbers in self._held:
+        if numbers in self._held and not self._sessions.has_outcome(*numbers):
             write = self._held[numbers]
-            if _is_copy_of(write.request, request):
+            if _is_copy_of(write.request, request) and not self._outlasts(request, write):
                 write.on_answer = Joined(write.on_answer, on_answer)
                 return True
+        return self.try_join_begun(request, on_answer)
+
+    def try_join_begun(self, request: ClientRequest, on_answer: OnAnswer) -> bool:
+        """Like `try_join`, but only with an original that has left the backlog."""
+        numbers = request.client_id, request.sequence_num
+        if self._sessions.has_outcome(request.client_id, request.sequence_num):
+            self._answer_from_session(request, on_answer)
+            return True
+        if not request.client_id:
+            return False
         return numbers in self.indexes and self._try_join_entry(self.indexes[numbers], request, on_answer)
 
-    def answer_from_session(self, request: ClientRequest, on_answer: OnAnswer) -> None:
-        """Answer a write whose outcome is stored."""
+    def _outlasts(self, request: ClientRequest, write: HeldWrite) -> bool:
+        """Whether `request` has a new timeout, so that it must not be refused together with `write`."""
+        if not write.timeout_s:
+            return False
+        left_s = write.arrived_at + write.timeout_s - self._time()
+        return not request.timeout_s or request.timeout_s > left_s + 2 * write.margin_s
+
+    def _answer_from_session(self, request: ClientRequest, on_answer: OnAnswer) -> None:
         outcome = self._sessions.stored_outcome(request.client_id, request.sequence_num)
         answer = Answer(STATUS_OF[outcome.kind], outcome.response, reason=outcome.reason, index=self._raft.last_applied)
         self._raft.settled.append(Settled(on_answer, answer))

@@ -36,7 +36,7 @@ class Admission:
         self.writes = writes
         self.held = self.writes.backlog.requests
         """The writes in the backlog. While there are any, each input of the node is followed by a turn."""
-        self._copies = Copies(self._raft, node.sessions, self.writes.by_numbers)
+        self._copies = Copies(node, self.writes.by_numbers)
 
     # --- Arrival ---
 
@@ -52,7 +52,8 @@ class Admission:
     def _must_wait(self, request: ClientRequest) -> bool:
         if self.held or self.tail.is_full(len(request.command)) or self._pace.is_active:
             return True
-        return 0.0 < request.timeout_s < 2 * self.tail.delay_s  # It may be late already, which the backlog decides.
+        # It may be late already, which the backlog decides.
+        return 0.0 < request.timeout_s < 2 * self.tail.window.delay_s
 
     # --- The backlog ---
 
@@ -90,10 +91,15 @@ class Admission:
         if not self._is_tail_full():
             self.writes.backlog.begin_turn()
         while self._may_begin():
-            write = self.writes.take()
-            self._begin(write)
+            write = self._begin_next()
             if self._is_tail_full() and not write.is_urgent:
                 self.writes.backlog.end_turn_after(write)
+
+    def _begin_next(self) -> HeldWrite:
+        write = self.writes.take()
+        if not self._copies.try_join_begun(write.request, write.on_answer):  # Its original may have begun meanwhile.
+            self._begin(write)
+        return write
 
     def _begin(self, write: HeldWrite) -> None:
         self._pace.note_proposed(len(write.request.command))
@@ -107,10 +113,7 @@ class Admission:
         backlog = self.writes.backlog
         backlog.commit_s, backlog.delay_s = self.tail.expected_wait_s()
         for write in self.writes.remove_late():
-            request = write.request
-            if self._node.sessions.has_outcome(request.client_id, request.sequence_num):
-                self._copies.answer_from_session(request, write.on_answer)  # Its original was executed meanwhile.
-            else:
+            if not self._copies.try_join_begun(write.request, write.on_answer):
                 self._raft.settle(write.on_answer, AnswerStatus.OVERLOADED, write.refusal(self._time()), Cause.TOO_LATE)
 
     def refuse_all(self) -> None:

@@ -2,9 +2,7 @@
 
 An entry can be neither refused nor overtaken, so every later write waits for the whole tail. The tail has two limits:
 
-* **Bytes**, for networks and disks. The *window* is as many bytes as can be committed within a target time, judging by
-  the last commit (as in TCP Vegas). The target is `QUEUE_S`, plus a few times what a single write takes, so that
-  distant servers and slow disks stay busy.
+* **Bytes**, for networks and disks: as many as are committed in about half a second (see `window.py`).
 * **Processor time**, for commands whose time grows with the stored data. Together they may be expected to take
   `SLICE_S` (see `service/costs.py`).
 """
@@ -15,16 +13,11 @@ from math import inf
 from typing import Final
 
 from tfraft.core.state import RaftState
+from tfraft.node.admission.window import Window
 
 SLICE_S: Final = 0.25
 """How long the slow commands in the tail, or the scripts of one batch, may take together. The rest of a batch is left
 for later: its sender sends it again."""
-QUEUE_S: Final = 0.5
-"""How long a write should wait behind the bytes of the tail."""
-ROUND_TRIPS: Final = 3
-"""The target has room for this many commits of a single write. Under load, a write waits for two syncs of a disk."""
-SHORT_BYTES: Final = 64 * 1024
-"""A tail of this size causes no noticeable wait. It is the smallest window; the first one is `max_batch_bytes`."""
 
 
 class Tail:
@@ -34,17 +27,11 @@ class Tail:
         self._raft = raft
         self._time = time
         self._term = 0
-        self._first_window = raft.config.max_batch_bytes
-        self._min_window = min(SHORT_BYTES, self._first_window)
-        self.window: float = self._first_window
+        self.window = Window(raft.config)
         self._sent: deque[tuple[int, float, int, bool]] = deque()
         """For each turn with uncommitted entries: the last index, the time, the size of the tail, and whether that was
-        too short to cause a wait. A record would take longer to create."""
+        a single entry. A record would take longer to create."""
         self._sent_index = 0
-        self._commit_s = 0.0
-        """How long a commit takes with a short tail."""
-        self.delay_s = 0.0
-        """How much longer the last commit took."""
         self._measured_at = -inf
         self._costs_s: dict[int, float] = {}
         """The expected durations of the slow entries, by index."""
@@ -56,16 +43,17 @@ class Tail:
     def is_full(self, size_bytes: int = 0) -> bool:
         """Whether a write of this size must wait. Half of it must fit, or half of the window must be free."""
         raft = self._raft
-        free_bytes = self.window - raft.uncommitted_bytes - raft.delayed_bytes
-        lacks_bytes = 2 * free_bytes <= size_bytes and 2 * free_bytes <= self.window
+        window_bytes = self.window.size_bytes
+        free_bytes = window_bytes - raft.uncommitted_bytes - raft.delayed_bytes
+        lacks_bytes = 2 * free_bytes <= size_bytes and 2 * free_bytes <= window_bytes
         return lacks_bytes or self.cost_s >= SLICE_S
 
     def expected_wait_s(self) -> tuple[float, float]:
         """How long a commit takes with a short tail, and how much longer it would take now."""
-        is_idle = not self._sent and self._time() > self._measured_at + self.delay_s
+        is_idle = not self._sent and self._time() > self._measured_at + self.window.delay_s
         if is_idle:
-            self.delay_s = 0.0
-        return self._commit_s, self.delay_s
+            self.window.delay_s = 0.0
+        return self.window.round_trip_s, self.window.delay_s
 
     def add_slow(self, cost_s: float, on_applied: Callable[[float], None]) -> None:
         """Note that the last entry of the log is expected to take `cost_s`."""
@@ -95,34 +83,16 @@ class Tail:
         last_index = raft.log.last_index
         if last_index > self._sent_index:
             self._sent_index = last_index
-            cannot_be_shorter = self.window == self._min_window and last_index == raft.commit_index + 1
-            is_short = raft.uncommitted_bytes <= self._min_window or cannot_be_shorter
-            self._sent.append((last_index, self._time(), raft.uncommitted_bytes, is_short))
+            is_alone = last_index == raft.commit_index + 1
+            self._sent.append((last_index, self._time(), raft.uncommitted_bytes, is_alone))
 
     def note_committed(self) -> None:
         """Adjust the window to the time that the committed entries have taken."""
         sent = self._sent
         while sent and sent[0][0] <= self._raft.commit_index:
-            _, sent_at, size_bytes, is_short = sent.popleft()
+            _, sent_at, size_bytes, is_alone = sent.popleft()
             self._measured_at = self._time()
-            took_s = self._measured_at - sent_at
-            if is_short or took_s < self._commit_s:
-                self._commit_s = took_s
-            if is_short and self.window == self._first_window and 2 * size_bytes < self.window:
-                self.delay_s = 0.0  # The usual case, in which nothing else changes.
-            else:
-                self._resize(size_bytes, took_s)
-
-    def _resize(self, size_bytes: int, took_s: float) -> None:
-        # No disk or network of a working cluster needs more than an election timeout for a short write.
-        target_s = min(QUEUE_S + ROUND_TRIPS * self._commit_s, ROUND_TRIPS * self._raft.config.election_timeout_s)
-        self.delay_s = min(took_s - self._commit_s, target_s)
-        fitting_bytes = size_bytes * target_s / max(took_s, target_s / 2)  # At most twice as many as were tried.
-        if took_s <= target_s:
-            # A tail that did not fill the window is no reason to shrink it, but a large window soon becomes outdated.
-            self.window = max(fitting_bytes, min(self.window, self._first_window))
-        elif size_bytes > self._min_window:
-            self.window = max(fitting_bytes, self._min_window)
+            self.window.note_answer(size_bytes, self._measured_at - sent_at, is_alone)
 
     def _begin_term(self) -> None:
         """Forget the entries of the last term, which another leader may replace."""

@@ -30,6 +30,7 @@ from tfraft.core.requests import (
     ClientRequest,
     Witness,
 )
+from tfraft.node.admission.window import Window
 from tfraft.node.node import RaftNode
 from tfraft.node.service.store_service import StoreService
 from tfraft.ports import PeerConnection, partial_reads_of
@@ -131,6 +132,8 @@ class Forwarder:
         answers a batch only as a whole. This is reset when no request waits."""
         self._chain_numbers = count()
         self._overlap = Overlap(self._raft.config.overlap_from_s)
+        self._window = Window(self._raft.config)
+        """Limits a chain. The connections of clients can take turns only with the writes that are still here."""
         self._chain: Chain | None = None
         """The chain of the batches in flight, unless one of their requests has to be sent again."""
         self._catch_up_until = 0.0
@@ -168,9 +171,12 @@ class Forwarder:
         chain = self._chain
         if chain is None or (chain.leader, chain.term) != (raft.leader_id, raft.current_term):
             return inf
-        if session is None or session.must_pause:
+        if session is None or session.must_pause or self._bytes_in_flight() >= self._window.size_bytes:
             return inf
         return self._overlap.next_at(len(self.in_flight))
+
+    def _bytes_in_flight(self) -> int:
+        return sum(batch.size_bytes for batch in self.in_flight.values())
 
     def send_batch(
         self, waiting: list[tuple[int, PendingRequest]], leader: ServerId, session: WriteSession | None
@@ -229,6 +235,7 @@ class Forwarder:
         is_single = len(client_batch.requests) == 1 and not client_batch.chain
         request = client_batch.requests[0] if is_single else client_batch
         sent_at = self._loop.time()
+        chain_bytes = self._bytes_in_flight() if client_batch.chain else 0
         # A leader with cluster version 1 or 2 would not check the commands.
         answer = self._version.objection(client_batch.requests)
         if answer is None:
@@ -239,6 +246,8 @@ class Forwarder:
             # For a write, the leader has also waited for a majority.
             round_trips = 2 if self._ordered else 1
             self._overlap.finished((self._loop.time() - sent_at) / round_trips)
+            if chain_bytes:
+                self._window.note_answer(chain_bytes, self._loop.time() - sent_at, was_alone=False)
         answers: Iterable[Answer] = answer.answers
         if is_single or answer.status is not AnswerStatus.OK:
             answers = repeat(answer)

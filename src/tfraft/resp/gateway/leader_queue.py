@@ -113,16 +113,17 @@ class LeaderQueue:
         return pending
 
     def take_back(self, requests: Iterable[PendingRequest]) -> None:
-        """Forget `requests`, which followed a batch that the leader executed only in part (see `write_session.py`).
+        """Forget `requests`, which were never sent, or followed a batch that was cut short (see `write_session.py`).
 
         They get no answer."""
         for pending in requests:
+            if pending.in_session is not None:
+                self._forwarder.end_chain()
             pending.take_back()
         self._waiting = [
             (number, pending) for number, pending in self._waiting if pending.state is RequestState.WAITING
         ]
         heapify(self._waiting)
-        self._forwarder.end_chain()
 
     def close(self) -> list[asyncio.Task[None]]:
         """Answer all open requests, and return the tasks that are being cancelled. No request may follow."""
@@ -169,6 +170,8 @@ class LeaderQueue:
             return False
         has_earlier_term = has_local and self._local.term != self._raft.current_term
         if self._ordered and (self._forwarder.in_flight or has_earlier_term):
+            return False
+        if has_local and self._ordered and self._local.fills_window():
             return False
         if session is not None and session.must_pause:
             is_renewed = not has_local and session.renew()  # Renewing requires that no request is in flight.

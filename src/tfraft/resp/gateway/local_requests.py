@@ -13,6 +13,7 @@ from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.resp.gateway.alarm import Alarm
 from tfraft.resp.gateway.deadlines import Deadlines
+from tfraft.resp.gateway.forwarding import size_of
 from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
 
 CHECK_INTERVAL_S: Final = 0.5
@@ -44,6 +45,16 @@ class LocalRequests:
         while requests and requests[0].state is not RequestState.LOCAL:
             requests.popleft()
         return bool(requests)
+
+    def fills_window(self) -> bool:
+        """Whether these requests alone can keep the tail of the log full (see `node/admission/tail.py`).
+
+        Further ones should stay in the queue. There, connections can take turns; to the node they are one client."""
+        admission = self._node.service.admission
+        window_bytes = admission.tail.window.size_bytes
+        if not admission.held or admission.writes.size_bytes + self._raft.uncommitted_bytes < window_bytes:
+            return False
+        return sum(size_of(pending.request) for pending in self._requests) >= window_bytes
 
     def submit(self, pending: PendingRequest, session: WriteSession | None, now: float) -> None:
         """Pass `pending` to the node, in `session` if there is one."""

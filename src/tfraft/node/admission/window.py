@@ -1,0 +1,49 @@
+"""How many bytes may be on their way over a network and to disks, so that the next write does not wait long.
+
+The *window* is as many bytes as can be answered within a target time, judging by the last answer (as in TCP Vegas). The
+target is `QUEUE_S`, plus a few times what a small write takes, so that distant servers and slow disks stay busy.
+"""
+
+from typing import Final
+
+from tfraft.core.config import RaftConfig
+
+QUEUE_S: Final = 0.5
+"""How long a write should wait behind the bytes of earlier ones."""
+ROUND_TRIPS: Final = 3
+"""The target has room for this many small writes in a row. Under load, a write waits for two syncs of a disk."""
+SHORT_BYTES: Final = 64 * 1024
+"""This many bytes cause no noticeable wait. It is the smallest window; the first one is `max_batch_bytes`."""
+
+
+class Window:
+    """The window of one sender."""
+
+    def __init__(self, config: RaftConfig) -> None:
+        self._first_bytes = config.max_batch_bytes
+        self._min_bytes = min(SHORT_BYTES, self._first_bytes)
+        # No disk or network of a working cluster needs more than an election timeout for a small write.
+        self._max_target_s = ROUND_TRIPS * config.election_timeout_s
+        self.size_bytes: float = self._first_bytes
+        self.round_trip_s = 0.0
+        """How long a small write takes alone."""
+        self.delay_s = 0.0
+        """How much longer the last write took, because of the bytes before it."""
+
+    def note_answer(self, size_bytes: int, took_s: float, was_alone: bool) -> None:
+        """Note how long a write has taken that was the last of `size_bytes` on their way."""
+        is_small = size_bytes <= self._min_bytes
+        cannot_be_smaller = was_alone and self.size_bytes == self._min_bytes
+        if is_small or cannot_be_smaller or took_s < self.round_trip_s:
+            self.round_trip_s = min(took_s, self.round_trip_s + QUEUE_S / 4)  # One slow answer has little effect.
+        if is_small and self.size_bytes == self._first_bytes > 2 * size_bytes:  # The usual case.
+            self.delay_s = 0.0
+            return
+        target_s = min(QUEUE_S + ROUND_TRIPS * self.round_trip_s, self._max_target_s)
+        self.delay_s = 0.0 if is_small else min(took_s - self.round_trip_s, target_s)
+        fitting_bytes = size_bytes * target_s / max(took_s, target_s / 2)  # At most twice as many as were tried.
+        if took_s <= target_s:
+            # An unused window is no reason to shrink it, but a large one soon becomes outdated.
+            self.size_bytes = max(fitting_bytes, min(self.size_bytes, self._first_bytes))
+        elif not is_small:
+            self.size_bytes = max(fitting_bytes, self._min_bytes)
