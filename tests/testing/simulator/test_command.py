@@ -10,6 +10,7 @@ from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
+from tfraft.testing.simulator.faults.backups import BackupOperator
 
 pytestmark = pytest.mark.slow
 
@@ -56,6 +57,7 @@ def test_impossible_replies_are_stored_for_a_drawing(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(ReadChecker, "check_answer", lambda self, host, query, asked_at, committed_before: None)
+    monkeypatch.setattr(BackupOperator, "begin", lambda self: None)  # A backup would show the bug first.
     with EXHIBITS["followers-answer-reads"].activated():
         assert simulate("--seeds", "1..8", "--until-failure", "--shrink", "0", *SHORT) == ExitCode.VIOLATION
     match = re.search(r"draw: tf-raft (check (.*)\.jsonl --html .*\.html)\n", capsys.readouterr().out)

@@ -174,6 +174,8 @@ class SimulatedRedisServer(RespServer):
         if plan.has_whole_servers:
             self._outage_watch = OutageWatch(self._state)
             self._check_connections(self._state)
+        if plan.overload is not None:  # Its timers cost time, and matter only behind slow calls.
+            self._state.input_clock.start()
 
     def admit(self, transport: "SimulatedTransport") -> asyncio.Protocol:
         """Accept a client, and return the protocol that processes its data."""
