@@ -46,7 +46,7 @@ def test_overload_of_built_in_commands_breaks_no_rule(load, work):
 
 @pytest.mark.parametrize("work", SlowWork)
 def test_pipeline_whose_client_leaves_breaks_no_rule(work):
-    assert broken_rule(replace(PIPELINE, work=work, leaves_after_s=1.0)) is None
+    assert broken_rule(replace(PIPELINE, work=work, leaves_after_s=2.0)) is None
 
 
 def test_every_server_takes_time_for_a_built_in_write():

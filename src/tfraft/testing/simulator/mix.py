@@ -63,7 +63,8 @@ PIPELINE_S: Final = (6.0, 18.0)
 """The range of the total duration of the calls, for each kind of overload. Python clients time out after 10 s."""
 SLOW_COMMANDS: Final = (SlowWork.WRITE, SlowWork.WRITE, SlowWork.BYTES, SlowWork.BYTES, SlowWork.READ)
 """Repeated kinds are more likely."""
-LEAVES_AFTER_S: Final = (None, None, 1.0, 3.0)
+LEAVES_AFTER_S: Final = (None, None, 2.0, 3.0)
+"""A busy server reads its sockets only between slow calls, so it may take a shorter wait for none."""
 NARROW_BYTES_PER_S: Final = 1e6
 BANDWIDTHS: Final = (NARROW_BYTES_PER_S, 12.5e6, 125e6)
 MIGRATED_BYTES: Final = 900

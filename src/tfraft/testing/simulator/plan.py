@@ -129,7 +129,7 @@ class Overload:
     """The number of calls in the pipeline of a Redis client."""
     work: SlowWork = SlowWork.CODE
     leaves_after_s: float | None = None
-    """When that Redis client closes its connection without waiting for the remaining replies; None if it stays."""
+    """How long that Redis client waits for its replies before it closes its connection; None if it stays."""
 
     @property
     def concurrent_calls(self) -> int:

@@ -120,7 +120,7 @@ class SlowPipeline(RedisClient):
 
         self._send(list(calls.values()), on_replies, wait_s=len(tokens) * load.call_s)
         if load.leaves_after_s is not None:
-            self._loop.call_later(load.leaves_after_s, self._leave, tokens)
+            self._loop.call_at(self._last_sent_at + load.leaves_after_s, self._leave, tokens)
 
     def _leave(self, tokens: list[bytes]) -> None:
         if self._step is not None:
