@@ -95,3 +95,16 @@ def test_sizes_of_keys_are_exact_for_strings_and_unknown_for_long_lists(store):
 def test_transactions_are_recognized():
     commands = multi("GET a"), together([multi("GET a")]), b"TF.EXEC, torn", encoded("GET", "a")
     assert [(is_transaction(one), may_have_transaction(one)) for one in commands] == [(1, 1), (0, 1), (0, 1), (0, 0)]
+
+
+@pytest.mark.parametrize(
+    ("call", "returns_values"),
+    [
+        ("sort k STORE d", False),
+        ("GEORADIUS k 0 0 1 m STORE d", False),
+        ("SORT k", True),
+        ("SORT k GET store ALPHA", True),
+    ],
+)
+def test_command_that_stores_its_result_returns_no_values(call, returns_values):
+    assert (values_returned(call.encode().split()) > 0) == returns_values

@@ -31,6 +31,12 @@ _GET_PREFIX: Final = codec.encode([b"GET", b""])[:6]
 _PLAIN_SET_PREFIX: Final = codec.encode([b"SET", b"", b""])[:6]
 
 
+def _unless_stored(args: list[bytes]) -> int:
+    """With the option STORE, the command has a second key, and returns only a count."""
+    command = registry.ALL_COMMANDS[args[0].upper()]
+    return 0 if len(command.keys_with_access(args)) > 1 else ANY_NUMBER
+
+
 def _one(args: list[bytes]) -> int:
     return 1
 
@@ -67,7 +73,8 @@ COUNTERS: Final[dict[str, Callable[[list[bytes]], int]]] = {
         ("MGET HMGET HGETDEL HGETEX", len),
         ("SET", _with_get),
         ("XREADGROUP", _entries_of_one_stream),
-        ("XCLAIM XAUTOCLAIM SORT GEORADIUS GEORADIUSBYMEMBER", _any_number),
+        ("XCLAIM XAUTOCLAIM", _any_number),
+        ("SORT GEORADIUS GEORADIUSBYMEMBER", _unless_stored),
     )
     for name in names.split()
 }
