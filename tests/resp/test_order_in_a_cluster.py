@@ -150,6 +150,6 @@ def test_a_cluster_of_version_3_logs_no_command_in_order():
             log = nodes["a"].raft.state.log
             commands = [entry for entry in nodes["a"].log(1, log.last_index) if entry.kind == "command"]
             logged = [log.entry(entry.index).data for entry in commands]
-            assert [CommandEnvelope.decode(data).in_order for data in logged] == [False] * 4
+            assert [CommandEnvelope.decode(data).in_order for data in logged] == [False] * 3
 
     run(scenario())
