@@ -14,7 +14,7 @@ MAX_NAMED: Final = 5
 
 
 def overloaded(facts: Facts) -> Iterator[Diagnosis]:
-    """Requests wait for a long time behind scripts and methods, or have just been refused for that reason."""
+    """Requests wait for a long time in a backlog, or have just been refused for that reason."""
     for server, status in facts.cluster.statuses.items():
         if not is_overloaded(status):
             continue
@@ -29,10 +29,10 @@ def overloaded(facts: Facts) -> Iterator[Diagnosis]:
         yield Diagnosis(
             "overloaded",
             Severity.WARNING,
-            f"{server} is overloaded, or was within the last minute: scripts and methods arrive faster than they run.",
+            f"{server} is overloaded, or was within the last minute: requests arrive faster than it can serve them.",
             " ".join(signs),
-            f"SLOWLOG GET at {server} shows the slow ones. Make them faster, or let clients call them less often. "
-            "More servers do not help.",
+            f"SLOWLOG GET at {server} shows the slow calls. Make them faster, or let clients call them less often. "
+            "If it shows none, the network or a disk is too slow for the writes. More servers do not help.",
             (server,),
         )
 
