@@ -173,6 +173,7 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(95, id="Redis connection behind a chain of large batches"),
         pytest.param(171, id="Redis connection behind the large pipeline of another"),
         pytest.param(102, id="pipeline of slow built-in reads"),
+        pytest.param(517, id="follower whose pings wait behind large entries"),
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],
 )
