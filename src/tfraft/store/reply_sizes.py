@@ -32,9 +32,9 @@ _PLAIN_SET_PREFIX: Final = codec.encode([b"SET", b"", b""])[:6]
 
 
 def _unless_stored(args: list[bytes]) -> int:
-    """With the option STORE, the command has a second key, and returns only a count."""
-    command = registry.ALL_COMMANDS[args[0].upper()]
-    return 0 if len(command.keys_with_access(args)) > 1 else ANY_NUMBER
+    """A command that ends with the option STORE returns only a count. A key or a pattern may have that name, too."""
+    is_stored = len(args) > 3 and args[-2].upper() == b"STORE" and args[-3].upper() not in (b"BY", b"GET")
+    return 0 if is_stored else ANY_NUMBER
 
 
 def _one(args: list[bytes]) -> int:
