@@ -332,19 +332,13 @@ class RaftNode:
             return
         try:
             match request:
-                case ClientRequest() if self.raft.state.role is _LEADER:
-                    self._admission.admit(request, on_answer)
                 case ClientRequest():
-                    self._propose_write(request, on_answer)
-                case ClientQuery(query) if query.startswith(self.service.own_queries):
-                    self.service.query(request, on_answer)
-                case ClientQuery(_, consistency, max_staleness_s, witness):
-                    if consistency is _STALE and not max_staleness_s:
-                        consistency = Consistency.FOLLOWER  # Only a read index can guarantee a staleness of 0.
-                    if consistency is _STALE and self._stale_reads.try_hold(request, on_answer):
-                        return
-                    now = self._loop.time()
-                    self.raft.query(Read.of(request, on_answer, now), now, consistency, max_staleness_s, witness)
+                    if self.raft.state.role is _LEADER:
+                        self._admission.admit(request, on_answer)
+                    else:
+                        self._propose_write(request, on_answer)
+                case ClientQuery():
+                    self._query(request, on_answer)
                 case ClientBatch():
                     self.batches.request_all(request, self.request, on_answer)
                 case RegisterClient():
@@ -359,6 +353,19 @@ class RaftNode:
             self._fail_after_exception(error)
             raise
         self._schedule_turn()
+
+    def _query(self, request: ClientQuery, on_answer: OnAnswer) -> None:
+        if request.query.startswith(self.service.own_queries):
+            self.service.query(request, on_answer)
+            return
+        consistency = request.consistency
+        if consistency is _STALE:
+            if not request.max_staleness_s:
+                consistency = Consistency.FOLLOWER  # Only a read index can guarantee a staleness of 0.
+            elif self._stale_reads.try_hold(request, on_answer):
+                return
+        now = self._loop.time()
+        self.raft.query(Read.of(request, on_answer, now), now, consistency, request.max_staleness_s, request.witness)
 
     def read(self, batch: ReadBatch) -> None:
         """Answer linearizable reads of clients, if this node is the leader.
@@ -399,9 +406,10 @@ class RaftNode:
         if not self._running:
             return
         try:
-            self.service.before_turn(is_stopping=self._shutdown.is_drained)
-            effects = self._effect_handler.handle(self.raft.take_effects(self._loop.time()))
             raft = self.raft.state
+            if raft.proposals or self._admission.held:
+                self._admission.before_turn(self._shutdown.is_drained)
+            effects = self._effect_handler.handle(self.raft.take_effects(self._loop.time()))
             self.service.after_effects()
             self.lag.update(is_expiring=self._machine.is_advancing)
             if self._machine.time_ms > self._clock.learned_ms:

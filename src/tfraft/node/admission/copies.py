@@ -41,12 +41,13 @@ class Copies:
     def try_join(self, request: ClientRequest, on_answer: OnAnswer) -> bool:
         """Returns True if `request` is a copy, and will get the answer of its original."""
         numbers = request.client_id, request.sequence_num
-        if numbers in self._held and not self._sessions.has_outcome(*numbers):
+        is_executed = self._sessions.has_outcome(request.client_id, request.sequence_num)
+        if numbers in self._held and not is_executed:
             write = self._held[numbers]
             if _is_copy_of(write.request, request) and not self._outlasts(request, write):
                 write.on_answer = Joined(write.on_answer, on_answer)
                 return True
-        return self.try_join_begun(request, on_answer)
+        return (is_executed or numbers in self.indexes) and self.try_join_begun(request, on_answer)
 
     def try_join_begun(self, request: ClientRequest, on_answer: OnAnswer) -> bool:
         """Like `try_join`, but only with an original that has left the backlog."""

@@ -58,7 +58,9 @@ class Admission:
     # --- The backlog ---
 
     def before_turn(self, is_stopping: bool) -> None:
-        """Refuse the late writes, and propose those that may begin."""
+        """Refuse the late writes, and propose those that may begin. Call this while there are unanswered writes."""
+        if self.tail.term != self._raft.current_term:
+            self.tail.begin_term()
         if self.held:
             if self._raft.role is not Role.LEADER or is_stopping:
                 self.refuse_all()
@@ -127,7 +129,10 @@ class Admission:
         """Note that entries have been committed."""
         if self._copies.indexes:
             self._copies.forget_answered()
-        self.tail.note_committed()
+        if self.tail.term != self._raft.current_term:
+            self.tail.begin_term()
+        if self.tail.sent:
+            self.tail.note_committed()
 
     def after_applying(self) -> None:
         """Note that entries have been applied, while there are slow ones in the tail."""

@@ -26,9 +26,9 @@ class Tail:
     def __init__(self, raft: RaftState, time: Callable[[], float]) -> None:
         self._raft = raft
         self._time = time
-        self._term = 0
+        self.term = 0
         self.window = Window(raft.config)
-        self._sent: deque[tuple[int, float, int, bool]] = deque()
+        self.sent: deque[tuple[int, float, int, bool]] = deque()
         """For each turn with uncommitted entries: the last index, the time, the size of the tail, and whether that was
         a single entry. A record would take longer to create."""
         self._sent_index = 0
@@ -44,13 +44,13 @@ class Tail:
         """Whether a write of this size must wait. Half of it must fit, or half of the window must be free."""
         raft = self._raft
         window_bytes = self.window.size_bytes
-        free_bytes = window_bytes - raft.uncommitted_bytes - raft.delayed_bytes
-        lacks_bytes = 2 * free_bytes <= size_bytes and 2 * free_bytes <= window_bytes
+        fitting_bytes = 2 * (window_bytes - raft.uncommitted_bytes - raft.delayed_bytes)
+        lacks_bytes = fitting_bytes <= size_bytes and fitting_bytes <= window_bytes
         return lacks_bytes or self.cost_s >= SLICE_S
 
     def expected_wait_s(self) -> tuple[float, float]:
         """How long a commit takes with a short tail, and how much longer it would take now."""
-        is_idle = not self._sent and self._time() > self._measured_at + self.window.delay_s
+        is_idle = not self.sent and self._time() > self._measured_at + self.window.delay_s
         if is_idle:
             self.window.delay_s = 0.0
         return self.window.round_trip_s, self.window.delay_s
@@ -73,31 +73,32 @@ class Tail:
     def note_turn(self) -> None:
         """Start to time the commit of the entries that this turn sends."""
         raft = self._raft
-        if self._term != raft.current_term:
-            self._begin_term()
         if not raft.proposals:
             return
         if self.cost_s >= SLICE_S and raft.quorum_match_index() > raft.commit_index:
             # This turn commits slow entries. A heartbeat lets the followers apply them while the leader does, too.
             raft.broadcast_due = True
+        is_idle = raft.uncommitted_bytes < self.window.idle_bytes
+        if is_idle and raft.now < self._measured_at + raft.config.heartbeat_interval_s:
+            return  # Timing each small write would add 2 % to its cost.
         last_index = raft.log.last_index
         if last_index > self._sent_index:
             self._sent_index = last_index
             is_alone = last_index == raft.commit_index + 1
-            self._sent.append((last_index, self._time(), raft.uncommitted_bytes, is_alone))
+            self.sent.append((last_index, self._time(), raft.uncommitted_bytes, is_alone))
 
     def note_committed(self) -> None:
         """Adjust the window to the time that the committed entries have taken."""
-        sent = self._sent
+        sent = self.sent
         while sent and sent[0][0] <= self._raft.commit_index:
             _, sent_at, size_bytes, is_alone = sent.popleft()
             self._measured_at = self._time()
             self.window.note_answer(size_bytes, self._measured_at - sent_at, is_alone)
 
-    def _begin_term(self) -> None:
+    def begin_term(self) -> None:
         """Forget the entries of the last term, which another leader may replace."""
-        self._term = self._raft.current_term
-        self._sent.clear()
+        self.term = self._raft.current_term
+        self.sent.clear()
         self._sent_index = 0
         self._costs_s.clear()
         self.cost_s = 0.0

@@ -24,6 +24,8 @@ class Window:
         self._min_bytes = min(SHORT_BYTES, self._first_bytes)
         # No disk or network of a working cluster needs more than an election timeout for a small write.
         self._max_target_s = ROUND_TRIPS * config.election_timeout_s
+        self.idle_bytes = self._min_bytes / 2
+        """Fewer bytes than this never enlarge the window."""
         self.size_bytes: float = self._first_bytes
         self.round_trip_s = 0.0
         """How long a small write takes alone."""
@@ -36,9 +38,6 @@ class Window:
         cannot_be_smaller = was_alone and self.size_bytes == self._min_bytes
         if is_small or cannot_be_smaller or took_s < self.round_trip_s:
             self.round_trip_s = min(took_s, self.round_trip_s + QUEUE_S / 4)  # One slow answer has little effect.
-        if is_small and self.size_bytes == self._first_bytes > 2 * size_bytes:  # The usual case.
-            self.delay_s = 0.0
-            return
         target_s = min(QUEUE_S + ROUND_TRIPS * self.round_trip_s, self._max_target_s)
         self.delay_s = 0.0 if is_small else min(took_s - self.round_trip_s, target_s)
         fitting_bytes = size_bytes * target_s / max(took_s, target_s / 2)  # At most twice as many as were tried.

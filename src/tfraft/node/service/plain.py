@@ -44,10 +44,6 @@ class Service:
 
     # --- The turn ---
 
-    def before_turn(self, *, is_stopping: bool) -> None:
-        """A turn begins. What is proposed now is sent in this turn."""
-        self.admission.before_turn(is_stopping)
-
     def after_effects(self) -> None:
         """The effects of the turn have been carried out."""
 
