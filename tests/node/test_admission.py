@@ -212,6 +212,20 @@ def test_command_counts_by_its_measured_duration(command):
     assert len(Leader().with_measured_union().ask(*[command] * 50).tail) == 3
 
 
+def test_command_counts_as_slow_if_the_tail_derives_its_key_from_a_large_one():
+    leader = Leader().ask(encoded("SADD", "large", *map(str, range(10_000)))).commit()
+    assert len(leader.ask(encoded("COPY", "large", "a"), *[UNION] * 50).tail) == 3
+
+
+def test_intersection_with_a_small_set_says_nothing_about_one_with_a_large_set():
+    leader = Leader()
+    for key, size in (("a", 10_000), ("b", 5_000), ("small", 1)):
+        leader.ask(encoded("SADD", key, *map(str, range(size)))).commit()
+    for _ in range(3):
+        leader.ask(encoded("SINTERSTORE", "c", "a", "small")).commit()
+    assert len(leader.ask(*[encoded("SINTERSTORE", "c", "a", "b")] * 50).tail) == 2
+
+
 def test_batch_of_redis_clients_is_cut_after_a_slice():
     leader = Leader().with_measured_union()
     leader.ask(ClientRequest(together([UNION] * 50), leader.session(), 1, 1, in_order=True))

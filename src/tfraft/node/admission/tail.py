@@ -79,7 +79,7 @@ class Tail:
             # This turn commits slow entries. A heartbeat lets the followers apply them while the leader does, too.
             raft.broadcast_due = True
         is_idle = raft.uncommitted_bytes < self.window.idle_bytes
-        if is_idle and raft.now < self._measured_at + raft.config.heartbeat_interval_s:
+        if is_idle and raft.now + self.window.round_trip_s < self._measured_at + raft.config.heartbeat_interval_s:
             return  # Timing each small write would add 2 % to its cost.
         last_index = raft.log.last_index
         if last_index > self._sent_index:
