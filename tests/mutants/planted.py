@@ -35,7 +35,8 @@ TABLE = Path(__file__).with_suffix(".toml")
 RECORDED = Path(__file__).with_name("planted_seeds.json")
 PROMISING = {
     "^overload": lambda plan: plan.has_only_overload,
-    "^overload.*(pipeline|has-left)": lambda plan: plan.overload and plan.overload.pipeline_length,
+    "^overload.*pipeline": lambda plan: plan.overload and plan.overload.pipeline_length,
+    "has-left": lambda plan: plan.overload and plan.overload.leaves_after_s,
     "built-in": lambda plan: plan.overload and plan.overload.work is SlowWork.WRITE,
     "narrow-link": lambda plan: plan.has_full_links,
     "^former-(server|stale|deposed|read)|slow-read|(silent|busy)-leader": lambda plan: plan.has_drills,

@@ -22,16 +22,10 @@ MAX_CHAINS: Final = 256
 """The number of chains that a leader remembers. The next batch of a forgotten chain is refused, and sent again."""
 
 
-class BatchCaller(Caller):
-    """The caller of the reads in one batch. They are answered together, so the sender repeats those that must wait."""
-
-    __slots__ = ()
-
-
 def request_all(batch: ClientBatch, request: Callable[[ClientCall, OnAnswer], None], on_answer: OnAnswer) -> None:
     """Process the requests of `batch` in order, and call `on_answer` with the combined answer once all are answered."""
     collector = AnswerCollector(batch.requests, on_answer)
-    caller = BatchCaller()
+    caller = Caller()
     if batch.caller is not None and batch.caller.must_postpone is not None:
         caller.must_postpone = partial(collector.is_full, batch.caller.must_postpone)
     for position, call in enumerate(batch.requests):

@@ -58,8 +58,8 @@ class LeaderQueue:
     """A queue of requests for the leader, or for this node in any role if `local_only` is set.
 
     An unordered queue has up to `batches` batches in flight. An `ordered` queue has a single batch or one chain in
-    flight, and sends writes in a session that it opens with `register`. The leader postpones a read if earlier ones
-    were large or slow. Such a read moves to the queue `postponed`, if given, so that it does not delay later reads."""
+    flight, and sends writes in a session that it opens with `register`. The leader postpones a read if earlier replies
+    were large. Such a read moves to the queue `postponed`, if given, so that it does not delay later reads."""
 
     def __init__(
         self,
@@ -86,7 +86,6 @@ class LeaderQueue:
         self._session_used_at = inf
         self._numbers = count()
         self._waiting: list[tuple[int, PendingRequest]] = []  # A heap, ordered by number.
-        self._served_reader: object = None
         self._is_send_scheduled = False
         self._is_backing_off = False
         """Whether an attempt has just failed, so that the next one is made after a pause."""
@@ -276,8 +275,6 @@ class LeaderQueue:
                 pending.state = RequestState.ANSWERED
                 self._postponed.request(pending.request, pending.on_answer)
             case AnswerStatus.NOT_LEADER:
-                if answer.cause is Cause.POSTPONED and pending.reader is self._served_reader:
-                    pending.number = next(self._numbers)  # It is the turn of other connections.
                 self._deadlines.note_refusal(pending)
                 self._retry(pending, answer)
             case AnswerStatus.TIMEOUT if pending.failures < MAX_REPEATS and pending.prepare_repetition():
@@ -292,7 +289,6 @@ class LeaderQueue:
                 pending.reason = answer.reason
                 pending.finish(replace(answer, reason=self._cause_for(pending)))
             case _:
-                self._served_reader = pending.reader if self._postponed is None else None
                 pending.finish(answer)
 
     def _cause_for(self, pending: PendingRequest) -> str:

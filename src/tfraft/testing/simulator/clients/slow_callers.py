@@ -4,6 +4,7 @@ import asyncio
 from contextlib import suppress
 from typing import Final
 
+from tfraft.core.state import Role
 from tfraft.errors import Refused, TfRaftError, Unavailable
 from tfraft.store import replies
 from tfraft.testing.judge.history import Words
@@ -123,8 +124,13 @@ class SlowPipeline(RedisClient):
             self._loop.call_at(self._last_sent_at + load.leaves_after_s, self._leave, tokens)
 
     def _leave(self, tokens: list[bytes]) -> None:
-        if self._step is not None:
-            self._give_up(self._step)
+        if self._step is None:
+            return
+        self._give_up(self._step)
+        host = self._host
+        is_at_leader = host is not None and host.running and host.raft.role is Role.LEADER
+        # Reads that a follower has forwarded run to their end (docs/reference/redis.md).
+        if is_at_leader or _overload_of(self.plan).work is not SlowWork.READ:
             self.overload.record_left(tokens)
 
     def _has_run(self, token: bytes, received: bytes) -> bool:
