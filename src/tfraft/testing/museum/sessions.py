@@ -50,12 +50,13 @@ def send(
 
 @script()
 def a_request_comes_twice(cluster: ScriptedCluster) -> None:
-    """The client repeats a request, confirms the response, and then a late copy arrives."""
+    """The client sends two requests, repeats the first, and confirms the responses. Then a late copy arrives."""
     cluster.elect("s1")
     client = open_session(cluster, "s1")
     send(cluster, client, 1)
+    send(cluster, client, 2, lowest_unanswered=1)
     send(cluster, client, 1, lowest_unanswered=1)
-    send(cluster, client, 2, lowest_unanswered=2)
+    send(cluster, client, 3, lowest_unanswered=3)
     send(cluster, client, 1)
 
 

@@ -116,7 +116,6 @@ class SimulatedHost:
         self._tasks: TaskLoop | None = None
         self._redis_tasks: TaskLoop | None = None
         self.redis_server: Any = None
-        """The server for clients of the node, if any."""
         self._waiting: list[tuple[str, Callback, tuple[Any, ...]]] = []
         self._rate = between(self._stream("clock"), *plan.clock_rates)
         self._wall_clock_s = between(self._stream("wall clock"), *WALL_CLOCK_S)
