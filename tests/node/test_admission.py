@@ -212,9 +212,10 @@ def test_command_counts_by_its_measured_duration(command):
     assert len(Leader().with_measured_union().ask(*[command] * 50).tail) == 3
 
 
-def test_command_counts_as_slow_if_the_tail_derives_its_key_from_a_large_one():
+@pytest.mark.parametrize("name", ["COPY", "RENAME", "RENAMENX"])
+def test_command_counts_as_slow_if_the_tail_derives_its_key_from_a_large_one(name):
     leader = Leader().ask(encoded("SADD", "large", *map(str, range(10_000)))).commit()
-    assert len(leader.ask(encoded("COPY", "large", "a"), *[UNION] * 50).tail) == 3
+    assert len(leader.ask(encoded(name, "large", "a"), *[UNION] * 50).tail) == 3
 
 
 def test_intersection_with_a_small_set_says_nothing_about_one_with_a_large_set():
@@ -224,6 +225,13 @@ def test_intersection_with_a_small_set_says_nothing_about_one_with_a_large_set()
     for _ in range(3):
         leader.ask(encoded("SINTERSTORE", "c", "a", "small")).commit()
     assert len(leader.ask(*[encoded("SINTERSTORE", "c", "a", "b")] * 50).tail) == 2
+
+
+def test_client_with_a_quick_write_goes_ahead_of_many_with_slow_ones():
+    leader = Leader().with_measured_union()
+    light, *heavy = (leader.session() for _ in range(30))
+    leader.ask(*(ClientRequest(UNION, client, 1) for client in heavy), ClientRequest(SMALL, light, 1))
+    assert leader.commit().tail[0] == SMALL
 
 
 def test_batch_of_redis_clients_is_cut_after_a_slice():

@@ -137,3 +137,13 @@ def test_a_client_that_wants_no_replies_never_gives_up():
         return await lab.executed_calls()
 
     assert in_lab(scenario) == 20
+
+
+@AT_ANY_SERVER
+def test_server_whose_clients_give_up_reports_an_overload(name):
+    async def scenario(lab):
+        await storm(server_at(lab, name), work(0.1), duration_s=6)
+        await asyncio.sleep(20)
+        return ("overloaded", {}, 1) in lab.nodes[name].service.samples()
+
+    assert in_lab(scenario)

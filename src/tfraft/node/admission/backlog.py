@@ -128,10 +128,20 @@ class Backlog(Generic[Q]):
         """Note that `request` has used up the turn of its client."""
         self._served = [request.client]
 
-    def begin_turn(self) -> None:
-        """Move that client to the back. This is done only now, so that requests from during its turn go first, too."""
-        if self._served:
-            self.end_turn_of(self._served.pop())
+    def begin_turn(self) -> bool:
+        """Move that client to the back, and return whether there is one.
+
+        This is done only now, so that the requests that have arrived during its turn go first, too."""
+        if not self._served:
+            return False
+        self.end_turn_of(self._served.pop())
+        return True
+
+    def note_late(self, count: int) -> None:
+        """Count requests that are not executed, because their callers have run out of time."""
+        if count:
+            self.late_count += count
+            self._late_at = self._time()
 
     def end_turn_of(self, client: object) -> None:
         """Move the requests of `client` to the back, except those with `is_urgent`."""
@@ -169,8 +179,7 @@ class Backlog(Generic[Q]):
                 self._first_late_at = min(self._first_late_at, late_at)
         if late:
             self._replace(kept)
-            self.late_count += len(late)
-            self._late_at = now
+            self.note_late(len(late))
         return late
 
     def _is_late(self, request: Q, now: float) -> bool:

@@ -1,12 +1,15 @@
 """The writes that wait in the backlog of a leader (see `rule.py`)."""
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from math import inf
 from typing import Any
 
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.core.state import RaftState
 from tfraft.node.admission.backlog import Backlog, QueuedRequest
+from tfraft.node.admission.window import SHORT_BYTES
 from tfraft.ports import OnAnswer
 
 Numbers = tuple[int, int]
@@ -65,6 +68,24 @@ class HeldWrites:
         config = self._raft.config
         has_too_many = len(self.backlog.requests) >= limit_factor * config.max_waiting
         return has_too_many or self.size_bytes >= limit_factor * config.max_uncommitted_bytes
+
+    def begin_turn(self) -> None:
+        """If a client has used up its turn, move it to the back, and clients with only a few quick writes to the front.
+
+        These take no time from the others, and would otherwise wait for one turn of each."""
+        if not self.backlog.begin_turn():
+            return
+        sizes: defaultdict[object, float] = defaultdict(float)
+        for write in self.backlog.requests:
+            sizes[write.client] += inf if write.may_be_slow else len(write.request.command)
+        light_clients = set()
+        free_bytes = SHORT_BYTES / 2
+        for client, size_bytes in sizes.items():
+            if client and size_bytes <= free_bytes:
+                light_clients.add(client)
+                free_bytes -= size_bytes
+        first = self.backlog.remove(lambda write: write.is_urgent or write.client in light_clients)
+        self.backlog.requests.extendleft(reversed(first))
 
     def take(self) -> HeldWrite:
         """Remove and return the next write."""

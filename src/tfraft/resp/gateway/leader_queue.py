@@ -36,6 +36,7 @@ from tfraft.core.state import Role
 from tfraft.errors import Cause
 from tfraft.node.admission.turns import GIVEN_UP, next_turns
 from tfraft.node.node import RaftNode
+from tfraft.node.service.store_service import StoreService
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.alarm import Alarm
 from tfraft.resp.gateway.causes import cause_at, shutting_down
@@ -124,6 +125,12 @@ class LeaderQueue:
             (number, pending) for number, pending in self._waiting if pending.state is RequestState.WAITING
         ]
         heapify(self._waiting)
+
+    def count_given_up(self) -> None:
+        """Show in the metrics of the node that a request was dropped, because its client has timed out."""
+        service = StoreService.of(self._node.service)
+        backlog = service.admission.writes.backlog if self._ordered else service.slow_reads.backlog
+        backlog.note_late(1)
 
     def close(self) -> list[asyncio.Task[None]]:
         """Answer all open requests, and return the tasks that are being cancelled. No request may follow."""
@@ -236,6 +243,7 @@ class LeaderQueue:
             pending.number = next(self._numbers)
         self._waiting = [(pending.number, pending) for pending in kept]
         for pending in given_up:
+            self.count_given_up()
             pending.finish(GIVEN_UP)
 
     def _expire_waiting(self, now: float) -> None:
