@@ -389,7 +389,9 @@ class World:
         match kind:
             case "turn":
                 self.oracle.observe(raft)
-                self.assumption_checker.observe(raft, host.awake_s)
+                # After slow calls, the clock of the node is already at the end of the pause that they cause.
+                awake_s = 0.0 if host.processor.owed_s else host.awake_s
+                self.assumption_checker.observe(raft, awake_s)
                 self.turn_observer.observe(host)
                 self.state_machine_checker.check()
             case "RequestVote" | "PreVote":
