@@ -174,6 +174,8 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(171, id="Redis connection behind the large pipeline of another"),
         pytest.param(102, id="pipeline of slow built-in reads"),
         pytest.param(517, id="follower whose pings wait behind large entries"),
+        pytest.param(9800104, id="combined call that loses its place in a long backlog"),
+        pytest.param(9800121, id="turn whose scripts outlast the election timeout"),
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],
 )

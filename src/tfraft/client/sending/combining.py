@@ -4,6 +4,7 @@ A call is sent at once if no other call is in progress. Otherwise the calls of o
 *batch*. Only calls with the same timeout share a batch, so that they end at the same time. Batches are sent in order.
 
 A call that is refused in a batch is sent again alone, and so gets the result that it would have had without the batch.
+That costs it its place in the leader's backlog, so calls are not combined again until one is answered promptly.
 Reads are not combined: they need no log entry, and a short reply would wait for a long one.
 """
 
@@ -21,6 +22,8 @@ SAME_TIMEOUT_S: Final = 0.002
 MIN_FRACTION_LEFT: Final = 0.25
 """A call is sent again only if this fraction of its timeout is left. With less time, a busy leader could not even
 refuse the call before it times out."""
+PROMPT_S: Final = 0.5
+"""A call that is answered within this time has not waited behind slow ones."""
 
 Outcomes: TypeAlias = Sequence[Result | None]
 """The result of each call of a batch; None for one that was not executed, and must be sent alone."""
@@ -50,6 +53,7 @@ class Combiner:
         self._send_batch = send_batch
         self._open_batch: Batch | None = None
         self._active_calls = 0
+        self._are_calls_slow = False
         self.unsent: set[Batch] = set()
         """The batches that will be sent in the next iteration of the event loop."""
 
@@ -57,6 +61,8 @@ class Combiner:
         """The response to `command`. Raises the errors of `send_alone`."""
         self._active_calls += 1
         try:
+            if self._are_calls_slow and not self.unsent:  # It must not overtake a batch.
+                return await self._send_slow_call(command, timeout_s)
             if self._active_calls == 1:
                 return await self._send_alone(command, timeout_s)
             batch = self._batch_for(timeout_s)
@@ -79,6 +85,14 @@ class Combiner:
             return await self._send_alone(command, left_s)
         finally:
             self._active_calls -= 1
+
+    async def _send_slow_call(self, command: bytes, timeout_s: float) -> bytes:
+        loop = asyncio.get_running_loop()
+        began_at = loop.time()
+        response = await self._send_alone(command, timeout_s)
+        if loop.time() - began_at < PROMPT_S or self._active_calls == 1:
+            self._are_calls_slow = False
+        return response
 
     def close_batch(self) -> None:
         """Let the next call begin a new batch."""
@@ -107,12 +121,16 @@ class Combiner:
         outcomes: Outcomes
         if len(batch.commands) > 1:
             outcomes = await self._send_batch(batch)
+            self._are_calls_slow |= None in outcomes
         else:
             try:
                 outcomes = [await self._send_alone(batch.commands[0], batch.timeout_s)]
             except TfRaftError as error:
                 outcomes = [error]
-        for future, outcome in zip(batch.futures, outcomes, strict=True):
+        results = list(zip(batch.futures, outcomes, strict=True))
+        if self._are_calls_slow:  # The refused calls continue first, so that new calls do not overtake them.
+            results.sort(key=lambda result: result[1] is not None)
+        for future, outcome in results:
             if not future.done():
                 future.set_result(outcome)
 
