@@ -393,6 +393,7 @@ class World:
                 awake_s = 0.0 if host.processor.owed_s else host.awake_s
                 self.assumption_checker.observe(raft, awake_s)
                 self.turn_observer.observe(host)
+                self.request_checker.check_held_reads(host)
                 self.state_machine_checker.check()
             case "RequestVote" | "PreVote":
                 self.message_checker.check_received(raft, args[0])
