@@ -104,6 +104,12 @@ def test_window_shrinks_to_what_is_committed_in_half_a_second():
     assert len(Leader().ask(*[LARGE] * 100).commit(after_s=2.0).tail) == 8
 
 
+def test_renewal_just_before_a_slow_commit_does_not_enlarge_the_window():
+    leader = Leader().ask(*[LARGE] * 100)
+    leader.wait(1.9)
+    assert len(leader.ask(RENEW).commit(after_s=0.1).tail) == 8
+
+
 def test_window_grows_if_a_small_write_is_slow_too():
     leader = Leader()
     for _ in range(4):

@@ -176,6 +176,9 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(517, id="follower whose pings wait behind large entries"),
         pytest.param(9800104, id="combined call that loses its place in a long backlog"),
         pytest.param(9800121, id="turn whose scripts outlast the election timeout"),
+        pytest.param(9810144, id="slow read that waits while the voters change"),
+        pytest.param(9810247, id="small write that seems to commit a large message quickly"),
+        pytest.param(9810548, id="built-in writes that barely fit into their timeout"),
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],
 )

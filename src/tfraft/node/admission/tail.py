@@ -9,7 +9,6 @@ An entry can be neither refused nor overtaken, so every later write waits for th
 
 from collections import deque
 from collections.abc import Callable
-from math import inf
 from typing import Final
 
 from tfraft.core.state import RaftState
@@ -32,7 +31,6 @@ class Tail:
         """For each turn with uncommitted entries: the last index, the time, the size of the tail, and whether that was
         a single entry. A record would take longer to create."""
         self._sent_index = 0
-        self._measured_at = -inf
         self._costs_s: dict[int, float] = {}
         """The expected durations of the slow entries, by index."""
         self.cost_s = 0.0
@@ -50,7 +48,7 @@ class Tail:
 
     def expected_wait_s(self) -> tuple[float, float]:
         """How long a commit takes with a short tail, and how much longer it would take now."""
-        is_idle = not self.sent and self._time() > self._measured_at + self.window.delay_s
+        is_idle = not self.sent and self._time() > self.window.answered_at + self.window.delay_s
         if is_idle:
             self.window.delay_s = 0.0
         return self.window.round_trip_s, self.window.delay_s
@@ -78,22 +76,24 @@ class Tail:
         if self.cost_s >= SLICE_S and raft.quorum_match_index() > raft.commit_index:
             # This turn commits slow entries. A heartbeat lets the followers apply them while the leader does, too.
             raft.broadcast_due = True
-        is_idle = raft.uncommitted_bytes < self.window.idle_bytes
-        if is_idle and raft.now + self.window.round_trip_s < self._measured_at + raft.config.heartbeat_interval_s:
+        window = self.window
+        is_small = raft.uncommitted_bytes < window.idle_bytes
+        if is_small and raft.now + window.round_trip_s < window.answered_at + raft.config.heartbeat_interval_s:
             return  # Timing each small write would add 2 % to its cost.
         last_index = raft.log.last_index
         if last_index > self._sent_index:
             self._sent_index = last_index
             is_alone = last_index == raft.commit_index + 1
-            self.sent.append((last_index, self._time(), raft.uncommitted_bytes, is_alone))
+            now = self._time()
+            started_at = window.start_of(raft.uncommitted_bytes, self.sent[0][1] if self.sent else now, now)
+            self.sent.append((last_index, started_at, raft.uncommitted_bytes, is_alone))
 
     def note_committed(self) -> None:
         """Adjust the window to the time that the committed entries have taken."""
         sent = self.sent
         while sent and sent[0][0] <= self._raft.commit_index:
             _, sent_at, size_bytes, is_alone = sent.popleft()
-            self._measured_at = self._time()
-            self.window.note_answer(size_bytes, self._measured_at - sent_at, is_alone)
+            self.window.note_answer(size_bytes, sent_at, self._time(), is_alone)
 
     def begin_term(self) -> None:
         """Forget the entries of the last term, which another leader may replace."""

@@ -4,6 +4,7 @@ The *window* is as many bytes as can be answered within a target time, judging b
 target is `QUEUE_S`, plus a few times what a small write takes, so that distant servers and slow disks stay busy.
 """
 
+from math import inf
 from typing import Final
 
 from tfraft.core.config import RaftConfig
@@ -27,13 +28,22 @@ class Window:
         self.idle_bytes = self._min_bytes / 2
         """Fewer bytes than this never enlarge the window."""
         self.size_bytes: float = self._first_bytes
+        self.answered_at = -inf
         self.round_trip_s = 0.0
         """How long a small write takes alone."""
         self.delay_s = 0.0
         """How much longer the last write took, because of the bytes before it."""
 
-    def note_answer(self, size_bytes: int, took_s: float, was_alone: bool) -> None:
-        """Note how long a write has taken that was the last of `size_bytes` on their way."""
+    def start_of(self, size_bytes: int, oldest_sent_at: float, now: float) -> float:
+        """From when to time a write that is sent now, as the last of `size_bytes` on their way.
+
+        A large message is answered as a whole, so most of these bytes may have arrived since the last answer."""
+        return now if size_bytes <= self._min_bytes else max(oldest_sent_at, self.answered_at)
+
+    def note_answer(self, size_bytes: int, started_at: float, now: float, was_alone: bool) -> None:
+        """Note the answer to such a write."""
+        self.answered_at = now
+        took_s = now - started_at
         is_small = size_bytes <= self._min_bytes
         cannot_be_smaller = was_alone and self.size_bytes == self._min_bytes
         if is_small or cannot_be_smaller or took_s < self.round_trip_s:

@@ -61,8 +61,10 @@ class Breaks:
         """Whether slow slices have followed each other for `SATURATED_S`, with nothing but their breaks in between."""
         return self._series_began_at + SATURATED_S <= self._time() < self._series_ends_at
 
-    def note_slice(self, kind: SliceKind, began_at: float) -> None:
-        """Begin a break, if the slice that ends now was slow."""
+    def note_slice(self, kind: SliceKind, began_at: float, commit_s: float = 0.0) -> None:
+        """Begin a break, if the slice that ends now was slow.
+
+        A built-in write runs only `commit_s` after it has begun, which can replace most of the pause."""
         for backlog in self.backlogs:
             backlog.note_slice(began_at)
         now = self._time()
@@ -76,7 +78,8 @@ class Breaks:
         self.is_on = True
         self._is_pausing = True
         self._break_number += 1
-        self._node.loop.call_at(now + PAUSE_SHARE * took_s, self._end_pause, self._break_number)
+        pause_s = PAUSE_SHARE * took_s
+        self._node.loop.call_at(now + max(pause_s - commit_s, pause_s / 5), self._end_pause, self._break_number)
         self._node.loop.call_at(now + BREAK_SHARE * took_s, self._end_break, self._break_number)
         self.on_break()
 
