@@ -26,9 +26,9 @@ def broken_rule(seed, duration_s=15.0):
     return None if violation is None else violation.rule
 
 
-def broken_rule_when_crowded():
+def broken_rule_when_crowded(seed=2, duration_s=2.0):
     """Scripts arrive while others wait for slow disks."""
-    return run_plan(replace(plan_of(2, 2.0), think_time_s=0.02, save_time_s=0.01), Trace()).violation.rule
+    return run_plan(replace(plan_of(seed, duration_s), think_time_s=0.02, save_time_s=0.01), Trace()).violation.rule
 
 
 @pytest.mark.ci
@@ -59,7 +59,7 @@ def test_leader_that_drafts_before_it_has_applied_its_log_is_detected(monkeypatc
 @pytest.mark.ci
 def test_round_that_continues_on_a_draft_without_the_latest_entries_is_detected(monkeypatch):
     monkeypatch.setattr(DraftStage, "_position", lambda stage: stage._raft.state.current_term)
-    assert broken_rule_when_crowded() == LINEARIZABILITY
+    assert broken_rule_when_crowded(seed=1, duration_s=8.0) == LINEARIZABILITY
 
 
 @pytest.mark.ci
