@@ -179,6 +179,9 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(9810144, id="slow read that waits while the voters change"),
         pytest.param(9810247, id="small write that seems to commit a large message quickly"),
         pytest.param(9810548, id="built-in writes that barely fit into their timeout"),
+        pytest.param(9810828, id="hanging disk that gets no save"),
+        pytest.param(9811037, id="first write after the repair that waits behind a backlog"),
+        pytest.param(9811433, id="write in a session that its client has closed"),
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],
 )

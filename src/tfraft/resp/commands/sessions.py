@@ -33,7 +33,7 @@ command.container(
 
 _NUMBER = re.compile(rb"[0-9]{1,20}")
 _MAX_NUMBER: Final = 2**63 - 1
-_CLOSING_NUMBER: Final = _MAX_NUMBER
+CLOSING_NUMBER: Final = _MAX_NUMBER
 """The sequence number of the last request of a session. Any later request is refused as already answered."""
 
 _NO_SESSION: Final = b"ERR no session: SESSION OPEN or SESSION USE comes first"
@@ -93,7 +93,7 @@ def run(client: ClientState, args: list[bytes]) -> Result:
         raise CommandFailed(_IN_TRANSACTION)
     sequence_num = _number(args[2])
     lowest = _number(args[3]) if has_lowest else 0
-    if not client.session_id or sequence_num is None or lowest is None or sequence_num == _CLOSING_NUMBER:
+    if not client.session_id or sequence_num is None or lowest is None or sequence_num == CLOSING_NUMBER:
         if client.transaction is not None:
             discard(client, args)  # As in Redis, an EXEC that is refused ends the transaction.
         raise NotAnInteger if client.session_id else CommandFailed(_NO_SESSION)
@@ -125,7 +125,7 @@ def close(client: ClientState, args: list[bytes]) -> ClusterReply:
     if not client.session_id:
         raise CommandFailed(_NO_SESSION)
     # The command does not matter. Its `lowest_unanswered` confirms all earlier replies, which deletes them.
-    last = ClientRequest(codec.encode([b"DBSIZE"]), client.session_id, _CLOSING_NUMBER, _CLOSING_NUMBER)
+    last = ClientRequest(codec.encode([b"DBSIZE"]), client.session_id, CLOSING_NUMBER, CLOSING_NUMBER)
     return ClusterReply(last, partial(_on_closed, client), changes_connection=True)
 
 

@@ -163,6 +163,8 @@ class Drills:
                 raise Violation("a server that is cut off says so", f"{host.server_id} is ready after {after_s:g} s")
 
     def _check_stays_out_of_election(self, host: SimulatedHost, until: float) -> None:
+        if host.raft.role is Role.FOLLOWER and host.raft.save_in_progress is None:
+            return  # Its writes have never left the backlog, so it has not used its disk, and cannot know.
         if self._service.is_on and self._loop.now < until:
             if host.raft.role in (Role.PRE_CANDIDATE, Role.CANDIDATE):
                 raise Violation("a server whose disk hangs starts no election", f"{host.server_id} has started one")

@@ -43,7 +43,6 @@ class Prober:
     def __init__(self, world: World) -> None:
         self.done = 0
         """The number of successful operations."""
-        self.has_written = False
         self._world = world
         self._sender = world.sender("prober", 4 * world.plan.config.election_timeout_s)
         self._sender.loss = 0.0
@@ -55,6 +54,11 @@ class Prober:
         self._tries = 0
         self._target: ServerId = ""
         self._attempt()
+
+    @property
+    def has_written(self) -> bool:
+        """Whether a write has succeeded. Behind a backlog, that may be one that was already sent again."""
+        return self._sender.has_written
 
     @property
     def has_seen_all(self) -> bool:
@@ -82,9 +86,6 @@ class Prober:
 
     def _ended(self, outcome: AttemptOutcome, hint: ServerId) -> None:
         if outcome is AttemptOutcome.DONE:
-            was_write = self.done % 2 == 1
-            if was_write:
-                self.has_written = True
             self.done += 1
         else:
             self._target = hint

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, NodeRequest
 from tfraft.ports import OnAnswer
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
@@ -45,6 +45,7 @@ class Attempt:
     """A request without an answer yet."""
 
     on_answer: OnAnswer
+    is_write: bool = False
     is_open: bool = True
 
 
@@ -67,6 +68,8 @@ class RequestSender:
         self.name = name
         self.loss = LOSS
         self.expects_shortages = False
+        self.has_written = False
+        """Whether a write was acknowledged, even if only after its timeout."""
         self.history = history
         self._loop = loop
         self._lost = streams.stream("loss", name)
@@ -111,7 +114,7 @@ class RequestSender:
 
     def send(self, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Send `request` to `target`. `on_answer` receives the answer, or a TIMEOUT."""
-        attempt = Attempt(on_answer)
+        attempt = Attempt(on_answer, is_write=isinstance(request, ClientRequest))
         self._loop.call_later(self._timeout_s, self._on_event, attempt, TIMED_OUT)
         self._transmit(self._deliver, attempt, target, request)
 
@@ -134,6 +137,8 @@ class RequestSender:
             self._transmit(self._on_event, attempt, Answer(AnswerStatus.NOT_LEADER, reason="connection refused"))
 
     def _on_event(self, attempt: Attempt, answer: Answer) -> None:
+        if attempt.is_write and answer.status is AnswerStatus.OK:
+            self.has_written = True
         if attempt.is_open:
             attempt.is_open = False
             attempt.on_answer(answer)
