@@ -60,8 +60,8 @@ class Raft:
 
     It starts from the contents of its disk: `saved`, and the `latest` snapshot, which the state machine has loaded.
 
-    Every method that sets or compares a time takes `now`. Where it is optional, leaving it out means that no time has
-    passed since the previous input. That is for scripted tests; a node always passes it.
+    The core has no clock, so each input that depends on the time has an argument `now`. Where `now` is optional, a
+    scripted test may omit it, and the time stands still.
 
     A `token` is any value that the caller wants back with the result of a request. Each token is returned exactly once:
     in `Effects.committed` when its entry is committed, in `Effects.reads`, or in `Effects.settled`. A token is not

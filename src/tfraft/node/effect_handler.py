@@ -66,8 +66,10 @@ class EffectHandler:
             compaction.received(effects)
         committed = effects.committed
         if committed is not None:
-            self._admission.before_applying()
-            timed = self._admission.tail.timed
+            tail = self._admission.tail
+            if tail.term:
+                self._admission.before_applying()
+            timed = tail.timed
             unapplied = self._applier.apply(committed, timed)
             if unapplied is not None:
                 self._node.raft.requeue(unapplied, effects.reads)

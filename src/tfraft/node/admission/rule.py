@@ -60,7 +60,7 @@ class Admission:
     def before_turn(self, is_stopping: bool) -> None:
         """Refuse the late writes, and propose those that may begin. Call this while there are unanswered writes."""
         if self.tail.term != self._raft.current_term:
-            self.tail.begin_term()
+            self.tail.reset(self._raft.current_term)
         if self.held:
             if self._raft.role is not Role.LEADER or is_stopping:
                 self.refuse_all()
@@ -126,11 +126,11 @@ class Admission:
     # --- Commits ---
 
     def before_applying(self) -> None:
-        """Note that entries have been committed."""
+        """Note that entries have been committed. Call this while the tail has a term."""
         if self._copies.indexes:
             self._copies.forget_answered()
         if self.tail.term != self._raft.current_term:
-            self.tail.begin_term()
+            self.tail.reset(term=0)
         if self.tail.sent:
             self.tail.note_committed()
 

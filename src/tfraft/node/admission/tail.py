@@ -26,6 +26,7 @@ class Tail:
         self._raft = raft
         self._time = time
         self.term = 0
+        """The term in which this node has proposed these entries; 0 at a follower that has none."""
         self.window = Window(raft.config)
         self.sent: deque[tuple[int, float, int, bool]] = deque()
         """For each turn with uncommitted entries: the last index, the time, the size of the tail, and whether that was
@@ -95,9 +96,9 @@ class Tail:
             _, sent_at, size_bytes, is_alone = sent.popleft()
             self.window.note_answer(size_bytes, sent_at, self._time(), is_alone)
 
-    def begin_term(self) -> None:
+    def reset(self, term: int) -> None:
         """Forget the entries of the last term, which another leader may replace."""
-        self.term = self._raft.current_term
+        self.term = term
         self.sent.clear()
         self._sent_index = 0
         self._costs_s.clear()
