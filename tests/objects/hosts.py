@@ -3,7 +3,7 @@
 from itertools import count
 
 from tfraft import CommandError
-from tfraft.objects.calls import Caller
+from tfraft.objects.calls import RemoteBacking
 from tfraft.objects.definition import type_of
 from tfraft.objects.deploys.needs import DECLINED, Search
 from tfraft.objects.runner import MethodRunner
@@ -41,7 +41,7 @@ class Hosts:
             self.execute(words)
 
     def caller(self, cls):
-        return type_of(cls).instance(Caller(type_of(cls), self))
+        return type_of(cls).instance(RemoteBacking(type_of(cls), self))
 
     def execute(self, words):
         for _ in range(5):

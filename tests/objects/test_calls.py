@@ -24,7 +24,7 @@ from tfraft import (
     command,
     query,
 )
-from tfraft.objects.calls import Caller
+from tfraft.objects.calls import RemoteBacking
 from tfraft.objects.definition import type_of
 from tfraft.objects.raised import decode_error, encode_error
 
@@ -37,7 +37,7 @@ def bank():
 
 
 def calling(cls, channel):
-    return type_of(cls).instance(Caller(type_of(cls), channel))
+    return type_of(cls).instance(RemoteBacking(type_of(cls), channel))
 
 
 def upgraded(old, cls):

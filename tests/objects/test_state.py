@@ -20,7 +20,7 @@ import pytest
 
 from tests.objects.holder import Holder
 from tfraft import CommandError, Refused, Replicated, SettingError, TypeMismatch, command, query
-from tfraft.objects.calls import Caller
+from tfraft.objects.calls import RemoteBacking
 from tfraft.objects.definition import type_of
 
 
@@ -212,7 +212,7 @@ def without_writes(instance, refusal):
         return instance._backing.channel.execute(words)
 
     declared = type_of(type(instance))
-    return declared.instance(Caller(declared, SimpleNamespace(timeout_s=0.0, execute=execute)))
+    return declared.instance(RemoteBacking(declared, SimpleNamespace(timeout_s=0.0, execute=execute)))
 
 
 def test_a_user_who_may_only_read_gets_a_default_that_is_not_stored_yet():

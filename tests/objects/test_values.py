@@ -20,7 +20,7 @@ import pytest
 
 from tests.objects.holder import Holder, holder
 from tfraft import CommandError, Refused, Replicated, TypeMismatch, command, query
-from tfraft.objects.calls import Caller
+from tfraft.objects.calls import RemoteBacking
 from tfraft.objects.definition import type_of
 from tfraft.objects.values.codec import SEPARATOR
 
@@ -405,12 +405,12 @@ class OlderLeader:
 
 
 def test_a_call_with_a_zone_works_as_before_on_an_older_leader():
-    shop = type_of(Shop).instance(Caller(type_of(Shop), OlderLeader(None)))
+    shop = type_of(Shop).instance(RemoteBacking(type_of(Shop), OlderLeader(None)))
     assert shop.next_day.blocking(NINE).isoformat() == "2026-03-29T09:00:00+01:00"
 
 
 def test_a_time_for_idempotency_keys_is_refused_by_an_older_leader():
-    shop = type_of(Shop).instance(Caller(type_of(Shop), OlderLeader(60)))
+    shop = type_of(Shop).instance(RemoteBacking(type_of(Shop), OlderLeader(60)))
     with pytest.raises(Refused, match="once_ttl_s needs a newer version"):
         shop.once("a").take.blocking("a")
 

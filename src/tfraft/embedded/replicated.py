@@ -14,7 +14,7 @@ from tfraft.clusters.typed_commands import StoreCommands
 from tfraft.embedded.clients import FencedClient, GivenClient, LazyClients
 from tfraft.embedded.node import EmbeddedNode
 from tfraft.errors import SettingError
-from tfraft.objects.calls import Caller, CommandChannel
+from tfraft.objects.calls import CommandChannel, RemoteBacking
 from tfraft.objects.definition import ReplicatedBase, type_of
 from tfraft.server.config.addresses import addresses_in
 
@@ -73,7 +73,7 @@ class Replicated(ReplicatedBase):
         settings = CallSettings(once_ttl_s=once_ttl_s)  # Checks the value.
         store = PrivateStore(cls, older, settings.once_ttl_s, limits)
         declared = type_of(cls)
-        return cast(Self, declared.instance(Caller(declared, store, has_both_styles=True)))
+        return cast(Self, declared.instance(RemoteBacking(declared, store, has_both_styles=True)))
 
     def once(self, key: str | bytes | int | UUID) -> Self:
         """The same object, with an idempotency key for its commands. For 24 hours (`once_ttl_s`), a repeated call
@@ -97,15 +97,15 @@ class Replicated(ReplicatedBase):
         return cast(Self, caller.declared.instance(caller))
 
 
-def _caller_of(instance: Replicated, method: str) -> Caller:
-    if not isinstance(instance._backing, Caller):
+def _caller_of(instance: Replicated, method: str) -> RemoteBacking:
+    if not isinstance(instance._backing, RemoteBacking):
         raise TypeError(f"{method}() is for callers: inside a method, everything is part of the same call")
     return instance._backing
 
 
 def _instance(cls: type[R], channel: CommandChannel, *, expects_blocking: bool = False) -> R:
     declared = type_of(cls)
-    caller = Caller(declared, channel, expects_blocking=expects_blocking)
+    caller = RemoteBacking(declared, channel, expects_blocking=expects_blocking)
     return cast(R, declared.instance(caller))
 
 

@@ -178,7 +178,7 @@ class CommandChannel(Protocol):
 
 
 @record
-class Caller:
+class RemoteBacking:
     """The `Backing` of an instance whose methods run on the leader.
 
     Its commands carry `idempotency_key`. They are sent through `fenced`, the channel that checks a lease, if that is

@@ -70,7 +70,7 @@ _INSPECTION: Final = threading.RLock()
 
 
 class Backing(Protocol):
-    """Implements the fields and methods of an instance: `ObjectState` on the leader, and `Caller` for a caller."""
+    """Implements the fields and methods of an instance: `ObjectState` on the leader, else `RemoteBacking`."""
 
     def read(self, field: "DeclaredField") -> Any:
         """The value of a field."""

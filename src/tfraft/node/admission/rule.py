@@ -17,7 +17,7 @@ from tfraft.core.state import Role
 from tfraft.errors import Cause
 from tfraft.node.admission.copies import Copies
 from tfraft.node.admission.held_writes import HeldWrite, HeldWrites
-from tfraft.node.admission.tail import Tail
+from tfraft.node.admission.tail import LogTail
 from tfraft.node.parts import NodeParts
 from tfraft.node.write_order import WriteOrder
 from tfraft.ports import OnAnswer
@@ -32,7 +32,7 @@ class Admission:
         self._time = node.loop.time
         self._pace = node.pace
         self._append = node.propose
-        self.tail = Tail(self._raft, self._time)
+        self.tail = LogTail(self._raft, self._time)
         self.writes = writes
         self.held = self.writes.backlog.requests
         """The writes in the backlog. While there are any, each input of the node is followed by a turn."""

@@ -19,7 +19,7 @@ SLICE_S: Final = 0.25
 for later: its sender sends it again."""
 
 
-class Tail:
+class LogTail:
     """The tail of one leader. `time` returns the time of its event loop."""
 
     def __init__(self, raft: RaftState, time: Callable[[], float]) -> None:

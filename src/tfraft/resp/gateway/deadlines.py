@@ -32,7 +32,7 @@ class RequestTimeouts:
     answer_wait_s: float
 
 
-class Deadlines:
+class QueueDeadlines:
     """The latest signs of progress for the requests of one queue, and the deadlines that follow from them."""
 
     def __init__(self, node: RaftNode, timeouts: RequestTimeouts) -> None:

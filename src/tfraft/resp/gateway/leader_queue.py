@@ -40,7 +40,7 @@ from tfraft.node.service.store_service import StoreService
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.alarm import Alarm
 from tfraft.resp.gateway.causes import cause_at, shutting_down
-from tfraft.resp.gateway.deadlines import Deadlines, RequestTimeouts
+from tfraft.resp.gateway.deadlines import QueueDeadlines, RequestTimeouts
 from tfraft.resp.gateway.forwarding import FORWARDED_CHECK_S, ForwardedBatch, Forwarder
 from tfraft.resp.gateway.local_requests import LocalRequests
 from tfraft.resp.gateway.peer_connections import PeerConnections
@@ -91,7 +91,7 @@ class LeaderQueue:
         self._is_backing_off = False
         """Whether an attempt has just failed, so that the next one is made after a pause."""
         self._alarm = Alarm(loop, self._check)
-        self._deadlines = Deadlines(node, timeouts)
+        self._deadlines = QueueDeadlines(node, timeouts)
         self._local = LocalRequests(node, self._deadlines, self._alarm)
         self._forwarder = Forwarder(
             self, node, peers, loop, deadlines=self._deadlines, ordered=ordered, max_batches=batches

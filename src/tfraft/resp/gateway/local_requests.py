@@ -12,7 +12,7 @@ from tfraft.core.busy import LIMIT_S, follower_is_busy
 from tfraft.core.state import Role
 from tfraft.node.node import RaftNode
 from tfraft.resp.gateway.alarm import Alarm
-from tfraft.resp.gateway.deadlines import Deadlines
+from tfraft.resp.gateway.deadlines import QueueDeadlines
 from tfraft.resp.gateway.forwarding import size_of
 from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
 
@@ -23,7 +23,7 @@ CHECK_INTERVAL_S: Final = 0.5
 class LocalRequests:
     """The requests that `node` has not answered yet."""
 
-    def __init__(self, node: RaftNode, deadlines: Deadlines, alarm: Alarm) -> None:
+    def __init__(self, node: RaftNode, deadlines: QueueDeadlines, alarm: Alarm) -> None:
         self._node = node
         self._raft = node.raft.state
         self._deadlines = deadlines
