@@ -491,7 +491,9 @@ class SimulatedHost:
     def _end(self, reason: EventKind, event: str) -> None:
         """Handle the end of the node because of an error or its removal, during this kind of event."""
         self._ended = None
-        self.has_given_up = reason is EventKind.STORAGE_FAILED and event == "timer"
+        # A timer also releases the entries that have waited for a snapshot. Their version may stop an old server.
+        is_too_old = self.node is not None and isinstance(self.node._shutdown.failure, ForeignData)
+        self.has_given_up = reason is EventKind.STORAGE_FAILED and event == "timer" and not is_too_old
         if self.has_given_up and self._had_leader_at_end:
             raise Violation("a repair continues while there is a leader", f"{self.server_id} has given up")
         self._after_event(self, reason, ())
