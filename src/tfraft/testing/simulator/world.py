@@ -25,7 +25,7 @@ from tfraft.node.reporting.status import EventKind
 from tfraft.ports import PeerFactory
 from tfraft.store import codec
 from tfraft.testing.judge.history import History
-from tfraft.testing.simulator.checks.assumption_checker import AssumptionChecker
+from tfraft.testing.simulator.checks.assumption_checker import AssumptionChecker, check_delayed_proposals
 from tfraft.testing.simulator.checks.copy_checker import CopyChecker
 from tfraft.testing.simulator.checks.excuses import Excuses
 from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
@@ -394,6 +394,7 @@ class World:
                 self.assumption_checker.observe(raft, awake_s)
                 self.turn_observer.observe(host)
                 self.request_checker.check_held_reads(host)
+                check_delayed_proposals(raft)
                 self.state_machine_checker.check()
             case "RequestVote" | "PreVote":
                 self.message_checker.check_received(raft, args[0])

@@ -19,7 +19,7 @@ from tfraft.client.request import QueuedResult
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, NodeRequest, RegisterClient
+from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientRequest, NodeRequest, RegisterClient
 from tfraft.errors import (
     TOO_LATE_TO_BEGIN,
     OutcomeUnknown,
@@ -90,6 +90,8 @@ class _Peer:
         # A request without `lowest_unanswered` is no write: it asks for the stored response of a `once` key.
         if isinstance(request, ClientRequest) and request.client_id in self.foreign and request.lowest_unanswered:
             raise Violation(OWN_SESSIONS, f"the Python client sends a write of session {request.client_id} to another")
+        if isinstance(request, ClientBatch):
+            _check_asks_for_order(request)
 
         def send(on_answer: Callable[[Answer], None]) -> None:
             self.transmit(self.connection.send, request, partial(self.transmit, on_answer))
@@ -100,6 +102,15 @@ class _Peer:
         if any(TOO_LATE_TO_BEGIN in own.reason for own in (answer, *answer.answers)):
             self.on_late()
         return answer
+
+
+def _check_asks_for_order(batch: ClientBatch) -> None:
+    """Raise Violation if a pipeline has several writes in flight, and one of them lacks the flag `in_order`.
+
+    The leader may refuse a write, and execute the next. Only the flag then stops a delayed copy of the first."""
+    writes = [request for request in batch.requests if isinstance(request, ClientRequest) and request.client_id]
+    if len(writes) > 1 and not all(write.in_order for write in writes):
+        raise Violation("a pipeline asks to be executed in order", f"the Python client sends {writes}")
 
 
 class PythonClient(ABC):

@@ -79,7 +79,7 @@ class UpgradeOperator:
     def observe(self, host: SimulatedHost) -> None:
         """Raise Violation if the node has just raised the version without the consent of all members and newcomers."""
         raft = host.raft
-        if not host.is_upgraded and host.node is not None and host.service.version.logged >= NEXT_VERSION:
+        if not host.is_upgraded and host.node is not None and _stored_version(host) >= NEXT_VERSION:
             raise Violation("a server stores no version that it does not support", f"{host.server_id} does")
         if raft.role is not Role.LEADER or raft.current_term in self._raised_in:
             return
@@ -154,6 +154,14 @@ class UpgradeOperator:
     def _on_answer(self, answer: Answer) -> None:
         if answer.status is AnswerStatus.OK and not answer.response.startswith(b"-"):
             self._acknowledged += 1
+
+
+def _stored_version(host: SimulatedHost) -> int:
+    """The latest version in the log or the snapshot. A node stops following the log once it has its newest version."""
+    log = host.raft.log
+    index = log.last_index_with(EntryKind.VERSION)
+    in_log = int(log.entry(index).data) if index else 0
+    return max(host.service.version.logged, in_log)
 
 
 def _other_members_and_newcomers(raft: RaftState) -> list[ServerId]:
