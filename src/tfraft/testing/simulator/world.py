@@ -144,7 +144,7 @@ class World:
             # Some runs have no handshakes, like a network adapter that a user has written. Then an old server receives
             # the entry that raises the cluster version, and must stop.
             draw = self.streams.stream("handshakes?")
-            probability = 0.5 if plan.has_whole_servers else 0.7
+            probability = 0.4 if plan.has_whole_servers else 0.7
             network.has_handshakes = draw() < probability
         return network
 
