@@ -2,12 +2,14 @@
 
 import pytest
 
+from tfraft.errors import ForeignData
 from tfraft.node.service.cluster_version import ClusterVersion
 from tfraft.store import Store
-from tfraft.testing.simulator.plan import draw_plan, with_upgrades
+from tfraft.testing.simulator.plan import draw_plan, limited, with_upgrades
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.state_machine_checker import NEXT_VERSION, NextStore
 from tfraft.testing.simulator.trace import Trace
+from tfraft.testing.simulator.world import World
 
 
 def broken_rule(seed, duration_s=20.0):
@@ -41,3 +43,14 @@ def test_cluster_whose_version_never_moves_is_detected(monkeypatch):
 
     monkeypatch.setattr(ClusterVersion, "ask_members", ask_no_one)
     assert broken_rule(1, 5.0) == "the cluster recovers"
+
+
+def test_server_that_a_newer_version_stops_in_a_timer_has_not_given_up_a_repair():
+    world = World(limited(draw_plan(1), frozenset()), Trace())
+    world.begin()
+    world.loop.run(3.0)
+    host = world.leader()
+    host.call("timer", host.node._fail, ForeignData("the cluster has a newer version"))
+    world.end()
+    assert not host.running
+    assert not host.has_given_up
