@@ -19,6 +19,13 @@ def test_sessions_have_the_outcomes_of_executed_requests_only():
     assert [sessions.has_outcome(*numbers) for numbers in ((5, 7), (5, 6), (4, 7))] == [True, False, False]
 
 
+def test_the_stored_outcome_is_that_of_the_execution():
+    sessions = Sessions(Store())
+    sessions.register(5, Registration(1, 1000, 10).encode())
+    outcome = sessions.apply(CommandEnvelope(1, INCR, 5, 7, 6).encode())
+    assert sessions.stored_outcome(5, 7) == outcome
+
+
 def test_session_is_past_the_numbers_below_an_executed_one():
     sessions = Sessions(Store())
     sessions.register(5, Registration(1, 1000, 10).encode())
