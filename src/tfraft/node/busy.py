@@ -135,6 +135,15 @@ class BusyWatch:
         self._used_at_notice_s = used_s
         return Busy(self._raft.state.current_term, self._raft.state.server_id, now)
 
+    def ask_followers_to_wait(self) -> None:
+        """Send a notice after a time slice, unless the other thread has sent one.
+
+        On a busy machine, the slice may have used too little processor time for that."""
+        raft = self._raft.state
+        if self._notice_at == -inf and self._cluster_version() >= BUSY_NOTICES_SINCE:
+            notice = Busy(raft.current_term, raft.server_id, self._loop.time())
+            self._send([(follower, notice) for follower in raft.progress])
+
     def received(self, notice: Busy) -> Busy:
         """The notice to pass to the core. If a message of the leader is `still_arriving`, also ask the leader to
         wait."""

@@ -136,6 +136,15 @@ def test_a_pipeline_of_slow_reads_does_not_hold_up_the_reads_of_others():
     assert in_lab(scenario) == (True, 1)
 
 
+@AT_ANY_SERVER
+@pytest.mark.parametrize("each_s", [0.03, 0.3])
+def test_a_pipeline_of_slow_reads_may_take_longer_than_any_timeout(server, each_s):
+    async def scenario(lab):
+        return await Connection(lab.gateway(server)).read(*[look(each_s)] * round(15 / each_s)).replies()
+
+    assert {type(reply) for reply in in_lab(scenario)} == {bytes}
+
+
 def test_a_pipeline_of_reads_that_reach_the_time_limit_ends_early():
     async def scenario(lab):
         return await Connection(lab.gateway("a")).read(*[look(5.0)] * 10).replies()
