@@ -54,6 +54,15 @@ def test_files_are_read_as_people_save_them(move, cluster, name):
     assert contents(cluster) == EXPECTED
 
 
+def test_commands_that_the_leader_leaves_for_later_are_executed_once_and_in_order(move, cluster):
+    lines = ["SADD large " + " ".join(map(str, range(80_000)))]
+    for number in range(3):
+        lines += ["SUNIONSTORE copy large", f"RPUSH order {number}"]
+    Path("data").write_text("\n".join(lines) + "\n", encoding="utf-8")
+    assert move("import", "data") == 0
+    assert cluster.execute("LRANGE", "order", 0, -1) == [b"0", b"1", b"2"]
+
+
 def test_the_output_says_that_the_data_of_a_file_were_not_verified(move):
     Path("data").write_bytes(RESP)
     assert move("import", "data") == 0

@@ -1,9 +1,9 @@
-"""A tf-raft cluster as the target of an import. Each batch is one log entry, and is executed exactly once."""
+"""A tf-raft cluster as the target of an import. Each command is executed exactly once."""
 
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Final
 
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.client.background import BackgroundLoop
@@ -16,7 +16,9 @@ from tfraft.server.health.cluster_status import members_of
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_BYTES, check_limits
 from tfraft.store.selection import in_database
-from tfraft.store.transactions import replies_in, together, transaction
+from tfraft.store.transactions import BEHIND_SLOW, replies_in, together, transaction
+
+_LEFT_FOR_LATER: Final = b"-%b\r\n" % BEHIND_SLOW
 
 
 class ClusterEndpoint(Endpoint):
@@ -69,12 +71,22 @@ class ClusterEndpoint(Endpoint):
         client = self.cluster.client
         try:
             if writes:
-                replies = replies_in(await client.apply(together(encoded), self.timeout_s))
+                replies = await self._write_all(encoded)
                 return [value_of(reply) if reply.startswith(b"-") else None for reply in replies]
             reply = await client.query(codec.encode(transaction([], encoded)), self.timeout_s)
             return list(result_in(reply))
         except TfRaftError as error:
             return error
+
+    async def _write_all(self, commands: list[bytes]) -> list[bytes]:
+        """The replies to `commands`. The leader executes at least one of a batch, and may leave the rest for later."""
+        replies: list[bytes] = []
+        while len(replies) < len(commands):
+            batch = together(commands[len(replies) :])
+            replies += replies_in(await self.cluster.client.apply(batch, self.timeout_s))
+            while replies[-1] == _LEFT_FOR_LATER:
+                replies.pop()
+        return replies
 
     def require_writable(self, *, flushes: bool) -> None:
         # The cluster accepts or refuses this like any other write. It changes nothing, since its time is not a number.

@@ -8,10 +8,13 @@ from typing import Final
 
 from tfraft.core.requests import ClientRequest
 from tfraft.store import codec
-from tfraft.store.transactions import apart, cut_short, may_cut_before, together
+from tfraft.store.transactions import BEHIND_SLOW, apart, cut_short, may_cut_before, together
 from tfraft.version import CUT_MARKS_SINCE, TIME_SLICES_SINCE
 
-NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", b"BUSY it was not executed, because the commands before it are slow"])
+NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", BEHIND_SLOW])
+MAX_COMBINED_CALLS: Final = 64
+"""The Python client combines at most this many calls. A longer batch is from `tf-raft import`, which did not repeat
+refused commands before version 0.5.0."""
 
 
 def first_parts_of(request: ClientRequest, count: int, version: int, *, is_followed: bool) -> bytes | None:
@@ -23,7 +26,7 @@ def first_parts_of(request: ClientRequest, count: int, version: int, *, is_follo
         return None
     rest = len(parts) - count
     if not request.in_order:
-        if rest and version >= TIME_SLICES_SINCE:
+        if rest and len(parts) <= MAX_COMBINED_CALLS and version >= TIME_SLICES_SINCE:
             return together(parts[:count] + [NOT_EXECUTED] * rest)
         return None
     if (rest or is_followed) and version >= CUT_MARKS_SINCE and may_cut_before(parts, count):
