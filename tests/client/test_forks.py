@@ -241,7 +241,8 @@ def test_own_grpc_client_of_the_program_works_in_a_child_beside_ours():
 import grpc
 channels = []
 def ask():
-    channels.append(grpc.insecure_channel(address))
+    # Without this option, gRPC sometimes gives the child the connection of its parent, on which a call fails.
+    channels.append(grpc.insecure_channel(address, [("grpc.use_local_subchannel_pool", 1)]))
     try:
         channels[-1].unary_unary("/no.Service/method")(b"", timeout=15)
     except grpc.RpcError as error:
