@@ -372,9 +372,7 @@ class SimulatedHost:
     def _drop(self) -> bool:
         assert self._state is not None
         assert self._snapshots is not None
-        self.node = None
-        self.paused = False
-        self._waiting.clear()
+        self._forget_node()
         self._snapshots.crash()
         was_under_way = self._state.crash()
         self.drop_tasks()
@@ -428,8 +426,15 @@ class SimulatedHost:
         assert self._snapshots is not None
         self._snapshots.close()
         self._state.close()
-        self.node = None
+        self._forget_node()
         self.drop_tasks()
+
+    def _forget_node(self) -> None:
+        """A pause ends with its process. Even a node that stops in order may be paused, by a slow call in its last
+        event."""
+        self.node = None
+        self.paused = False
+        self._waiting.clear()
 
     def pause(self) -> None:
         """Pause the process: messages and timers are delayed."""
