@@ -161,12 +161,11 @@ class BusyWatch:
             writing_s = sum(map(len, save.entries.data)) / SAVED_BYTES_PER_S
             self._writing_until = self._loop.time() + min(writing_s, MAX_SAVE_S)
 
-    def check_save(self) -> None:
+    def check_save(self, now: float) -> None:
         """Give a long save more time if it is large, or the disk has finished a sync. Call this with each heartbeat."""
         raft = self._raft.state
         if raft.save_in_progress is None or self._disk is None:
             return
-        now = self._loop.time()
         is_working = self._disk.syncs != self._syncs or now < self._writing_until
         if is_working and now - raft.save_started_at >= raft.config.heartbeat_interval_s:
             self._syncs = self._disk.syncs

@@ -303,16 +303,17 @@ class RaftNode:
             if type(message) is AppendEntries:
                 self._pace.hold(message, partial(self.receive, message, on_reply))
                 return
-        self._peers.received(message, on_reply)
+        now = self._loop.time()
+        self._peers.received(message, on_reply, now)
         try:
             if type(message) is AppendEntries:
                 self.service.check_received(message.entries)
-                self.busy.check_save()
+                self.busy.check_save(now)
             elif type(message) is ReadIndexReply:
                 self.lag.on_read_index(message)
             elif type(message) is Busy:
                 message = self.busy.received(message)
-            self.raft.receive(message, self._loop.time())
+            self.raft.receive(message, now)
         except ForeignData as error:
             self._fail(error)
             return
@@ -429,7 +430,7 @@ class RaftNode:
                 deadline = self.raft.deadline
                 if deadline < self._timer.at:
                     self._timer.set(deadline)
-                is_leader = raft.role is Role.LEADER
+                is_leader = raft.role is _LEADER
                 next_expiry_may_differ = effects.committed is not None or self._log_time.is_outdated
                 if is_leader != self._was_leader or (is_leader and next_expiry_may_differ):
                     self._was_leader = is_leader
@@ -441,7 +442,7 @@ class RaftNode:
     def _tick(self, now: float) -> None:
         """Let the core check its election and heartbeat timeouts. The timer calls this at the core's deadline."""
         self.busy.catch_up(now)
-        self.busy.check_save()
+        self.busy.check_save(now)
         self.raft.tick(now)
         if self._was_leader and self._is_stuck:
             self.raft.transfer_leadership(TransferLeadership(), None, now)

@@ -44,10 +44,10 @@ class Peers:
         self._received_at: dict[ServerId, float] = {}
         self._open = True
 
-    def received(self, message: Message, on_reply: OnReply | None) -> None:
+    def received(self, message: Message, on_reply: OnReply | None, now: float) -> None:
         """Record the time, the sender's address, and the callback if the sender waits for the reply to a unary call."""
         sender = sender_of(message)
-        self._received_at[sender] = self._time()
+        self._received_at[sender] = now
         if type(message) not in REPLIES and (address := address_in(message)):
             self._reported_addresses[sender] = address
         if on_reply is not None:
