@@ -9,7 +9,7 @@ import pytest
 from tests.client.lab import OVERLOADED, ReadableLeader, with_client
 from tests.support.recorder import run_virtually
 from tfraft import AsyncClient, MemoryCluster
-from tfraft.client.once import PREFIX, REMEMBERED_MS
+from tfraft.client.once import MAX_KEPT_BYTES, PREFIX, REMEMBERED_MS
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.settings import CallSettings
 from tfraft.errors import (
@@ -101,6 +101,36 @@ def test_write_of_an_expired_session_is_not_repeated_and_its_result_is_unknown()
         with pytest.raises(ResultUnknown, match="once='job 7' was executed"):
             await program().incr("n", once="job 7")
         assert await program().get("n") == b"1"
+
+    with_programs(test, leader)
+
+
+@pytest.mark.lua
+def test_refused_script_of_an_expired_session_is_not_reported_as_executed():
+    leader = ReadableLeader("lost", "lost", max_sessions=1)
+    missing_script = "EVALSHA", "0" * 40, 0
+
+    async def test(program):
+        with pytest.raises(OutcomeUnknown):
+            await program().execute(*missing_script, once="job 7")
+        leader.open_session()
+        with pytest.raises(OutcomeUnknown, match="may have been a refusal") as raised:
+            await program().execute(*missing_script, once="job 7")
+        assert not raised.value.can_retry
+
+    with_programs(test, leader)
+
+
+@pytest.mark.lua
+def test_script_whose_result_is_too_large_to_keep_is_reported_as_executed():
+    leader = ReadableLeader(max_sessions=1)
+    script = "EVAL", "redis.call('INCR', 'n') return string.rep('x', ARGV[1])", 0, MAX_KEPT_BYTES
+
+    async def test(program):
+        await program().execute(*script, once="job 7")
+        leader.open_session()
+        with pytest.raises(ResultUnknown, match="once='job 7' was executed"):
+            await program().execute(*script, once="job 7")
 
     with_programs(test, leader)
 

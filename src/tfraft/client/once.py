@@ -12,6 +12,10 @@ The marker has one of two forms, before and after that second write:
     DIGEST=RESPONSE
 
 DIGEST is a 16-byte hash of the commands. It shows whether a later call with the same key has other commands.
+
+The first form does not prove that anything was executed: a leader may refuse a script within the transaction, as for
+lack of memory. So if a response is too large to store, the second write appends a line break to the first form as that
+proof. Earlier releases ignore the line break.
 """
 
 import hashlib
@@ -23,7 +27,7 @@ from typing import Any, Final
 
 from tfraft.client.conversion import LostReply, Text, of_transaction, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
-from tfraft.client.retry import has_changed_nothing
+from tfraft.client.retry import has_changed_nothing, runs_code
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.routing import ClusterClient
@@ -49,10 +53,15 @@ MAX_KEPT_BYTES: Final = 1024 * 1024
 _DIGEST_BYTES: Final = 16
 _HAS_REQUEST_ID = b"?"
 _HAS_RESPONSE = b"="
+_WAS_EXECUTED = b"\n"
 
 
 class _ClusterReplaced(Unavailable):
     """The marker was read from a cluster that has been replaced since."""
+
+
+class _NeverKnown(OutcomeUnknown):
+    """Only the response shows whether the write was refused, and that is lost. A retry would not help."""
 
 
 class Once:
@@ -91,8 +100,8 @@ class Once:
     async def execute(self, timeout_s: float) -> list[Any]:
         """The results of the first execution, including errors.
 
-        Raises `ResultUnknown` if they are no longer available, and `CommandError` if the key was used for other
-        commands."""
+        Raises `ResultUnknown` if they are no longer available, or `OutcomeUnknown` if they may also have been refusals.
+        Raises `CommandError` if the key was used for other commands."""
         return await self._execute(self._cluster.new_retries(timeout_s), timeout_s)
 
     async def _execute(self, retries: Retries, timeout_s: float) -> list[Any]:
@@ -104,7 +113,7 @@ class Once:
                     values = await self._attempt(deadline)
                     if values is not None:
                         return values
-        except ExecutionFailed:
+        except (ExecutionFailed, _NeverKnown):
             raise
         except OutcomeUnknown as error:
             if self._write is None or self._write.is_settled:
@@ -178,11 +187,13 @@ class Once:
 
         If the commands have changed nothing, the marker is deleted instead, so that the key can be used again."""
         values = value_of(reply)
-        if not isinstance(values, list) or len(reply) > MAX_KEPT_BYTES:
+        if not isinstance(values, list) or marker.endswith(_WAS_EXECUTED):
             return
         results = zip(self._commands, _without_marker(values), strict=False)
         if all(has_changed_nothing(command, value) for command, value in results):
             command = [b"DEL", self._marker_key]
+        elif len(reply) > MAX_KEPT_BYTES:
+            command = [b"SET", self._marker_key, marker + _WAS_EXECUTED, b"XX", b"KEEPTTL"]
         else:
             command = [b"SET", self._marker_key, self._digest + _HAS_RESPONSE + reply, b"XX", b"KEEPTTL"]
         # Changes of other keys can also change the marker's version, so this may take several attempts. SET with IFEQ
@@ -218,6 +229,11 @@ class Once:
             _, current_marker = await self._read_marker(deadline)
             if current_marker != marker:  # The first call has just moved its response there.
                 return None
+            if any(map(runs_code, self._commands)) and not marker.endswith(_WAS_EXECUTED):
+                raise _NeverKnown(
+                    f"{self._name} was sent earlier, but its result is no longer stored, and may have been a refusal. "
+                    "Check the data, and use a new key if you repeat the write"
+                )
             raise ResultUnknown(f"{self._name} was executed, but its result is no longer stored")
         values = result_in(reply)
         with suppress(TfRaftError):  # If this fails, a later call can still get the response in the same way.

@@ -101,6 +101,12 @@ def verdict_of_error(error: CommandError, *, is_atomic: bool) -> WriteOutcome:
     return verdict_of(Answer(AnswerStatus.OK, f"-{error}\r\n".encode()), is_atomic=is_atomic)
 
 
+def runs_code(command: bytes) -> bool:
+    """Whether an encoded write is a script or a method. A leader may refuse these even within a transaction."""
+    name = msgspec.msgpack.decode(command)[0]
+    return name.upper() in (*_LUA_COMMANDS, b"EVALMETHOD")
+
+
 def has_changed_nothing(command: bytes, value: object) -> bool:
     """Whether `value`, the result or the error of an encoded write, shows that the write was not executed."""
     if type(value) is not CommandError:
