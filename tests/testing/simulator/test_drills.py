@@ -107,6 +107,15 @@ def test_slow_election_excuses_only_the_errors_of_its_own_time():
         checker.ended(checker.sent("GET", None), "CLUSTERDOWN")
 
 
+def test_winner_that_is_outvoted_does_not_extend_the_time_for_the_election():
+    loop, checker, _ = checker_with_a_request()
+    loop.run(5.0)
+    checker.elected()
+    checker.outvoted()
+    with pytest.raises(Violation, match="a healthy majority elects a leader"):
+        loop.run(6.5)
+
+
 def test_election_that_never_ends_is_a_violation():
     loop, _, _ = checker_with_a_request()
     with pytest.raises(Violation, match="a healthy majority elects a leader"):

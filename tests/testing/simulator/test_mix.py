@@ -183,6 +183,8 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(9811037, id="first write after the repair that waits behind a backlog"),
         pytest.param(9811433, id="write in a session that its client has closed"),
         pytest.param(9920113, id="server that ends in an event with a slow call"),
+        pytest.param(9920891, id="winner that a second candidate deposes at once"),
+        pytest.param(9920923, id="refused script whose once key outlives its session"),
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],
 )

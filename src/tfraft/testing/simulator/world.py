@@ -346,10 +346,21 @@ class World:
         leaders = [host for host in self.hosts.values() if host.running and host.raft.role is Role.LEADER]
         return max(leaders, key=lambda host: host.raft.current_term, default=None)
 
+    def _is_outvoted(self, former_leader: SimulatedHost) -> bool:
+        """Whether this server has lost to a candidate, and had committed nothing in its term.
+
+        A candidate gets its pre-votes only from servers that have not heard of the leader yet (§9.6)."""
+        raft = former_leader.raft
+        led_term = raft.log.last_term
+        has_committed = raft.log.term_at(raft.commit_index) == led_term
+        return raft.current_term > led_term and not has_committed and self.leader() is None
+
     def _on_trigger(self, trigger: Trigger, host: SimulatedHost) -> None:
         self.fault_injector.on_trigger(trigger, host)
         if trigger is Trigger.TRANSFERS and host.raft.transfer is not None:
             self.fault_injector.on_transfer(host.raft.transfer.target)
+        if trigger is Trigger.STEPPED_DOWN and self._is_outvoted(host):
+            self.service.outvoted()
         if trigger is Trigger.BECAME_LEADER:
             self.service.elected()
             self.leases.elected(host)

@@ -94,6 +94,12 @@ class ServiceChecker:
             self._excused_until = self._loop.now + DISCONNECTS_FOR_S
         self._serves_from = self._loop.now
 
+    def outvoted(self) -> None:
+        """Record that a candidate of the same election has deposed the winner before its first commit.
+
+        The election continues, and keeps its deadline."""
+        self._serves_from = inf
+
     def _is_election_slow(self) -> bool:
         return (
             self._serves_from == inf
