@@ -1,10 +1,11 @@
 """A Redis client's pipeline of slow calls takes turns with the other clients."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 
-from tests.support.overload_lab import SET, duration_of, in_lab, look, number_in, work
+from tests.support.overload_lab import SET, Processor, duration_of, in_lab, look, number_in, work
 from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import AnswerStatus, Caller, ClientQuery
 from tfraft.store import codec
@@ -39,6 +40,13 @@ class Connection(Caller):
 
     async def replies(self):
         return [await self._answers.get() for _ in range(self._count)]
+
+
+def durations_of_calls(scenario):
+    """The durations of the slow calls that `scenario` makes, in the order of their execution."""
+    with patch.object(Processor, "use", wraps=Processor.use) as use:
+        in_lab(scenario)
+    return [call.args[0] for call in use.call_args_list]
 
 
 @AT_ANY_SERVER
@@ -143,6 +151,42 @@ def test_a_pipeline_of_slow_reads_may_take_longer_than_any_timeout(server, each_
         return await Connection(lab.gateway(server)).read(*[look(each_s)] * round(15 / each_s)).replies()
 
     assert {type(reply) for reply in in_lab(scenario)} == {bytes}
+
+
+def test_slow_reads_that_reach_a_follower_in_parts_run_in_order():
+    async def scenario(lab):
+        pipeline = Connection(lab.gateway("b"))
+        for seconds in [0.21, 0.22, 0.23]:
+            pipeline.read(*[look(seconds)] * 5)
+            await asyncio.sleep(0)
+        await pipeline.replies()
+
+    assert durations_of_calls(scenario) == [0.21] * 5 + [0.22] * 5 + [0.23] * 5
+
+
+def test_a_quick_read_behind_the_slow_reads_of_another_connection_is_not_overtaken():
+    async def scenario(lab):
+        gateway = lab.gateway("b")
+        other = Connection(gateway).read(*[look(0.21)] * 5)
+        pipeline = Connection(gateway).read([b"GET", b"key"])
+        await asyncio.sleep(0)
+        await pipeline.read(look(0.22)).replies()
+        await other.replies()
+
+    assert durations_of_calls(scenario) == [0.21] * 5 + [0.22]
+
+
+def test_reads_that_wait_at_a_follower_do_not_hold_up_those_of_another_connection():
+    async def scenario(lab):
+        gateway = lab.gateway("b")
+        pipeline = Connection(gateway).read(*[look(0.3)] * 20)
+        await asyncio.sleep(0.01)
+        pipeline.read(look(0.3))
+        waited_s = await duration_of(Connection(gateway).read([b"GET", b"key"]).replies())
+        await pipeline.replies()
+        return waited_s
+
+    assert in_lab(scenario) < 2
 
 
 def test_a_pipeline_of_reads_that_reach_the_time_limit_ends_early():

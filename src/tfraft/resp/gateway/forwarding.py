@@ -3,6 +3,10 @@
 On a fast network, only one batch of writes is in flight at a time, while the next one is collected. On a slow network,
 batches overlap. They then form a *chain*, which the leader keeps in order (see `node/batch.py`).
 
+Batches of reads overlap, too, and the leader lets them take turns if they are slow. A pipeline in two such batches
+would run out of order, and then again through the log (see `resp/reply_queue.py`). So while a batch with a slow read is
+in flight, further reads of its connections stay in the queue.
+
 A batch is given up when it times out (see `deadlines.py`), or as soon as another leader is known, since the old leader
 may never answer. If the leader commits entries but does not answer, the batch is either in its backlog or lost. Only a
 copy helps in the second case, and in the first it costs only bandwidth. So the more bytes are in flight, the later the
@@ -13,7 +17,7 @@ import asyncio
 from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from heapq import heappop
+from heapq import heappop, heappush
 from itertools import count, repeat
 from math import inf
 from typing import Final, Protocol
@@ -24,6 +28,7 @@ from tfraft.core.overlap import Overlap
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
+    Caller,
     ClientBatch,
     ClientCall,
     ClientQuery,
@@ -74,6 +79,8 @@ class ForwardedBatch:
     term: int
     sent_at: float
     size_bytes: int
+    held_readers: set[Caller]
+    """The connections whose further reads wait for this batch."""
     peer: PeerConnection | None = None
     partial_reads: int = 0
 
@@ -119,7 +126,9 @@ class Forwarder:
     ) -> None:
         self._owner = owner
         self._raft = node.raft.state
-        self._version = StoreService.of(node.service).version
+        service = StoreService.of(node.service)
+        self._version = service.version
+        self._slow_reads = service.slow_reads
         self._peers = peers
         self._loop = loop
         self._deadlines = deadlines
@@ -181,14 +190,19 @@ class Forwarder:
     def send_batch(
         self, waiting: list[tuple[int, PendingRequest]], leader: ServerId, session: WriteSession | None
     ) -> None:
-        """Remove the first requests from the heap `waiting`, and send them to `leader`."""
+        """Remove the first requests that need not wait from the heap `waiting`, and send them to `leader`."""
         if not self.in_flight:
             self._chain = self._new_chain(leader, session)
         batch: list[PendingRequest] = []
         requests: list[ClientCall] = []
         size = 0
+        held_readers = {reader for earlier in self.in_flight.values() for reader in earlier.held_readers}
+        skipped: list[tuple[int, PendingRequest]] = []
         while waiting and len(batch) < BATCH_REQUESTS:
             _, pending = waiting[0]
+            if held_readers and pending.reader in held_readers:
+                skipped.append(heappop(waiting))
+                continue
             size_with_next = size + size_of(pending.request)
             is_full = size_with_next > BATCH_BYTES or (session is not None and session.must_pause)
             if batch and is_full:
@@ -201,19 +215,32 @@ class Forwarder:
             requests.append(self._with_witness(call))
             if self.holds_back_slow_reads and pending.is_slow_read():
                 break
+        for item in skipped:
+            heappush(waiting, item)
         if not waiting:
             self.holds_back_slow_reads = False
+        if batch:
+            self._send(batch, requests, leader, size)
+
+    def _send(self, batch: list[PendingRequest], requests: list[ClientCall], leader: ServerId, size: int) -> None:
         request = ClientBatch(tuple(requests))
         if self._chain is not None:
             request = ClientBatch(request.requests, self._chain.name, self._chain.sent)
             self._chain.sent += 1
         now = self._loop.time()
         self._overlap.started_at = now
-        forwarded = ForwardedBatch(batch, leader, self._raft.current_term, now, size)
+        forwarded = ForwardedBatch(batch, leader, self._raft.current_term, now, size, self._readers_if_slow(requests))
         forward = self._forward(forwarded, request, self._raft.address_of(leader))
         task = self._loop.create_task(forward, name=f"a batch for {leader}")
         self.in_flight[task] = forwarded
         task.add_done_callback(self._batch_done)
+
+    def _readers_if_slow(self, requests: list[ClientCall]) -> set[Caller]:
+        """The connections that have sent these requests, if at least one is a slow read."""
+        reads = [request for request in requests if type(request) is ClientQuery]
+        if not any(self._slow_reads.is_slow(read.query) for read in reads):
+            return set()
+        return {read.caller for read in reads if read.caller is not None}
 
     def _new_chain(self, leader: ServerId, session: WriteSession | None) -> Chain | None:
         """The chain that the next batch starts; None if no batch is to overlap with it."""
