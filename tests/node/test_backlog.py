@@ -1,6 +1,11 @@
 """The order in which the requests of a backlog begin."""
 
+from types import SimpleNamespace
+
+from tfraft.core.config import RaftConfig
+from tfraft.core.requests import ClientRequest
 from tfraft.node.admission.backlog import Backlog, QueuedRequest
+from tfraft.node.admission.held_writes import HeldWrite, HeldWrites
 
 
 def clients_after_turn_of(served, *arrivals):
@@ -27,3 +32,24 @@ def test_a_late_request_takes_the_rest_of_its_batch_along_but_no_pipeline_with_m
     backlog.recent_s = now[0] = 0.75
     backlog._first_late_at = 0.0
     assert [request.timeout_s for request in backlog.remove_late()] == [2.0, 2.0]
+
+
+def numbers_of_next_turn(timeout_s):
+    writes = HeldWrites(SimpleNamespace(config=RaftConfig()), lambda: 0.0)
+    for client_id, sequence_num in [(1, 1), (2, 6), (3, 1), (2, 5)]:
+        request = ClientRequest(b"command", client_id, sequence_num, timeout_s=timeout_s)
+        write = HeldWrite.of(request, print, 0.0, is_urgent=False)
+        write.slow_calls = ["a slow call"]
+        writes.add(write)
+    writes.backlog.end_turn_after(writes.take())
+    writes.begin_turn()
+    request = writes.take().request
+    return request.client_id, request.sequence_num
+
+
+def test_a_python_client_begins_its_turn_with_its_lowest_number():
+    assert numbers_of_next_turn(timeout_s=10.0) == (2, 5)
+
+
+def test_a_redis_client_begins_its_turn_with_its_first_write():
+    assert numbers_of_next_turn(timeout_s=0.0) == (2, 6)

@@ -75,6 +75,7 @@ class HeldWrites:
         These take no time from the others, and would otherwise wait for one turn of each."""
         if not self.backlog.begin_turn():
             return
+        self._restore_order_of_next_client()
         sizes: defaultdict[object, float] = defaultdict(float)
         for write in self.backlog.requests:
             sizes[write.client] += inf if write.may_be_slow else len(write.request.command)
@@ -86,6 +87,22 @@ class HeldWrites:
                 free_bytes -= size_bytes
         first = self.backlog.remove(lambda write: write.is_urgent or write.client in light_clients)
         self.backlog.requests.extendleft(reversed(first))
+
+    def _restore_order_of_next_client(self) -> None:
+        """Let the next client begin with its lowest number. A write that the network has delayed regains its place.
+
+        Otherwise it would wait one more round of all clients for each later write that has arrived before it."""
+        writes = self.backlog.requests
+        first = next((write for write in writes if not write.is_urgent), None)
+        if first is None or not first.client:
+            return
+        if not first.timeout_s:  # A Redis pipeline keeps its order, whatever numbers it gives to SESSION RUN.
+            return
+        own = (write for write in writes if write.client == first.client and not write.is_urgent)
+        oldest = min(own, key=lambda write: write.request.sequence_num)
+        position = writes.index(first)
+        writes.remove(oldest)
+        writes.insert(position, oldest)
 
     def take(self) -> HeldWrite:
         """Remove and return the next write."""
