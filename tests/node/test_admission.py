@@ -150,11 +150,21 @@ def test_session_is_opened_while_writes_wait():
     assert Leader().ask(*[LARGE] * 200).session() == 34
 
 
-def test_client_that_has_filled_the_tail_goes_to_the_back():
+def test_client_that_has_had_its_share_goes_to_the_back():
     leader = Leader()
     heavy, light = leader.session(), leader.session()
     leader.ask(*(ClientRequest(LARGE, heavy, number) for number in range(1, 500)), ClientRequest(SMALL, light, 1))
-    assert leader.commit().commit().tail[0] == SMALL
+    assert SMALL in leader.commit().tail
+
+
+def test_clients_share_the_room_that_one_commit_frees():
+    leader = Leader()
+    commands = {leader.session(): codec.encode([b"SET", key, bytes(WINDOW // 32)]) for key in (b"a", b"b")}
+    leader.ask(*[LARGE] * 32)
+    for client_id, command in commands.items():
+        leader.ask(*(ClientRequest(command, client_id, number) for number in range(1, 65)))
+    tail = leader.commit().tail
+    assert [tail.count(command) for command in commands.values()] == [32, 32]
 
 
 def test_backlog_is_refused_when_another_server_leads():

@@ -4,13 +4,16 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from math import inf
-from typing import Any
+from typing import Any, Final
 
 from tfraft.core.requests import AnswerStatus, ClientRequest
 from tfraft.core.state import RaftState
 from tfraft.node.admission.backlog import Backlog, QueuedRequest
 from tfraft.node.admission.window import SHORT_BYTES
 from tfraft.ports import OnAnswer
+
+TURN_BYTES_PER_WRITE: Final = 256
+"""A change of turns takes time for each held write, so turns are longer in a long backlog."""
 
 Numbers = tuple[int, int]
 """The client id and the sequence number of a write."""
@@ -68,6 +71,13 @@ class HeldWrites:
         config = self._raft.config
         has_too_many = len(self.backlog.requests) >= limit_factor * config.max_waiting
         return has_too_many or self.size_bytes >= limit_factor * config.max_uncommitted_bytes
+
+    @property
+    def turn_bytes(self) -> int:
+        """A turn ends after this many bytes, even if the tail has room for more.
+
+        Commits can free that room in a recurring pattern, which would always give the most to the same client."""
+        return max(SHORT_BYTES, TURN_BYTES_PER_WRITE * len(self.backlog.requests))
 
     def begin_turn(self) -> None:
         """If a client has used up its turn, move it to the back, and clients with only a few quick writes to the front.

@@ -3,7 +3,7 @@
 1. A write enters the log only while the *tail*, the part of the log that is not applied yet, is short (`tail.py`), and
    the log has not outgrown a snapshot in progress. Otherwise it waits in the *backlog*, the leader's only queue.
 2. A write that could no longer be answered within its caller's timeout is refused. It is never executed.
-3. Clients take turns: one that has filled the tail goes to the back, and those with little work go to the front.
+3. Clients take turns: one that has had its share of the tail goes to the back, and those with little work go first.
 4. Urgent writes, such as the renewals of locks, go first, and enter even a full tail.
 5. A write that is sent again joins its original (`copies.py`).
 
@@ -92,10 +92,18 @@ class Admission:
     def _propose_held(self) -> None:
         if not self._is_tail_full():
             self.writes.begin_turn()
+        used_bytes = 0
         while self._may_begin():
             write = self._begin_next()
-            if self._is_tail_full() and not write.is_urgent:
+            if write.is_urgent:
+                continue
+            used_bytes += len(write.request.command)
+            if self._is_tail_full():
                 self.writes.backlog.end_turn_after(write)
+            elif used_bytes >= self.writes.turn_bytes:
+                self.writes.backlog.end_turn_after(write)
+                self.writes.begin_turn()
+                used_bytes = 0
 
     def _begin_next(self) -> HeldWrite:
         write = self.writes.take()
