@@ -28,6 +28,12 @@ class Counted(bytes):
 
 def steps_of(annotation, size, operation, times, stored_value="null", **default):
     """The number of function calls and lookups for `times` operations on a field with `size` entries."""
+    # The first `isinstance` with an abstract class visits all its subclasses, of which other tests may have many.
+    count_steps(annotation, 10, operation, 5, stored_value, default)
+    return count_steps(annotation, size, operation, times, stored_value, default)
+
+
+def count_steps(annotation, size, operation, times, stored_value, default):
     one, calls = Holder({"x": annotation}, **default), count()
     words = [word for number in range(size) for word in (str(number), stored_value)]
     one.run("HSET", "tf-raft:object:Holder:x", *words)
