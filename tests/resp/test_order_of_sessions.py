@@ -11,6 +11,7 @@ from tests.resp.resp_lab import Client, lab, on_both_loops, requests
 from tests.resp.test_order_in_a_cluster import three_nodes
 from tests.support.recorder import run
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.errors import OVERTAKEN, Cause
 from tfraft.node.service.shortage import NO_MEMORY
 from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
@@ -98,6 +99,20 @@ async def test_session_run_waits_for_a_lone_write_behind_an_answered_session_run
         connection.data_received(requests("INCR n"))
         connection.data_received(requests("SESSION RUN 2 INCR n"))
         assert len(one.gateway.held) == 1
+
+
+def test_session_run_whose_repetition_is_overtaken_has_an_unknown_outcome():
+    async def scenario():
+        async with follower() as one:
+            one.gateway.request(ClientRequest(b"write", 7, 1), lambda got: one.note("run", got), lambda: True)
+            overtaken = Answer(AnswerStatus.REFUSED, reason=OVERTAKEN, cause=Cause.OVERTAKEN)
+            for attempt, answer in enumerate([Answer(AnswerStatus.TIMEOUT), overtaken]):
+                await one.sent("b", attempt)
+                one.answer("b", answer, attempt)
+            (answer,) = await one.answered("run")
+            assert answer.status is AnswerStatus.TIMEOUT
+
+    run(scenario())
 
 
 def test_followed_session_run_is_repeated_in_order_and_only_once():

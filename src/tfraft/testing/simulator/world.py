@@ -290,7 +290,7 @@ class World:
             def connect(server: ServerId, address: str) -> ClientPeer:
                 connection = self.connection(host.server_id, host_at(address))
                 send = connection.send if self.plan.has_whole_servers else partial(sender.send, host_at(address))
-                return ClientPeer(send, self.request_checker.check_awaited, self.coverage)
+                return ClientPeer(send, self.request_checker, self.coverage)
 
             loop = host.new_loop()
             ask = partial(self.request_checker.send_within_event, host)

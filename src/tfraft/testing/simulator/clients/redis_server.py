@@ -22,6 +22,7 @@ from tfraft.resp.server import RespServer
 from tfraft.resp.state import ServerState
 from tfraft.store.state.waiters import SERVER_BYTES
 from tfraft.store.transactions import apart
+from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.loops.task_loop import TaskLoop
 from tfraft.testing.simulator.machine.peers import answer_within
@@ -98,11 +99,11 @@ class CheckedNode:
 class ClientPeer:
     """The connection of a gateway to another server, for batches of requests.
 
-    `send` transmits them, and `check` gets each answer that arrives in time."""
+    `send` transmits them. `checker` gets each of them, and each answer that arrives in time."""
 
-    def __init__(self, send: Ask, check: Callable[[NodeRequest, Answer], None], coverage: Coverage) -> None:
+    def __init__(self, send: Ask, checker: RequestChecker, coverage: Coverage) -> None:
         self._send = send
-        self._check = check
+        self._checker = checker
         self._coverage = coverage
 
     def send(self, message: object) -> None:
@@ -112,8 +113,9 @@ class ClientPeer:
         """See `PeerConnection`."""
         if isinstance(request, ClientBatch):
             self._coverage[RareState.FORWARDED] += 1
+        self._checker.record_attempt(request)
         answer = await answer_within(timeout_s, partial(self._send, request))
-        self._check(request, answer)
+        self._checker.check_awaited(request, answer)
         return answer
 
     async def close(self) -> None:
