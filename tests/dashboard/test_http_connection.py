@@ -8,7 +8,8 @@ import pytest
 from starlette.responses import PlainTextResponse
 
 from tests.support.recorder import DEADLINE_S, run
-from tfraft.dashboard import http_server
+from tests.support.systems import needs_linux
+from tfraft.dashboard import http_server, large_responses
 from tfraft.dashboard.http_server import MAX_REQUESTS
 from tfraft.dashboard.page_server import PageServer
 
@@ -33,6 +34,10 @@ class RawClient:
         self.writer.write(request)
         async with asyncio.timeout(DEADLINE_S):
             return (await self._reader.readuntil(b"hello")).startswith(b"HTTP/1.1 200 OK\r\n")
+
+    async def status(self):
+        self.writer.write(ASK)
+        return int((await self._reader.readline()).split()[1])
 
     async def is_hung_up_on(self) -> bool:
         async with asyncio.timeout(DEADLINE_S):
@@ -91,3 +96,38 @@ def test_body_of_an_answered_request_does_not_stop_the_timeout(monkeypatch: pyte
             assert await connection.is_hung_up_on()
 
     run(story(), asyncio.new_event_loop)
+
+
+class OneSlotServer(PageServer):
+    """Its first response is larger than the buffers of sockets, and the others are greetings."""
+
+    executed = 0
+
+    def _app(self):
+        return large_responses.LargeResponse(asyncio.Semaphore(1), self._execute)
+
+    async def _execute(self):
+        self.executed += 1
+        return PlainTextResponse(bytes(32 << 20) if self.executed == 1 else "hello")
+
+
+@needs_linux("other systems may buffer the whole response")
+def test_request_that_waits_too_long_behind_an_unread_response_is_not_executed(monkeypatch):
+    monkeypatch.setattr(large_responses, "WAIT_TIMEOUT_S", 0.01)
+
+    async def story():
+        async with OneSlotServer("127.0.0.1:0") as server, connections(server, 2) as [stalled, waiting]:
+            assert (await stalled.status(), await waiting.status(), server.executed) == (200, 503, 1)
+
+    run(story())
+
+
+def test_client_that_does_not_read_its_response_loses_its_slot(monkeypatch):
+    monkeypatch.setattr(large_responses, "SEND_TIMEOUT_S", 0.1)
+
+    async def story():
+        async with OneSlotServer("127.0.0.1:0") as server, connections(server, 2) as [stalled, waiting]:
+            assert await stalled.status() == 200
+            assert await waiting.is_greeted()
+
+    run(story())

@@ -129,6 +129,17 @@ def test_crowd_that_writes_and_reads_large_values_stays_within_twice_the_limit(s
     eventually(lambda: ask(request("SET", "a", "1")) == b"+OK\r\n", "writes to be accepted")
 
 
+def test_crowd_that_reads_no_http_replies_needs_memory_for_only_a_few(site, server, observer, used_before):
+    with ExitStack() as stack:
+        connections = [stack.enter_context(site.connect("http")) for _ in range(60)]
+        ask = http_request(site, connections[0], "GET", "large")
+        for connection in connections:
+            connection.sendall(ask)
+        assert {connection.recv(12) for connection in connections} <= {b"HTTP/1.1 200", b"HTTP/1.1 503"}
+    assert peak_bytes(server) <= 3 * LIMIT_BYTES
+    wait_for_memory(observer, used_before)
+
+
 # --- Connections that stay open ---
 
 

@@ -25,6 +25,7 @@ from tfraft.adapters.network.access.handshake_limit import (
 from tfraft.adapters.network.access.tls_listener import TlsListener
 from tfraft.adapters.network.wrong_port import NOT_FOR_REDIS
 from tfraft.dashboard.guard import HAS_CERTIFICATE
+from tfraft.dashboard.large_responses import ABORT
 
 SHUTDOWN_TIMEOUT_S: Final = 1
 """Maximum time for active requests when the server ends."""
@@ -55,7 +56,7 @@ class HttpConnection(H11Protocol):
         """Note whether the client has a certificate, and start the timeout for the first request."""
         super().connection_made(transport)
         # A new dict, because all connections are given the same one.
-        self.app_state = {HAS_CERTIFICATE: bool(transport.get_extra_info("peercert"))}
+        self.app_state = {HAS_CERTIFICATE: bool(transport.get_extra_info("peercert")), ABORT: transport.abort}
         self._timeout = HandshakeTimeout(self._limit, transport, IDENTIFICATION_TIMEOUT_S)
 
     def data_received(self, data: bytes) -> None:
