@@ -124,7 +124,11 @@ def bind(sock, address, call=socket.socket.bind):
     if isinstance(address, tuple) and sock.type == socket.SOCK_STREAM:
         claim = socket.socket(socket.AF_UNIX)
         CLAIMS[id(sock)] = weakref.finalize(sock, claim.close)
-        call(claim, f"\0bound on macOS: {sock.getsockname()}")
+        try:
+            call(claim, f"\0bound on macOS: {sock.getsockname()}")
+        except OSError:
+            if address[1] != 0:  # A port that the system has chosen is free, even if an outdated claim is left.
+                raise
 
 
 def ending_the_claim(method):
