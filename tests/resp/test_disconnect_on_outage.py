@@ -133,11 +133,16 @@ async def test_full_disk_is_reported_if_a_later_request_is_on_its_way():
 
 @pytest.mark.parametrize("later", ["SET later 1", "SET later 1\nSET later 2", "MULTI\nSET later 1\nEXEC"])
 @pytest.mark.parametrize("others_first", [False, True])
-def test_later_write_is_not_sent_to_a_leader_but_that_of_another_client_is(later, others_first):
+@pytest.mark.parametrize("has_session", [True, False])
+def test_later_write_is_not_sent_to_a_leader_but_that_of_another_client_is(later, others_first, has_session):
+    """A node without a session needs no setting for this (simulator seed 12320162 on Python 3.14)."""
+
     async def scenario():
         async with follower("b") as one, AsyncExitStack() as stack:
             one.gateway.upgrade = None
-            server = RespServer("127.0.0.1", 0, one.gateway, LIMITS)
+            if not has_session:
+                one.gateway._writes._session = None
+            server = RespServer("127.0.0.1", 0, one.gateway, RespLimits(disconnect_on_outage=has_session))
             await server.start()
             stack.push_async_callback(server.stop)
             client, other = [Client(*await asyncio.open_connection("127.0.0.1", server.port)) for _ in range(2)]
@@ -150,7 +155,7 @@ def test_later_write_is_not_sent_to_a_leader_but_that_of_another_client_is(later
             states = server.state.clients.values()
             await eventually(lambda: sum(state.replies.open_writes for state in states) == 3)
             one.gateway._batcher.flush()
-            one.answer("b", Answer(AnswerStatus.FAILED))
+            one.answer("b", Answer(AnswerStatus.FAILED if has_session else AnswerStatus.TIMEOUT))
             assert await client.read_until_closed() == b""
             sent = b"".join(request.command for request in (await one.batch("b", 1)).requests)
             assert (b"later" in sent, b"other" in sent) == (False, True)

@@ -121,6 +121,9 @@ class Caller:
     def stop(self) -> None:
         """Pass on no further request of this caller."""
 
+    def stop_at_failure(self) -> None:
+        """Execute nothing that this caller has sent after the request that is about to fail."""
+
 
 @record
 class ClientQuery:

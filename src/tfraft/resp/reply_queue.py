@@ -183,6 +183,9 @@ class ReplyQueue(Caller):
     def stop(self) -> None:
         self.on_drop()
 
+    def stop_at_failure(self) -> None:
+        self.disconnects_on_outage = True
+
     def clear(self) -> None:
         """Remove all slots. Answers that arrive later are discarded."""
         self.is_discarded = True
