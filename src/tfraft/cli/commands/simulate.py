@@ -64,8 +64,8 @@ Examples:
 
 A seed determines everything: the size of the cluster, its settings, network conditions, its mix of features, the
 requests of clients, and the faults with their times. Options such as --locks add a feature to every mix; --faults and
---workload leave out all that they do not name. The same seed gives the same run on every machine. A run that violates a
-property is shortened as far as possible, and saved to a file for --replay.
+--workload leave out all that they do not name. The same seed and Python version give the same run. A run that violates
+a property is shortened as far as possible, and saved to a file for --replay.
 
 \b
 Exit codes:

@@ -1,6 +1,6 @@
 """The trace of a run: a checksum of all events and, if requested, a file with all steps (docs/trace.md).
 
-Both are the same for the same seed, on any machine. The checksum covers one line per event:
+Both are the same for the same seed and version of Python. The checksum covers one line per event:
 
     12.345678 s2 AppendEntries 3/17/15      time in seconds, server, kind of event, term/last index/commit index
 """
