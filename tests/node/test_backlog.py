@@ -34,10 +34,10 @@ def test_a_late_request_takes_the_rest_of_its_batch_along_but_no_pipeline_with_m
     assert [request.timeout_s for request in backlog.remove_late()] == [2.0, 2.0]
 
 
-def numbers_of_next_turn(timeout_s):
+def numbers_of_next_turn(timeout_s, last_acknowledges=0):
     writes = HeldWrites(SimpleNamespace(config=RaftConfig()), lambda: 0.0)
-    for client_id, sequence_num in [(1, 1), (2, 6), (3, 1), (2, 5)]:
-        request = ClientRequest(b"command", client_id, sequence_num, timeout_s=timeout_s)
+    for client_id, sequence_num, lowest in [(1, 1, 0), (2, 6, 0), (3, 1, 0), (2, 5, last_acknowledges)]:
+        request = ClientRequest(b"command", client_id, sequence_num, lowest, timeout_s=timeout_s)
         write = HeldWrite.of(request, print, 0.0, is_urgent=False)
         write.slow_calls = ["a slow call"]
         writes.add(write)
@@ -53,3 +53,7 @@ def test_a_python_client_begins_its_turn_with_its_lowest_number():
 
 def test_a_redis_client_begins_its_turn_with_its_first_write():
     assert numbers_of_next_turn(timeout_s=0.0) == (2, 6)
+
+
+def test_a_repetition_that_acknowledges_more_overtakes_no_write_of_its_client():
+    assert numbers_of_next_turn(timeout_s=10.0, last_acknowledges=5) == (2, 6)

@@ -37,6 +37,14 @@ class HeldWrite(QueuedRequest):
         return cls(on_answer, request.client_id, now, request.timeout_s, request.in_order, request=request)
 
     @property
+    def sending_order(self) -> tuple[int, int]:
+        """Sorts the writes of one session as their client has sent them.
+
+        A repetition has an old sequence number, but may acknowledge more responses. If it moved into the middle of a
+        pipeline, it would make room in a full session for the rest of that pipeline, whose beginning was refused."""
+        return self.request.lowest_unanswered, self.request.sequence_num
+
+    @property
     def may_be_slow(self) -> bool:
         """Whether it has a script, or a command whose time grows with the stored data."""
         return self.prepare is not None or bool(self.slow_calls)
@@ -100,7 +108,7 @@ class HeldWrites:
         self.backlog.requests.extendleft(reversed(first))
 
     def _restore_order(self) -> None:
-        """Move each write ahead of the writes of its client that have higher sequence numbers.
+        """Move each write ahead of the writes of its client that were sent after it.
 
         The network may have delayed it. It would otherwise wait for one round of all clients for each of those."""
         writes = self.backlog.requests
@@ -110,10 +118,10 @@ class HeldWrites:
             return
         places = {write: place for place, write in enumerate(writes)}
         first_places: dict[object, int] = {}
-        for write in sorted(movable, key=lambda write: write.request.sequence_num, reverse=True):
+        for write in sorted(movable, key=lambda write: write.sending_order, reverse=True):
             places[write] = min(places[write], first_places.get(write.client, len(writes)))
             first_places[write.client] = places[write]
-        ordered = sorted(writes, key=lambda write: (places[write], write.request.sequence_num))
+        ordered = sorted(writes, key=lambda write: (places[write], write.sending_order))
         writes.clear()
         writes.extend(ordered)
 
