@@ -96,8 +96,8 @@ def test_every_transitive_dependency_is_pinned() -> None:
             waiting.extend(wanted_by(requirement))
     names = {canonicalize_name(Requirement(text).name) for text in seen}
     assert sorted(names - PINS.keys()) == []
-    # The dependencies of a package that is not installed are unknown. Later versions of Python do not install all.
-    if sys.version_info < (3, 12) and find_spec("hatchling"):
+    # The dependencies of a package that is not installed are unknown. Only Linux with Python 3.11 installs all.
+    if sys.version_info < (3, 12) and find_spec("hatchling") and find_spec("ipykernel"):
         assert sorted(PINS.keys() - names) == [], "pinned, but nothing asks for it"
 
 

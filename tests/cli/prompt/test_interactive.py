@@ -187,8 +187,12 @@ def test_tab_offers_keys_that_are_new_to_this_session(cluster: FakeCluster) -> N
 
 
 def test_history_is_kept_between_sessions(cluster: FakeCluster, tmp_path: Path) -> None:
+    async def repeat_last_line(keys, shell):
+        await eventually(lambda: get_app().current_buffer.history.get_strings())  # It is loaded in the background.
+        keys.send_text(UP + ENTER + CTRL_D)
+
     run(typing("SET a 1", ENTER, CTRL_D), Shell(cluster), tmp_path / "history")
-    assert run(typing(UP, ENTER, CTRL_D), Shell(cluster), tmp_path / "history") == "OK"
+    assert run(repeat_last_line, Shell(cluster), tmp_path / "history") == "OK"
     assert cluster.executed == [[b"SET", b"a", b"1"]] * 2
 
 

@@ -21,7 +21,7 @@ from tfraft.course.final.scenarios.scenes import SCENES
     ],
 )
 def test_first_election_is_skipped_only_if_state_and_effects_are_the_same(tmp_path, changes, is_same):
-    (tmp_path / "node.py").write_text(ANSWER)
+    (tmp_path / "node.py").write_text(ANSWER, encoding="utf-8")
     recorder = Recorder(tmp_path / "node.py")
     NodeRun(SCENES[0], SCENES[0].plays[0], 0).played(recorder)
     assert Screen(edited(ANSWER, *changes), ANSWER).is_same(by_function(recorder.calls)) is is_same
