@@ -24,7 +24,7 @@ from tfraft.core.requests import (
     NodeRequest,
     RegisterClient,
 )
-from tfraft.errors import CommandError, OutcomeUnknown, Refused, Unavailable
+from tfraft.errors import Cause, CommandError, OutcomeUnknown, Refused, Unavailable
 from tfraft.ports import OnAnswer, OnReply, PeerConnection
 from tfraft.store import codec
 
@@ -377,3 +377,14 @@ def test_slow_read_is_not_sent_to_the_leader_again_and_again(is_announced, most)
 
     with_client(test, a=leader, b=Scripted(hint("a")))
     assert 1 <= len(leader.asked) <= most
+
+
+@pytest.mark.parametrize("second", [NOT_LEADER, TIMEOUT])
+def test_write_that_a_full_session_refuses_is_repeated_with_the_rest_of_its_pipeline(second):
+    full = Answer(AnswerStatus.REFUSED, reason="full", cause=Cause.SESSION_FULL)
+    server = Scripted(Answer(AnswerStatus.OK, answers=(full, second)), Answer(AnswerStatus.OK, answers=(OK, OK)))
+
+    async def use(client):
+        assert await client.apply_all([b"first", b"second"]) == [OK.response] * 2
+
+    with_client(use, a=server)

@@ -27,6 +27,7 @@ from tfraft.client.retry import (
     combined_answer,
     is_late,
     is_read,
+    is_session_full,
     may_retry,
     needs_new_number,
     own_answers,
@@ -192,11 +193,15 @@ class Router:
             if has_progress:
                 deadline.note_progress()
             unfinished = []
-            for position in remaining:
+            is_next_repeated = False
+            for position in reversed(remaining):
                 own = outcomes[position].answer
-                if own.status not in DEFINITE or (has_progress and may_try_again(own, deadline)):
+                is_unfinished = own.status not in DEFINITE or (has_progress and may_try_again(own, deadline))
+                would_be_overtaken = is_next_repeated and is_session_full(own)  # The session may have room by then.
+                is_next_repeated = is_unfinished or would_be_overtaken
+                if is_next_repeated:
                     unfinished.append(position)
-            remaining = unfinished
+            remaining = unfinished[::-1]
         return outcomes
 
     async def _ask(

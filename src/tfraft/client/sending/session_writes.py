@@ -164,8 +164,12 @@ class SessionWrites:
                 else:  # No error offers a retry, so the session need not be retired.
                     write.settle(result_of_write(_CANCELLED.answer))
             raise
-        for write, outcome in zip(writes, outcomes, strict=True):
+        is_next_open = False
+        for write, outcome in zip(reversed(writes), reversed(outcomes), strict=True):
+            if is_next_open and is_session_full(outcome.answer):
+                write.is_open = True  # It keeps its number, or the next write would overtake it once there is room.
             write.take(outcome)
+            is_next_open = write.is_open
 
 
 def _size_bytes(writes: Sequence[Write]) -> int:
