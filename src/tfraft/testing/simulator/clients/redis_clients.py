@@ -204,6 +204,9 @@ class RedisClient:
             # A request that arrives alone is forwarded alone, and the next ones may wait for its answer.
             rounds = min(len(requests), _count_rounds(requests) * (2 if self.gap_s else 1))
             wait_s += (rounds - 1) * self.plan.link_wait_s
+        # Such a command may need a trip of its own: to the leader, from there to a majority, and back.
+        session_commands = [words for words in requests if words[0] == b"SESSION" and words[1] != b"USE"]
+        wait_s += len(session_commands) * 4 * self.plan.latency_s
         awaited = self._service.sent(requests, self._host, wait_s)
         step = SentRequests(len(requests), on_replies, set(operations), awaited)
         self._step = step
