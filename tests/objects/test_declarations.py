@@ -69,6 +69,21 @@ def test_a_decorator_above_command_is_refused():
         Holder({}, add=logged(logged(command(lambda self: None))))
 
 
+@pytest.mark.parametrize("as_instance", [True, False])
+def test_autospec_has_both_ways_to_call_a_method(as_instance):
+    class Bank(Replicated):
+        @command
+        def pay(self, amount: int) -> int:
+            return amount
+
+    bank = mock.create_autospec(Bank, instance=as_instance)
+    bank.pay.return_value = 1
+    bank.pay.blocking.return_value = 2
+    assert (asyncio.run(bank.pay(5)), bank.pay.blocking(amount=5)) == (1, 2)
+    bank.pay.assert_awaited_once_with(5)
+    bank.pay.blocking.assert_called_once_with(5)
+
+
 def test_a_caller_can_mock_a_method():
     tally = Tally.in_memory()
     with mock.patch.object(tally, "add") as add:

@@ -5,6 +5,7 @@ instance without fields, which sends its commands and queries to the leader. The
 `__init__.py` defines *record*, *form* and *shape*.
 """
 
+import asyncio
 import contextvars
 import decimal
 import dis
@@ -15,6 +16,7 @@ from collections.abc import Callable, Coroutine, Mapping, MutableMapping, Mutabl
 from contextlib import suppress
 from enum import EnumType
 from functools import update_wrapper
+from types import MethodType
 from typing import (
     TYPE_CHECKING,
     Annotated,
@@ -23,6 +25,7 @@ from typing import (
     Concatenate,
     Final,
     Generic,
+    NoReturn,
     ParamSpec,
     Protocol,
     SupportsIndex,
@@ -180,6 +183,12 @@ class _DeclaredMethod(Generic[P, T]):
         _check_is_plain_function(function)
         self.function = function
         update_wrapper(cast(Any, self), function)
+        # `mock.create_autospec` inspects the class, and must find a coroutine function there that also has `blocking`.
+        self.blocking = MethodType(function, self)
+        vars(self).update(__code__=asyncio.sleep.__code__, __defaults__=(), __kwdefaults__={})
+
+    def __call__(self, *args: object, **kwargs: object) -> NoReturn:
+        raise TypeError(f"call {self.function.__qualname__} on an object, or with super(), and not on the class")
 
     def __get__(self, instance: ReplicatedBase | None, owner: type) -> RemoteMethod[P, T]:
         if instance is None:
