@@ -83,6 +83,7 @@ if TYPE_CHECKING:
     from tfraft.dashboard.page_server import Dashboard as Dashboard
     from tfraft.embedded.node import EmbeddedNode as EmbeddedNode
     from tfraft.embedded.replicated import Replicated as Replicated
+    from tfraft.errors import ClientClosed as ClientClosed
     from tfraft.errors import CommandError as CommandError
     from tfraft.errors import CorruptSnapshot as CorruptSnapshot
     from tfraft.errors import CorruptState as CorruptState
@@ -183,6 +184,7 @@ _MODULES = {
     "tfraft.embedded.node": ["EmbeddedNode"],
     "tfraft.embedded.replicated": ["Replicated"],
     "tfraft.errors": [
+        "ClientClosed",
         "CommandError",
         "CorruptSnapshot",
         "CorruptState",

@@ -239,6 +239,10 @@ class Unavailable(TfRaftError):
     """There was no answer in time. The request did not change anything."""
 
 
+class ClientClosed(TfRaftError, RuntimeError):
+    """The call was made after its client was closed, and nothing was sent. Repeating it is useless."""
+
+
 class NotLetIn(Unavailable):
     """The server refused the connection, or could not prove its identity. The message says which."""
 

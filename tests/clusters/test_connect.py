@@ -16,7 +16,7 @@ from tfraft import aconnect, connect
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
 from tfraft.core.requests import AddServer, Consistency, RemoveServer
-from tfraft.errors import CommandError, OutcomeUnknown, SettingError, Unavailable, WatchedKeyChanged
+from tfraft.errors import ClientClosed, CommandError, OutcomeUnknown, SettingError, Unavailable, WatchedKeyChanged
 from tfraft.system.node_loop import NodeLoop
 
 pytestmark = TAKES_SECONDS
@@ -171,7 +171,7 @@ def test_closing_a_client_ends_pending_calls_and_refuses_new_ones() -> None:
         for result in await asyncio.gather(*calls, return_exceptions=True):
             assert isinstance(result, Unavailable | OutcomeUnknown)
         for call in (client.set("a", 3), client.get("a")):
-            with pytest.raises(Unavailable, match="the client is closed"):
+            with pytest.raises(ClientClosed, match="the client is closed"):
                 await call
 
     with_client(use)
@@ -385,7 +385,7 @@ def test_closing_a_client_ends_calls_of_other_threads_and_its_own_thread() -> No
         while True:
             try:
                 client.incr("n")
-            except (Unavailable, OutcomeUnknown) as error:
+            except (Unavailable, OutcomeUnknown, ClientClosed) as error:
                 return error
             calls.append("n")
 
@@ -398,8 +398,10 @@ def test_closing_a_client_ends_calls_of_other_threads_and_its_own_thread() -> No
             await eventually(lambda: len(calls) > 10)
             await asyncio.to_thread(client.close)
             await asyncio.to_thread(client.close)
-            assert all(isinstance(error, Unavailable | OutcomeUnknown) for error in await asyncio.gather(*using))
-            with pytest.raises(Unavailable, match="the client is closed"):
+            assert all(
+                isinstance(error, Unavailable | OutcomeUnknown | ClientClosed) for error in await asyncio.gather(*using)
+            )
+            with pytest.raises(ClientClosed, match="the client is closed"):
                 client.get("n")
 
     run(main())

@@ -22,6 +22,21 @@ async def use(ledger: Ledger) -> None:
     ledger.once(right).transfer.blocking("ada")
     text: str = await ledger.balance("ada")
     ledger.missing()
+
+import tfraft
+
+def name_of(client: tfraft.Client) -> str | None:
+    return client.get("name")
+
+async def strings(decodes: bool) -> str:
+    with tfraft.connect("host:1", decode_responses=True, timeout_s=1) as client, client.pipeline() as pipeline:
+        queued: list[str] = pipeline.lrange("a", 0, 1).result + list(client.with_timeout(1).scan_iter())
+        wrong: bytes | None = client.get(name_of(client) or "")
+    raw: dict[bytes, bytes] = tfraft.connect("host:1").hgetall("a")
+    also_wrong: str | None = tfraft.connect("host:1").get("a")
+    either: str | None = tfraft.connect("host:1", decode_responses=decodes).get("a")
+    awaited: tfraft.AsyncClient[str] = await tfraft.aconnect("host:1", decode_responses=True)
+    return (await awaited.hgetall("a"))["name"]
 """
 
 
@@ -39,10 +54,10 @@ def checked(checker, tmp_path):
 
 
 def test_mypy_accepts_the_examples_and_rejects_mistakes(tmp_path):
-    assert checked(["mypy", "--strict"], tmp_path) == [6, 7, 8, 9]
+    assert checked(["mypy", "--strict"], tmp_path) == [6, 7, 8, 9, 19, 21]
 
 
 @needs_program("node")
 def test_pyright_accepts_the_examples_and_rejects_mistakes(tmp_path):
     pytest.importorskip("pyright")
-    assert checked(["pyright", "--pythonpath", sys.executable], tmp_path) == [6, 7, 8, 9]
+    assert checked(["pyright", "--pythonpath", sys.executable], tmp_path) == [6, 7, 8, 9, 19, 21]

@@ -19,7 +19,7 @@ from tfraft.client.locking.leases import BaseLease
 from tfraft.client.locking.locks import AsyncLock, LockOwner, LockRequest
 from tfraft.client.once import Once
 from tfraft.client.pipeline import AsyncPipeline
-from tfraft.client.request import Request, T
+from tfraft.client.request import Request, String, T
 from tfraft.client.sending.retry_unknown import convert_reply, without_retry
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
@@ -33,7 +33,7 @@ from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError, WatchedKeyChanged
 
 
-class AsyncClient(AwaitedScans):
+class AsyncClient(AwaitedScans[String]):
     """A client of a cluster. Any number of calls may run concurrently.
 
     Every call raises `CommandError` if the command is invalid or the store answers with an error, `Refused` or
@@ -52,6 +52,7 @@ class AsyncClient(AwaitedScans):
         self._close = close or cluster.close
 
     async def send(self, request: Request[T]) -> T:
+        self.cluster.check_open()
         call = self.settings
         words = words_of(request.words)
         command = prepare(words)
@@ -98,29 +99,31 @@ class AsyncClient(AwaitedScans):
 
     # --- The same client with other settings ---
 
-    def reading(self, consistency: Consistency, *, max_staleness_s: float = 0.0) -> "AsyncClient":
+    def reading(self, consistency: Consistency, *, max_staleness_s: float = 0.0) -> "AsyncClient[String]":
         """The same client with this consistency for reads. `max_staleness_s` is only for STALE."""
         return self.using(self.settings.reading(consistency, max_staleness_s))
 
-    def with_timeout(self, timeout_s: float) -> "AsyncClient":
+    def with_timeout(self, timeout_s: float) -> "AsyncClient[String]":
         """The same client with a timeout for each call."""
         return self.using(self.settings.with_timeout(timeout_s))
 
-    def with_deadline(self, within_s: float) -> "AsyncClient":
+    def with_deadline(self, within_s: float) -> "AsyncClient[String]":
         """The same client with a common deadline: all calls end within `within_s` from now."""
         return self.using(self.settings.with_deadline(within_s))
 
-    def using(self, settings: CallSettings) -> "AsyncClient":
+    def using(self, settings: CallSettings) -> "AsyncClient[String]":
         """The same client with these settings."""
         return AsyncClient(self.cluster, replace(settings, usage=self.settings.usage), self._close)
 
     # --- Many commands ---
 
     @overload
-    def pipeline(self, transaction: Literal[False] = False, *, raise_errors: bool = True) -> AsyncPipeline: ...
+    def pipeline(self, transaction: Literal[False] = False, *, raise_errors: bool = True) -> AsyncPipeline[String]: ...
     @overload
-    def pipeline(self, transaction: Literal[True]) -> AsyncTransaction: ...
-    def pipeline(self, transaction: bool = False, *, raise_errors: bool = True) -> AsyncPipeline | AsyncTransaction:
+    def pipeline(self, transaction: Literal[True]) -> AsyncTransaction[String]: ...
+    def pipeline(
+        self, transaction: bool = False, *, raise_errors: bool = True
+    ) -> AsyncPipeline[String] | AsyncTransaction[String]:
         """Send many commands at once. At the end of the block the first error is raised; without `raise_errors`, errors
         are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`, whose
         `retry` sends the rest. The timeout starts again whenever a command is answered.
@@ -134,7 +137,7 @@ class AsyncClient(AwaitedScans):
 
     def transaction(
         self, watch: Sequence[Text] = (), *, once: Text | None = None, lease: BaseLease | None = None
-    ) -> AsyncTransaction:
+    ) -> AsyncTransaction[String]:
         """Execute commands atomically, if no key in `watch` has changed since the block began.
 
         With `once` they are executed only if no write with this key was; otherwise the results are those of that
@@ -143,7 +146,7 @@ class AsyncClient(AwaitedScans):
 
     async def transact(
         self,
-        change: Callable[[AsyncTransaction], Awaitable[object]],
+        change: Callable[[AsyncTransaction[String]], Awaitable[object]],
         watch: Sequence[Text] = (),
         *,
         once: Text | None = None,
@@ -187,12 +190,12 @@ class AsyncClient(AwaitedScans):
 
     # --- Closing ---
 
-    def borrowed(self) -> "AsyncClient":
+    def borrowed(self) -> "AsyncClient[String]":
         """The same client for code that does not own it: its `close` does nothing."""
         return AsyncClient(self.cluster, self.settings, partial(asyncio.sleep, 0))
 
     async def close(self) -> None:
-        """Close all connections. Active and later calls raise `OutcomeUnknown` or `Unavailable`.
+        """Close all connections. Active calls raise `OutcomeUnknown` or `Unavailable`, later ones `ClientClosed`.
 
         Does nothing in a forked child, because the connections belong to its parent."""
         if self.cluster.is_of_this_process:

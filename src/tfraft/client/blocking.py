@@ -18,7 +18,7 @@ from tfraft.client.locking.holders import Holders, observed_blocking
 from tfraft.client.locking.leases import BaseLease
 from tfraft.client.locking.locks import BlockingLock, LockOwner, LockRequest
 from tfraft.client.pipeline import BlockingPipeline
-from tfraft.client.request import Request, T
+from tfraft.client.request import Request, String, T
 from tfraft.client.sending.retry_unknown import run_blocking, without_retry
 from tfraft.client.settings import CallSettings
 from tfraft.client.transaction import BlockingTransaction
@@ -29,7 +29,7 @@ from tfraft.core.requests import Consistency
 from tfraft.errors import WatchedKeyChanged
 
 
-class Client(BlockingScans):
+class Client(BlockingScans[String]):
     """A client of a cluster. Can be used by any number of threads, and in processes that are forked later.
 
     Its calls raise the same errors as those of an `AsyncClient`."""
@@ -96,30 +96,32 @@ class Client(BlockingScans):
 
     # --- The same client with other settings ---
 
-    def reading(self, consistency: Consistency, *, max_staleness_s: float = 0.0) -> "Client":
+    def reading(self, consistency: Consistency, *, max_staleness_s: float = 0.0) -> "Client[String]":
         """The same client with this consistency for reads. `max_staleness_s` is only for STALE."""
         return self._using(self.settings.reading(consistency, max_staleness_s))
 
-    def with_timeout(self, timeout_s: float) -> "Client":
+    def with_timeout(self, timeout_s: float) -> "Client[String]":
         """The same client with a timeout for each call."""
         return self._using(self.settings.with_timeout(timeout_s))
 
-    def with_deadline(self, within_s: float) -> "Client":
+    def with_deadline(self, within_s: float) -> "Client[String]":
         """The same client with a common deadline: all calls end within `within_s` from now."""
         return self._using(self.settings.with_deadline(within_s))
 
-    def _using(self, settings: CallSettings) -> "Client":
+    def _using(self, settings: CallSettings) -> "Client[String]":
         return Client(self._connection, settings, is_borrowed=self._is_borrowed)
 
     # --- Many commands ---
 
     @overload
-    def pipeline(self, transaction: Literal[False] = False, *, raise_errors: bool = True) -> BlockingPipeline: ...
+    def pipeline(
+        self, transaction: Literal[False] = False, *, raise_errors: bool = True
+    ) -> BlockingPipeline[String]: ...
     @overload
-    def pipeline(self, transaction: Literal[True]) -> BlockingTransaction: ...
+    def pipeline(self, transaction: Literal[True]) -> BlockingTransaction[String]: ...
     def pipeline(
         self, transaction: bool = False, *, raise_errors: bool = True
-    ) -> BlockingPipeline | BlockingTransaction:
+    ) -> BlockingPipeline[String] | BlockingTransaction[String]:
         """Send many commands at once. At the end of the block the first error is raised; without `raise_errors`, errors
         are in `results`. If only a part was executed because of a refusal or a timeout, it is `OutcomeUnknown`, whose
         `retry` sends the rest. The timeout starts again whenever a command is answered.
@@ -134,7 +136,7 @@ class Client(BlockingScans):
 
     def transaction(
         self, watch: Sequence[Text] = (), *, once: Text | None = None, lease: BaseLease | None = None
-    ) -> BlockingTransaction:
+    ) -> BlockingTransaction[String]:
         """Execute commands atomically, if no key in `watch` has changed since the block began.
 
         With `once` they are executed only if no write with this key was; otherwise the results are those of that
@@ -144,7 +146,7 @@ class Client(BlockingScans):
 
     def transact(
         self,
-        change: Callable[[BlockingTransaction], object],
+        change: Callable[[BlockingTransaction[String]], object],
         watch: Sequence[Text] = (),
         *,
         once: Text | None = None,
@@ -191,12 +193,12 @@ class Client(BlockingScans):
 
     # --- Closing ---
 
-    def borrowed(self) -> "Client":
+    def borrowed(self) -> "Client[String]":
         """The same client for code that does not own it: its `close` does nothing."""
         return Client(self._connection, self.settings, is_borrowed=True)
 
     def close(self) -> None:
-        """Close all connections. Active and later calls raise `OutcomeUnknown` or `Unavailable`."""
+        """Close all connections. Active calls raise `OutcomeUnknown` or `Unavailable`, later ones `ClientClosed`."""
         if not self._is_borrowed:
             self._connection.close()
 

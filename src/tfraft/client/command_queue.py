@@ -9,7 +9,7 @@ from tfraft.client.background import BackgroundLoop
 from tfraft.client.conversion import Word, words_of
 from tfraft.client.encoded_command import EncodedCommand, prepare
 from tfraft.client.fork_safe import ForkSafeConnection
-from tfraft.client.request import QueuedResult, Queueing, Request, T
+from tfraft.client.request import QueuedResult, Queueing, Request, String, T
 from tfraft.client.sending.retry_unknown import block_retry, run_blocking
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
@@ -31,7 +31,7 @@ class QueuedCommands:
         return [result.outcome for result in self.results]
 
 
-class CommandQueue(Commands, Queueing):
+class CommandQueue(Commands[String], Queueing):
     """A queue of commands. Each method returns a `QueuedResult`, which has the result after the commands were sent.
 
     They are sent at the end of the block, or by `execute()` without arguments, which returns the results as in
@@ -103,13 +103,15 @@ class CommandQueue(Commands, Queueing):
         """Called for an error among the results. `BlockingQueue` overrides it to make `error.retry` a blocking call."""
 
 
-class AsyncQueue(CommandQueue):
+class AsyncQueue(CommandQueue[String]):
     """A queue for `async with`."""
 
     async def send_all(self, raise_on_error: bool) -> list[Any]:
+        self._cluster.check_open()
         return await self._execute(raise_on_error)
 
     async def __aenter__(self) -> Self:
+        self._cluster.check_open()
         await self.begin()
         return self
 
@@ -122,7 +124,7 @@ class AsyncQueue(CommandQueue):
             self._drop()
 
 
-class BlockingQueue(CommandQueue):
+class BlockingQueue(CommandQueue[String]):
     """A queue for `with`; uses the background loop.
 
     If the process is forked inside the block, only the parent sends the commands; the child gets `Unavailable`."""
@@ -137,6 +139,7 @@ class BlockingQueue(CommandQueue):
         return self
 
     def send_all(self, raise_on_error: bool) -> list[Any]:
+        self._cluster.check_open()
         return run_blocking(self._background, partial(self._execute, raise_on_error))
 
     def __enter__(self) -> Self:

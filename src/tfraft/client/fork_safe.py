@@ -15,7 +15,7 @@ from weakref import WeakSet
 
 from tfraft.client.background import BackgroundLoop
 from tfraft.client.sending.routing import ClusterClient
-from tfraft.errors import Unavailable
+from tfraft.errors import ClientClosed
 
 Connection: TypeAlias = tuple[ClusterClient, Callable[[], Coroutine[Any, Any, None]]]
 """A client, and a function that closes it with everything it uses."""
@@ -43,12 +43,14 @@ class ForkSafeConnection:
     def current(self) -> tuple[ClusterClient, BackgroundLoop]:
         """The client and the event loop of this process; connects first if the process is new.
 
-        Raises `Unavailable` after `close`, or if a new process cannot connect."""
+        Raises `ClientClosed` after `close`, and `Unavailable` if a new process cannot connect."""
         if self._process_id == os.getpid() and self._current is not None:
+            cluster, _ = self._current
+            cluster.check_open()
             return self._current
         with self._lock_and_detect_fork():
             if self._is_closed:
-                raise Unavailable("the client is closed")
+                raise ClientClosed("the client is closed")
             if self._current is None:
                 self._current = self._connect_in_this_process()
             return self._current

@@ -23,6 +23,7 @@ from typing import Any, Final
 from tfraft.client.command_queue import AsyncQueue, BlockingQueue, CommandQueue, QueuedCommands
 from tfraft.client.conversion import value_of
 from tfraft.client.encoded_command import EncodedCommand
+from tfraft.client.request import String
 from tfraft.client.retry import Result, has_changed_nothing
 from tfraft.client.sending.leader_search import Deadline, SlidingDeadline
 from tfraft.client.sending.routing import ClusterClient
@@ -43,7 +44,7 @@ _NO_ANSWER: Final = (Unavailable, OutcomeUnknown)
 _FAILURES: Final = (Refused, *_NO_ANSWER)
 
 
-class Pipeline(CommandQueue):
+class Pipeline(CommandQueue[String]):
     """Commands that are sent together; created by `client.pipeline`.
 
     Each read sees all earlier writes, and no later ones. The timeout starts again whenever a command is answered."""
@@ -253,9 +254,9 @@ def split_requests(commands: list[EncodedCommand]) -> Iterator[list[EncodedComma
         yield part
 
 
-class AsyncPipeline(Pipeline, AsyncQueue):
+class AsyncPipeline(Pipeline[String], AsyncQueue[String]):
     """The pipeline of an `AsyncClient`."""
 
 
-class BlockingPipeline(Pipeline, BlockingQueue):
+class BlockingPipeline(Pipeline[String], BlockingQueue[String]):
     """The pipeline of a `Client`."""

@@ -1,7 +1,7 @@
 """Typed commands, defined once and sent in several ways.
 
     @command
-    def get(self, key: Text) -> Request[bytes | None]:
+    def get(self, key: Text) -> Request[String | None]:
         return Request(["GET", key], as_value)
 
 The function returns the words of the command (its name and arguments), and a function that converts the reply. The base
@@ -14,7 +14,7 @@ from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from functools import update_wrapper
 from inspect import signature
 from types import MethodType
-from typing import Any, Concatenate, Final, Generic, ParamSpec, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Final, Generic, ParamSpec, TypeVar, cast, overload
 
 from tfraft.client.conversion import Text, Word
 from tfraft.errors import TfRaftError
@@ -51,6 +51,13 @@ def _normalize(name: str, parameters: Sequence[str], taken: Collection[str]) -> 
 
 P = ParamSpec("P")
 T = TypeVar("T")
+# The type of the strings in results: bytes, or str with `decode_responses`. Python 3.11 has no defaults for these.
+if TYPE_CHECKING:
+    import typing_extensions
+
+    String = typing_extensions.TypeVar("String", default=Any)
+else:
+    String = TypeVar("String")
 
 _PENDING: Final = object()
 _NOT_SENT: Final = (

@@ -20,6 +20,7 @@ from tfraft.client.conversion import Text, each_of, result_in, words_of
 from tfraft.client.encoded_command import EncodedCommand, prepare_transaction, transaction, values_in
 from tfraft.client.locking.leases import BaseLease
 from tfraft.client.once import Once
+from tfraft.client.request import String
 from tfraft.client.sending.retry_unknown import convert_reply
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.sending.write import Guard
@@ -37,7 +38,7 @@ class _Watched:
     cluster_id: str
 
 
-class Transaction(CommandQueue):
+class Transaction(CommandQueue[String]):
     """Commands that are executed atomically; created by `client.transaction`."""
 
     def __init__(
@@ -176,9 +177,9 @@ class Transaction(CommandQueue):
             raise WatchedKeyChanged("nothing was executed: the cluster of the watched keys was replaced")
 
 
-class AsyncTransaction(Transaction, AsyncQueue):
+class AsyncTransaction(Transaction[String], AsyncQueue[String]):
     """The transaction of an `AsyncClient`."""
 
 
-class BlockingTransaction(Transaction, BlockingQueue):
+class BlockingTransaction(Transaction[String], BlockingQueue[String]):
     """The transaction of a `Client`."""

@@ -71,6 +71,11 @@ class WatchPosition:
         """The cursor after all changes that `read` has returned; None at the start and during a reset."""
         return f"{self._cluster_id}:{self._revision}" if self.revision >= 0 else None
 
+    @property
+    def title(self) -> str:
+        """The pattern of the keys, for messages."""
+        return repr(self._pattern.decode(errors="backslashreplace"))
+
     def poll(self, wait_s: float) -> bytes:
         """The next query. If there are no changes, the server answers it after `wait_s` seconds."""
         wait_ms = round(wait_s * 1000) if self.has_begun else 0

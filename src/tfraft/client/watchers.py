@@ -1,6 +1,7 @@
 """The iterators that `watch` returns. They poll only while the caller is waiting, so a slow caller needs no buffer."""
 
 import asyncio
+import logging
 import time
 from collections import deque
 from collections.abc import AsyncIterator, Iterator
@@ -10,15 +11,21 @@ from typing import Final, Self
 
 from tfraft.client.background import BackgroundLoop
 from tfraft.client.changes import KeyChange
+from tfraft.client.retry import result_or_raise
+from tfraft.client.sending.leader_search import Deadline, PollDeadline
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.watch_position import WatchPosition
 from tfraft.core.requests import Consistency
 from tfraft.errors import Overloaded, TfRaftError, Unavailable
 
+logger = logging.getLogger(__name__)
+
 POLL_WAIT_S: Final = 15.0
 """How long a server holds a poll if there are no changes. An idle watch costs one read in this time. The connection
 detects a failed server much earlier."""
+LOST_AFTER_S: Final = 2.0
+"""A watch warns if no server takes its poll for this long. Most elections are shorter."""
 _PAUSE_S: Final = 0.2
 """The pause after a poll has failed."""
 
@@ -30,12 +37,14 @@ class AsyncWatcher:
     deadline of `with_deadline`. Raises `Refused` if the user may not read, or a server is too old."""
 
     def __init__(self, cluster: ClusterClient, settings: CallSettings, position: WatchPosition) -> None:
+        cluster.check_open()
         self._cluster = cluster
         self._settings = settings
         self._position = position
         self._changes: deque[KeyChange] = deque()
         self._poll: asyncio.Task[TfRaftError | None] | None = None
         self._is_closed = False
+        self._has_lost_cluster = False
         self.cursor = position.cursor
         """The value of `since` that continues after the last change that was returned; None before the start. It also
         advances while only other keys change."""
@@ -49,7 +58,7 @@ class AsyncWatcher:
         """Fix the moment from which changes are reported. Raises `Unavailable` if the cluster does not answer."""
         if self._position.has_begun:
             return
-        error = await self._ask(self._settings.left_s)
+        error = await self._ask(Deadline(self._settings.left_s))
         if error is not None:
             raise error
 
@@ -83,20 +92,27 @@ class AsyncWatcher:
 
     async def _poll_once(self) -> TfRaftError | None:
         # The router waits at one server for half of the timeout, and that half must exceed `POLL_WAIT_S`.
-        error = await self._ask(2 * POLL_WAIT_S + self._settings.timeout_s)
+        error = await self._ask(PollDeadline(2 * POLL_WAIT_S + self._settings.timeout_s, LOST_AFTER_S))
         if isinstance(error, Unavailable | Overloaded) and self._cluster.is_of_this_process:
+            if not self._has_lost_cluster and not self.is_closed:
+                self._has_lost_cluster = True
+                logger.warning("the watch of %s has lost the cluster, and keeps trying", self._position.title)
             await asyncio.sleep(0 if self._cluster.is_closed else _PAUSE_S)
             return None
+        if self._has_lost_cluster and error is None:
+            self._has_lost_cluster = False
+            logger.warning("the watch of %s has regained the cluster", self._position.title)
         return error
 
-    async def _ask(self, timeout_s: float) -> TfRaftError | None:
+    async def _ask(self, deadline: Deadline) -> TfRaftError | None:
         """Send one poll, and queue its changes. Returns the error, if the poll has failed."""
         consistency = self._settings.consistency
         if consistency is Consistency.STALE:  # A server that is behind the cursor would cause a reset.
             consistency = Consistency.FOLLOWER
+        poll = self._position.poll(0.0 if self._has_lost_cluster else POLL_WAIT_S)
         try:
-            reply = await self._cluster.query(self._position.poll(POLL_WAIT_S), timeout_s, consistency)
-            self._changes += self._position.read(reply)
+            (result,) = await self._cluster.send_reads([poll], deadline, consistency)
+            self._changes += self._position.read(result_or_raise(result))
         except TfRaftError as error:
             return error
         if not self._changes:

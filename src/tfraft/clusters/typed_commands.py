@@ -15,7 +15,7 @@ from tfraft.client.waiting import WaitingCall, timeout_of
 from tfraft.core.requests import Consistency
 
 
-class StoreCommands(AwaitedScans):
+class StoreCommands(AwaitedScans[bytes]):
     """Typed methods on top of `execute`. Each raises what `execute` raises, and `CommandError` for an error reply."""
 
     @property
@@ -37,7 +37,7 @@ class StoreCommands(AwaitedScans):
         call = WaitingCall(self.client, CallSettings(timeout_s), list(args), prepare(args), wait_s)
         return await call.reply()
 
-    def as_client(self) -> AsyncClient:
+    def as_client(self) -> AsyncClient[bytes]:
         """A client of this cluster, for pipelines, transactions, read modes and timeouts.
 
         It shares the connections of the cluster, so closing it has no effect."""

@@ -16,7 +16,7 @@ from tfraft.client.locking.leases import BaseLease
 from tfraft.client.sending.retry_unknown import convert_reply
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote.connect import aconnect, connect
-from tfraft.errors import Unavailable
+from tfraft.errors import ClientClosed, Unavailable
 from tfraft.objects.calls import CommandChannel
 from tfraft.server.config.addresses import addresses_in
 
@@ -51,9 +51,9 @@ class LazyClients:
         self.is_closed = False
 
     def client(self) -> Client:
-        """The blocking client. Raises Unavailable."""
+        """The blocking client. Raises Unavailable or ClientClosed."""
         if self.is_closed:
-            raise Unavailable(_CLOSED)
+            raise ClientClosed(_CLOSED)
         if not self._blocking:
             client = connect(self._addresses, **self._options)  # With a lock, each thread would wait for all before it.
             self._blocking.append(client)
@@ -62,9 +62,9 @@ class LazyClients:
         return self._blocking[0]
 
     async def async_client(self) -> AsyncClient:
-        """The client of the running event loop. Raises Unavailable."""
+        """The client of the running event loop. Raises Unavailable or ClientClosed."""
         if self.is_closed:
-            raise Unavailable(_CLOSED)
+            raise ClientClosed(_CLOSED)
         key = os.getpid(), asyncio.get_running_loop()
         if key not in self._by_loop:
             opened: asyncio.Future[AsyncClient] = asyncio.Future()
@@ -154,6 +154,7 @@ class FencedClient:
 def _send(client: Client | AsyncClient, words: list[bytes], lease: BaseLease | None) -> Any:
     if lease is None and isinstance(client, AsyncClient) and words[0] == b"EVALMETHOD":
         # A shortcut for `client.execute`, which would add a quarter to the time of a call.
+        client.cluster.check_open()
         settings = client.settings
         reply = client.cluster.write(prepare(words), settings.left_s)
         return convert_reply(reply, result_in, settings.timeout_s)

@@ -9,7 +9,8 @@ import pytest
 
 from tests.support.recorder import run
 from tests.support.systems import TAKES_SECONDS
-from tfraft import Dashboard, GrpcCluster, MemoryCluster, SettingError, TcpCluster, Unavailable
+from tfraft import Dashboard, GrpcCluster, MemoryCluster, SettingError, TcpCluster
+from tfraft.errors import ClientClosed
 
 pytestmark = TAKES_SECONDS
 
@@ -37,7 +38,7 @@ def test_stopped_cluster_says_so():
     with MemoryCluster(1).blocking() as cluster:
         cluster.stop()
     for operation in (cluster.dbsize, cluster.heal, cluster.start, cluster.holders):
-        with pytest.raises((SettingError, Unavailable), match="the cluster has been stopped"):
+        with pytest.raises((SettingError, ClientClosed), match="the cluster has been stopped"):
             operation()
 
 

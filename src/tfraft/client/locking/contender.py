@@ -18,6 +18,7 @@ still be working.
 """
 
 import asyncio
+import logging
 from contextlib import suppress
 from math import ceil, inf
 from typing import Any, Final
@@ -29,6 +30,8 @@ from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.client.waiting import held_query
 from tfraft.errors import CommandError, LeaseLost, Refused, TfRaftError
+
+logger = logging.getLogger(__name__)
 
 RENEWED_AFTER: Final = 1 / 3
 """The fraction of the time to live after which a contender is renewed."""
@@ -136,6 +139,7 @@ class Contender:
         """End this contender, because the client has switched to a restored cluster. An owner's lock is not freed
         yet."""
         if self.is_owner:
+            self.lapse()
             self._may_be_stored = False
             self._cluster.on_close.add(self._release_inherited)
         self.end()
@@ -158,6 +162,9 @@ class Contender:
     def end(self) -> None:
         """Release the lock or leave the queue, without waiting for the cluster. Further calls have no effect."""
         if not self.ended.is_set():
+            if self.is_owner and not self.remaining_s:
+                key = self.key.decode(errors="backslashreplace")
+                logger.warning("the lease of %r (token %d) is lost: another client may hold the lock", key, self.token)
             self._has_expired = True
             self.settled.set()
             self.ended.set()

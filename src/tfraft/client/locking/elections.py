@@ -14,7 +14,7 @@ from tfraft.client.locking.leases import AsyncLease, Lease
 from tfraft.client.locking.locks import PREFIX, Acquisition, LockOwner, LockRequest, acquire_blocking, owner_after
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
-from tfraft.errors import Overloaded, Unavailable
+from tfraft.errors import ClientClosed, Overloaded, Unavailable
 
 
 class _Ended(Exception):
@@ -80,12 +80,14 @@ class AsyncElection:
 
     async def leader(self) -> LockOwner | None:
         """The current leader; None if there is no candidate."""
+        self._cluster.check_open()
         return await owner_after(self._cluster, self._call, self._request.key)
 
     async def observe(self) -> AsyncIterator[LockOwner | None]:
         """The current leader, then each new one; None while there is no leader. It may skip short-lived leaders.
 
         Waits for a cluster that is unavailable, and ends when the client is closed, or at its deadline."""
+        self._cluster.check_open()
         known = range(0)
         with suppress(_Ended):
             while True:
@@ -117,7 +119,7 @@ class BlockingElection:
             return
         cluster, campaign = self._campaign
         if cluster.is_of_this_process:
-            with suppress(Unavailable):
+            with suppress(Unavailable, ClientClosed):
                 _, background = self._connection.current()
                 background.run(campaign.withdraw)
 

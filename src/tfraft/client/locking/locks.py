@@ -70,6 +70,7 @@ class Acquisition:
     """One attempt to get a lock. If its contender expires while waiting, as in an outage, a new one joins the queue."""
 
     def __init__(self, cluster: ClusterClient, call: CallSettings, request: LockRequest) -> None:
+        cluster.check_open()
         self._cluster = cluster
         self._call = call
         self._request = request
@@ -174,6 +175,7 @@ class AsyncLock:
 
     def owner(self) -> Coroutine[Any, Any, LockOwner | None]:
         """The current holder; None if the lock is free."""
+        self._cluster.check_open()
         return owner_after(self._cluster, self._call, self._request.key)
 
     async def __aenter__(self) -> AsyncLease:

@@ -47,6 +47,26 @@ class Deadline:
     def note_progress(self) -> None:
         """Called when a part of the call has been answered. Only `SlidingDeadline` reacts to that."""
 
+    def note_failed_round(self) -> None:
+        """Called when each server has been asked in vain. Only `PollDeadline` reacts to that."""
+
+
+class PollDeadline(Deadline):
+    """The deadline of a request that a server holds for long. It ends early if no server takes it for `search_s`."""
+
+    __slots__ = ("_search_ends_at", "_search_s")
+
+    def __init__(self, timeout_s: float, search_s: float) -> None:
+        super().__init__(timeout_s)
+        self._search_s = search_s
+        self._search_ends_at = self.at
+
+    def note_failed_round(self) -> None:
+        now = self._time()
+        self._search_ends_at = min(self._search_ends_at, now + self._search_s)
+        if now >= self._search_ends_at:
+            self.at = now
+
 
 class SlidingDeadline(Deadline):
     """A deadline whose timeout restarts whenever there is progress. It ends `within_s` from now at the latest."""

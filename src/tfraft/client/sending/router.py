@@ -305,6 +305,7 @@ class Router:
             return await attempts.next_answer() if attempts else None
         server = pending.search.next(pending.preferred or self._leader, self._members)
         if server is None:
+            pending.deadline.note_failed_round()
             # The request that finds the leader wakes the others, so only a few need to ask often.
             pause_s = min(pending.search.pause_s() * (1 + self._paused_requests), MAX_PAUSE_S, left_s)
             if attempts:

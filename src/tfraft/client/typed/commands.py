@@ -1,5 +1,6 @@
 """All typed methods in one class."""
 
+from tfraft.client.request import String
 from tfraft.client.typed.bits import BitCommands
 from tfraft.client.typed.blocking_pops import BlockingPopCommands
 from tfraft.client.typed.hash_fields import HashFieldCommands
@@ -13,15 +14,15 @@ from tfraft.client.typed.strings import StringCommands
 
 
 class Commands(
-    StringCommands,
+    StringCommands[String],
     BitCommands,
-    HashCommands,
-    HashFieldCommands,
-    SetCommands,
-    ListCommands,
-    SortedSetCommands,
-    BlockingPopCommands,
+    HashCommands[String],
+    HashFieldCommands[String],
+    SetCommands[String],
+    ListCommands[String],
+    SortedSetCommands[String],
+    BlockingPopCommands[String],
     HyperLogLogCommands,
-    KeyCommands,
+    KeyCommands[String],
 ):
     """The typed methods; subclasses define how they are sent."""

@@ -2,9 +2,10 @@
 
 from collections.abc import Sequence
 from enum import Enum
+from typing import Generic
 
 from tfraft.client.conversion import Pairs, Text, Word, pairs_of
-from tfraft.client.request import Request, command
+from tfraft.client.request import Request, String, command
 from tfraft.client.typed import options
 from tfraft.client.typed.options import Moment, Seconds, expiry, flags
 from tfraft.client.typed.return_types import as_flag, as_ints, as_values_or_none
@@ -15,7 +16,7 @@ def _fields(fields: Sequence[Word], number: int | None = None) -> list[Word]:
     return ["FIELDS", len(fields) if number is None else number, *fields]
 
 
-class HashFieldCommands:
+class HashFieldCommands(Generic[String]):
     """Commands for the expiry times of single fields of a hash.
 
     `hexpire` and similar methods return a number for each field: 1 if the time was set, 2 if the field was deleted
@@ -119,7 +120,7 @@ class HashFieldCommands:
         return Request(["HPEXPIRETIME", key, *_fields(fields)], as_ints)
 
     @command
-    def hgetdel(self, key: Text, *fields: Text, once: Text | None = None) -> Request[list[bytes | None]]:
+    def hgetdel(self, key: Text, *fields: Text, once: Text | None = None) -> Request[list[String | None]]:
         """The values of several fields, which are deleted; None for those that do not exist."""
         return Request(["HGETDEL", key, *_fields(fields)], as_values_or_none, once)
 
@@ -134,7 +135,7 @@ class HashFieldCommands:
         pxat: Moment | None = None,
         persist: bool = False,
         once: Text | None = None,
-    ) -> Request[list[bytes | None]]:
+    ) -> Request[list[String | None]]:
         """The values of several fields. Also sets their expiry time, or removes it with `persist`."""
         changes = [*expiry(ex, px, exat, pxat), *flags(persist=persist)]
         return Request(["HGETEX", key, *changes, *_fields(fields)], as_values_or_none, once)

@@ -1,10 +1,10 @@
 """Typed methods for hashes; names and order of arguments are those of redis-py."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, Generic
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
-from tfraft.client.request import Request, command
+from tfraft.client.request import Request, String, command
 from tfraft.client.typed.options import flags, search
 from tfraft.client.typed.return_types import (
     as_dict,
@@ -22,7 +22,7 @@ from tfraft.client.typed.return_types import (
 from tfraft.errors import CommandError
 
 
-class HashCommands:
+class HashCommands(Generic[String]):
     """Commands for keys that hold a hash."""
 
     @command
@@ -63,27 +63,27 @@ class HashCommands:
         return Request(["HSETNX", key, field, value], as_flag, once)
 
     @command
-    def hget(self, key: Text, field: Text) -> Request[bytes | None]:
+    def hget(self, key: Text, field: Text) -> Request[String | None]:
         """The value of a field; None if it does not exist."""
         return Request(["HGET", key, field], as_value)
 
     @command
-    def hmget(self, key: Text, fields: Several = (), *args: Text) -> Request[list[bytes | None]]:
+    def hmget(self, key: Text, fields: Several = (), *args: Text) -> Request[list[String | None]]:
         """The values of several fields, which can be given as a list; None for those that do not exist."""
         return Request(["HMGET", key, *each_of(fields, args)], as_values_or_none)
 
     @command
-    def hgetall(self, key: Text) -> Request[dict[bytes, bytes]]:
+    def hgetall(self, key: Text) -> Request[dict[String, String]]:
         """All fields and values; empty if the key does not exist."""
         return Request(["HGETALL", key], as_dict)
 
     @command
-    def hkeys(self, key: Text) -> Request[list[bytes]]:
+    def hkeys(self, key: Text) -> Request[list[String]]:
         """The names of all fields."""
         return Request(["HKEYS", key], as_values)
 
     @command
-    def hvals(self, key: Text) -> Request[list[bytes]]:
+    def hvals(self, key: Text) -> Request[list[String]]:
         """The values of all fields."""
         return Request(["HVALS", key], as_values)
 

@@ -1,10 +1,10 @@
 """Typed methods for keys of any type; names and order of arguments are those of redis-py."""
 
 from functools import partial
-from typing import Any
+from typing import Any, Generic
 
 from tfraft.client.conversion import Several, Text, Word, each_of
-from tfraft.client.request import Request, command
+from tfraft.client.request import Request, String, command
 from tfraft.client.typed.options import (
     Moment,
     Seconds,
@@ -29,7 +29,7 @@ from tfraft.client.typed.return_types import (
 )
 
 
-class KeyCommands:
+class KeyCommands(Generic[String]):
     """Commands for keys of any type, and for the whole key space."""
 
     @command
@@ -58,7 +58,7 @@ class KeyCommands:
         return Request(["TYPE", key], as_text)
 
     @command
-    def keys(self, pattern: Text = "*") -> Request[list[bytes]]:
+    def keys(self, pattern: Text = "*") -> Request[list[String]]:
         """All keys that match `pattern`. Reads every key."""
         return Request(["KEYS", pattern], as_values)
 
@@ -69,13 +69,13 @@ class KeyCommands:
         match: Text | None = None,
         count: int | None = None,
         _type: Text | None = None,
-    ) -> Request[tuple[int, list[bytes]]]:
+    ) -> Request[tuple[int, list[String]]]:
         """Some of the keys, and the cursor for the next call, which is 0 at the end."""
         of_type: list[Word] = [] if _type is None else ["TYPE", _type]
         return Request(["SCAN", cursor, *search(match, count), *of_type], as_page)
 
     @command
-    def randomkey(self) -> Request[bytes | None]:
+    def randomkey(self) -> Request[String | None]:
         """A random key; None if there is none."""
         return Request(["RANDOMKEY"], as_value)
 
@@ -136,7 +136,7 @@ class KeyCommands:
         return Request(["COPY", source, destination, *database, *flags(replace=replace)], as_flag, once)
 
     @command
-    def dump(self, key: Text) -> Request[bytes | None]:
+    def dump(self, key: Text) -> Request[String | None]:
         """The value in the format of Redis, for `restore`; None if the key does not exist."""
         return Request(["DUMP", key], as_value)
 
@@ -152,7 +152,7 @@ class KeyCommands:
         frequency: int | None = None,
         *,
         once: Text | None = None,
-    ) -> Request[bytes]:
+    ) -> Request[String]:
         """Create a key from the result of `dump`. It expires after `ttl` milliseconds, or never if that is 0."""
         options = [*flags(replace=replace, absttl=absttl), *numbers(idletime=idletime, freq=frequency)]
         return Request(["RESTORE", key, ttl, member, *options], as_it_is, once)
@@ -192,7 +192,7 @@ class KeyCommands:
         get: Several | None = None,
         desc: bool = False,
         alpha: bool = False,
-    ) -> Request[list[bytes | None]]:
+    ) -> Request[list[String | None]]:
         """Like `sort`, as a read."""
         return Request(["SORT_RO", key, *_sort_options(start, num, by, get, desc, alpha)], as_values_or_none)
 

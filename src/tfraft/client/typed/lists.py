@@ -1,14 +1,14 @@
 """Typed methods for lists; names and order of arguments are those of redis-py."""
 
-from typing import Any
+from typing import Any, Generic
 
 from tfraft.client.conversion import Text, Word
-from tfraft.client.request import Request, command
+from tfraft.client.request import Request, String, command
 from tfraft.client.typed.options import numbers
 from tfraft.client.typed.return_types import as_done, as_int, as_int_or_none, as_ints, as_it_is, as_value, as_values
 
 
-class ListCommands:
+class ListCommands(Generic[String]):
     """Commands for keys that hold a list. Indexes start at 0; negative ones count from the end."""
 
     @command
@@ -47,12 +47,12 @@ class ListCommands:
         return Request(["LLEN", key], as_int)
 
     @command
-    def lrange(self, key: Text, start: int, end: int) -> Request[list[bytes]]:
+    def lrange(self, key: Text, start: int, end: int) -> Request[list[String]]:
         """The items from `start` to `end`, including both."""
         return Request(["LRANGE", key, start, end], as_values)
 
     @command
-    def lindex(self, key: Text, index: int) -> Request[bytes | None]:
+    def lindex(self, key: Text, index: int) -> Request[String | None]:
         """The item at `index`, or None."""
         return Request(["LINDEX", key, index], as_value)
 
@@ -93,12 +93,12 @@ class ListCommands:
     @command
     def lmove(
         self, first_list: Text, second_list: Text, src: str = "LEFT", dest: str = "RIGHT", *, once: Text | None = None
-    ) -> Request[bytes | None]:
+    ) -> Request[String | None]:
         """Move an item from one end of a list to one end of another; returns it, or None."""
         return Request(["LMOVE", first_list, second_list, src, dest], as_value, once)
 
     @command
-    def rpoplpush(self, source: Text, destination: Text, *, once: Text | None = None) -> Request[bytes | None]:
+    def rpoplpush(self, source: Text, destination: Text, *, once: Text | None = None) -> Request[String | None]:
         """Move the last item of a list to the beginning of another; returns it, or None."""
         return Request(["RPOPLPUSH", source, destination], as_value, once)
 

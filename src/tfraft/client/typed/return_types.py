@@ -1,6 +1,6 @@
 """Converts answers of the store to the return types of the typed methods.
 
-An answer of an unexpected type is a bug, here or in the store.
+An answer of an unexpected type is a bug, here or in the store. Strings are `Any`, since they may be decoded afterwards.
 """
 
 from typing import Any
@@ -46,28 +46,28 @@ def as_float_or_none(value: Any) -> float | None:
     return None if value is None else float(value)
 
 
-def as_bytes(value: Any) -> bytes:
+def as_bytes(value: Any) -> Any:
     """A value that always exists."""
     assert isinstance(value, bytes), _UNEXPECTED_TYPE
     return value
 
 
-def as_value(value: Any) -> bytes | None:
+def as_value(value: Any) -> Any | None:
     """A value, or None."""
     return None if value is None else as_bytes(value)
 
 
 def as_text(value: Any) -> str:
     """Text that the store itself has chosen."""
-    return as_bytes(value).decode()
+    return str(as_bytes(value), "utf-8")
 
 
-def as_values(value: Any) -> list[bytes]:
+def as_values(value: Any) -> list[Any]:
     """A list of values."""
     return [as_bytes(item) for item in value]
 
 
-def as_values_or_none(value: Any) -> list[bytes | None]:
+def as_values_or_none(value: Any) -> list[Any | None]:
     """A list of values, each of which may be None."""
     return [as_value(item) for item in value]
 
@@ -77,12 +77,12 @@ def as_flags(value: Any) -> list[bool]:
     return [as_flag(item) for item in value]
 
 
-def as_set(value: Any) -> set[bytes]:
+def as_set(value: Any) -> set[Any]:
     """A set. Also accepts a list: SPOP and SRANDMEMBER with a count return one."""
     return set(as_values(value))
 
 
-def as_dict(value: Any) -> dict[bytes, bytes]:
+def as_dict(value: Any) -> dict[Any, Any]:
     """Fields and values, from a map or from an alternating list."""
     if isinstance(value, dict):
         return value
@@ -90,19 +90,19 @@ def as_dict(value: Any) -> dict[bytes, bytes]:
     return dict(zip(names[::2], names[1::2], strict=True))
 
 
-def as_page(value: Any) -> tuple[int, list[bytes]]:
+def as_page(value: Any) -> tuple[int, list[Any]]:
     """A cursor, which is 0 at the end, and a list of values."""
     cursor, values = value
     return int(as_bytes(cursor)), as_values(values)
 
 
-def as_dict_page(value: Any) -> tuple[int, dict[bytes, bytes]]:
+def as_dict_page(value: Any) -> tuple[int, dict[Any, Any]]:
     """A cursor, which is 0 at the end, and fields with values."""
     cursor, values = value
     return int(as_bytes(cursor)), as_dict(values)
 
 
-def as_names_page(value: Any) -> tuple[int, list[bytes]]:
+def as_names_page(value: Any) -> tuple[int, list[Any]]:
     """A cursor, which is 0 at the end, and the names of fields."""
     cursor, found = as_dict_page(value)
     return cursor, list(found)

@@ -4,24 +4,24 @@ from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
 from tfraft.client.conversion import Text
-from tfraft.client.request import Awaiting, Blocking
+from tfraft.client.request import Awaiting, Blocking, String
 from tfraft.client.typed.commands import Commands
 from tfraft.client.typed.sorted_sets import Convert
 
 
-class BlockingScans(Commands, Blocking):
+class BlockingScans(Commands[String], Blocking):
     """Scans as iterators. Items that exist during the whole scan are found at least once."""
 
     def scan_iter(
         self, match: Text | None = None, count: int | None = None, _type: Text | None = None
-    ) -> Iterator[bytes]:
+    ) -> Iterator[String]:
         """All keys that match."""
         cursor = None
         while cursor != 0:
             cursor, found = self.scan(cursor or 0, match, count, _type)
             yield from found
 
-    def sscan_iter(self, name: Text, match: Text | None = None, count: int | None = None) -> Iterator[bytes]:
+    def sscan_iter(self, name: Text, match: Text | None = None, count: int | None = None) -> Iterator[String]:
         """All members of a set that match."""
         cursor = None
         while cursor != 0:
@@ -39,7 +39,7 @@ class BlockingScans(Commands, Blocking):
 
     def zscan_iter(
         self, name: Text, match: Text | None = None, count: int | None = None, score_cast_func: Convert = float
-    ) -> Iterator[tuple[bytes, Any]]:
+    ) -> Iterator[tuple[String, Any]]:
         """All members of a sorted set that match, as (member, score)."""
         cursor = None
         while cursor != 0:
@@ -47,12 +47,12 @@ class BlockingScans(Commands, Blocking):
             yield from found
 
 
-class AwaitedScans(Commands, Awaiting):
+class AwaitedScans(Commands[String], Awaiting):
     """Scans as asynchronous iterators."""
 
     async def scan_iter(
         self, match: Text | None = None, count: int | None = None, _type: Text | None = None
-    ) -> AsyncIterator[bytes]:
+    ) -> AsyncIterator[String]:
         """All keys that match."""
         cursor = None
         while cursor != 0:
@@ -60,7 +60,9 @@ class AwaitedScans(Commands, Awaiting):
             for key in found:
                 yield key
 
-    async def sscan_iter(self, name: Text, match: Text | None = None, count: int | None = None) -> AsyncIterator[bytes]:
+    async def sscan_iter(
+        self, name: Text, match: Text | None = None, count: int | None = None
+    ) -> AsyncIterator[String]:
         """All members of a set that match."""
         cursor = None
         while cursor != 0:
@@ -80,7 +82,7 @@ class AwaitedScans(Commands, Awaiting):
 
     async def zscan_iter(
         self, name: Text, match: Text | None = None, count: int | None = None, score_cast_func: Convert = float
-    ) -> AsyncIterator[tuple[bytes, Any]]:
+    ) -> AsyncIterator[tuple[String, Any]]:
         """All members of a sorted set that match, as (member, score)."""
         cursor = None
         while cursor != 0:

@@ -1,15 +1,15 @@
 """Typed methods for sets; names and order of arguments are those of redis-py."""
 
 from collections.abc import Collection
-from typing import Any
+from typing import Any, Generic
 
 from tfraft.client.conversion import Several, Text, Word, each_of
-from tfraft.client.request import Request, command
+from tfraft.client.request import Request, String, command
 from tfraft.client.typed.options import flags, numbers, search
 from tfraft.client.typed.return_types import as_flag, as_flags, as_int, as_page, as_set, as_value, as_values
 
 
-class SetCommands:
+class SetCommands(Generic[String]):
     """Commands for keys that hold a set. SSET, SHAS and SDEL are tf-raft's own names for SADD, SISMEMBER and SREM."""
 
     @command
@@ -48,7 +48,7 @@ class SetCommands:
         return Request(["SMISMEMBER", key, *each_of(members, args)], as_flags)
 
     @command
-    def smembers(self, key: Text) -> Request[set[bytes]]:
+    def smembers(self, key: Text) -> Request[set[String]]:
         """All members; empty if the key does not exist."""
         return Request(["SMEMBERS", key], as_set)
 
@@ -79,17 +79,17 @@ class SetCommands:
         return Request(["SRANDMEMBER", key, number], as_values)
 
     @command
-    def sunion(self, keys: Several = (), *args: Text) -> Request[set[bytes]]:
+    def sunion(self, keys: Several = (), *args: Text) -> Request[set[String]]:
         """The union of the sets."""
         return Request(["SUNION", *each_of(keys, args)], as_set)
 
     @command
-    def sinter(self, keys: Several = (), *args: Text) -> Request[set[bytes]]:
+    def sinter(self, keys: Several = (), *args: Text) -> Request[set[String]]:
         """The intersection of the sets."""
         return Request(["SINTER", *each_of(keys, args)], as_set)
 
     @command
-    def sdiff(self, keys: Several = (), *args: Text) -> Request[set[bytes]]:
+    def sdiff(self, keys: Several = (), *args: Text) -> Request[set[String]]:
         """The members of the first set that are in none of the others."""
         return Request(["SDIFF", *each_of(keys, args)], as_set)
 
@@ -128,6 +128,6 @@ class SetCommands:
     @command
     def sscan(
         self, key: Text, cursor: int = 0, match: Text | None = None, count: int | None = None
-    ) -> Request[tuple[int, list[bytes]]]:
+    ) -> Request[tuple[int, list[String]]]:
         """Some of the members, and the cursor for the next call, which is 0 at the end."""
         return Request(["SSCAN", key, cursor, *search(match, count)], as_page)

@@ -1,10 +1,10 @@
 """Typed methods for sorted sets; names and order of arguments are those of redis-py."""
 
 from collections.abc import Callable, Collection, Mapping
-from typing import Any, TypeAlias
+from typing import Any, Generic, TypeAlias
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of
-from tfraft.client.request import Request, command
+from tfraft.client.request import Request, String, command
 from tfraft.client.typed.options import flags, numbers, search
 from tfraft.client.typed.return_types import as_float_or_none, as_int, as_int_or_none, as_it_is, as_value, as_values
 from tfraft.errors import CommandError
@@ -15,7 +15,7 @@ Convert: TypeAlias = Callable[[float], Any]
 """The type of `score_cast_func`, which converts each score in a result."""
 
 
-class SortedSetCommands:
+class SortedSetCommands(Generic[String]):
     """Commands for keys that hold a sorted set: members with scores, in the order of the scores."""
 
     @command
@@ -158,14 +158,14 @@ class SortedSetCommands:
     @command
     def zrangebylex(
         self, key: Text, min: Text, max: Text, start: int | None = None, num: int | None = None
-    ) -> Request[list[bytes]]:
+    ) -> Request[list[String]]:
         """The members from `min` to `max`, as for `zlexcount`; of these, `num` from the one at `start` on."""
         return Request(["ZRANGEBYLEX", key, min, max, *_limit(start, num)], as_values)
 
     @command
     def zrevrangebylex(
         self, key: Text, max: Text, min: Text, start: int | None = None, num: int | None = None
-    ) -> Request[list[bytes]]:
+    ) -> Request[list[String]]:
         """Like `zrangebylex`, backwards."""
         return Request(["ZREVRANGEBYLEX", key, max, min, *_limit(start, num)], as_values)
 

@@ -1,10 +1,10 @@
 """Typed methods for strings; names and order of arguments are those of redis-py."""
 
 from enum import Enum
-from typing import Any
+from typing import Any, Generic
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
-from tfraft.client.request import Request, command
+from tfraft.client.request import Request, String, command
 from tfraft.client.typed.options import Moment, Seconds, choice, expiry, flags, milliseconds, numbers, seconds
 from tfraft.client.typed.return_types import (
     as_bytes,
@@ -28,7 +28,7 @@ def _comparison_options(ifeq: Word | None, ifne: Word | None) -> list[Word]:
     return words
 
 
-class StringCommands:
+class StringCommands(Generic[String]):
     """Commands for keys that hold a string, or a number in decimal digits."""
 
     @command
@@ -66,17 +66,17 @@ class StringCommands:
         return Request(["SET", key, value, *options], as_value if get else as_done, once)
 
     @command
-    def get(self, key: Text) -> Request[bytes | None]:
+    def get(self, key: Text) -> Request[String | None]:
         """The string under `key`; None if there is none."""
         return Request(["GET", key], as_value)
 
     @command
-    def getset(self, key: Text, value: Word, *, once: Text | None = None) -> Request[bytes | None]:
+    def getset(self, key: Text, value: Word, *, once: Text | None = None) -> Request[String | None]:
         """Store a string; returns the previous one."""
         return Request(["GETSET", key, value], as_value, once)
 
     @command
-    def getdel(self, key: Text, *, once: Text | None = None) -> Request[bytes | None]:
+    def getdel(self, key: Text, *, once: Text | None = None) -> Request[String | None]:
         """Delete a string and return it."""
         return Request(["GETDEL", key], as_value, once)
 
@@ -98,7 +98,7 @@ class StringCommands:
         persist: bool = False,
         *,
         once: Text | None = None,
-    ) -> Request[bytes | None]:
+    ) -> Request[String | None]:
         """The string under `key`. Also sets its expiry time, or removes it with `persist`."""
         return Request(["GETEX", key, *expiry(ex, px, exat, pxat), *flags(persist=persist)], as_value, once)
 
@@ -118,7 +118,7 @@ class StringCommands:
         return Request(["PSETEX", key, milliseconds(time_ms), value], as_done, once)
 
     @command
-    def mget(self, keys: Several = (), *args: Text) -> Request[list[bytes | None]]:
+    def mget(self, keys: Several = (), *args: Text) -> Request[list[String | None]]:
         """The strings under several keys, which can be given as a list; None for those that do not exist."""
         if isinstance(keys, list) and not keys and not args:
             return Request(["DBSIZE"], lambda _: [])  # The same result as in redis-py; MGET itself needs a key.
@@ -165,12 +165,12 @@ class StringCommands:
         return Request(["STRLEN", key], as_int)
 
     @command
-    def getrange(self, key: Text, start: int, end: int) -> Request[bytes]:
+    def getrange(self, key: Text, start: int, end: int) -> Request[String]:
         """The bytes from `start` to `end`, inclusive; negative positions count from the end."""
         return Request(["GETRANGE", key, start, end], as_bytes)
 
     @command
-    def substr(self, key: Text, start: int, end: int = -1) -> Request[bytes]:
+    def substr(self, key: Text, start: int, end: int = -1) -> Request[String]:
         """The old name of `getrange`."""
         return Request(["SUBSTR", key, start, end], as_bytes)
 

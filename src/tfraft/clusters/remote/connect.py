@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Any, Literal, TypeAlias, TypedDict, Unpack, overload
 
 from tfraft.adapters.network import is_grpc_lost
 from tfraft.adapters.network.access.credentials import Credentials
@@ -16,7 +17,33 @@ from tfraft.clusters.remote.connection import ClusterConnection, NeedsGrpc
 from tfraft.errors import SettingError
 from tfraft.server.config.addresses import addresses_in
 
+Addresses: TypeAlias = str | Sequence[str] | Mapping[str, str]
 
+
+class _Options(TypedDict, total=False):
+    """The options that do not affect the type of the client."""
+
+    timeout_s: float
+    user: str | None
+    password: str
+    tls_ca: str | None
+    tls_cert: str | None
+    tls_key: str | None
+    once_ttl_s: float | None
+
+
+@overload
+async def aconnect(
+    addresses: Addresses, *, decode_responses: Literal[False] = False, **options: Unpack[_Options]
+) -> AsyncClient[bytes]: ...
+@overload
+async def aconnect(
+    addresses: Addresses, *, decode_responses: Literal[True], **options: Unpack[_Options]
+) -> AsyncClient[str]: ...
+@overload
+async def aconnect(
+    addresses: Addresses, *, decode_responses: bool, **options: Unpack[_Options]
+) -> AsyncClient[Any]: ...
 async def aconnect(
     addresses: str | Sequence[str] | Mapping[str, str],
     *,
@@ -49,6 +76,14 @@ async def aconnect(
     return AsyncClient(cluster, replace(settings, usage=usage), close)
 
 
+@overload
+def connect(
+    addresses: Addresses, *, decode_responses: Literal[False] = False, **options: Unpack[_Options]
+) -> Client[bytes]: ...
+@overload
+def connect(addresses: Addresses, *, decode_responses: Literal[True], **options: Unpack[_Options]) -> Client[str]: ...
+@overload
+def connect(addresses: Addresses, *, decode_responses: bool, **options: Unpack[_Options]) -> Client[Any]: ...
 def connect(
     addresses: str | Sequence[str] | Mapping[str, str],
     *,

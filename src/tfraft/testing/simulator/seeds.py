@@ -5,6 +5,8 @@ from contextlib import contextmanager
 from logging import Logger
 from typing import Final
 
+from tfraft.client import watchers
+from tfraft.client.locking import contender
 from tfraft.errors import PackageMissing
 from tfraft.node.service import limits
 from tfraft.record import record
@@ -70,7 +72,12 @@ def run_plan(plan: Plan, trace: Trace) -> SeedResult:
     world = World(plan, trace)
     violation = None
     try:
-        with limits_of(plan), without_log_of(limits.logger):
+        with (
+            limits_of(plan),
+            without_log_of(limits.logger),
+            without_log_of(contender.logger),
+            without_log_of(watchers.logger),
+        ):
             run_and_check(world)
     except Violation as broken:
         violation = broken
