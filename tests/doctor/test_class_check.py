@@ -10,12 +10,8 @@ import pytest
 
 from tests.objects.hosts import Hosts
 from tfraft import Replicated, command
-from tfraft.doctor.class_check import DeployVerdict, MigrationLimits, check_class
-from tfraft.doctor.object_copy import ObjectCopy
-from tfraft.objects.definition import type_of
+from tfraft.doctor.class_check import DeployVerdict, MigrationLimits
 from tfraft.objects.values.markers import StoredAs
-
-LIMITS = MigrationLimits(time_s=60, effect_bytes=1_000_000)
 
 
 class Level(Enum):
@@ -64,11 +60,11 @@ def accounts_of(record):
 def stored(water="0"):
     hosts = Hosts(Shop)
     hosts.caller(Shop).fill.blocking(water)
-    return hosts.database
+    return hosts
 
 
-def checked(cls, database=None, limits=LIMITS):
-    return check_class(type_of(cls), ObjectCopy(stored() if database is None else database), limits)
+def checked(cls, hosts=None, **options):
+    return (hosts or stored()).check_class(cls, **options)
 
 
 def findings(check):
@@ -103,10 +99,10 @@ class WithoutCredits:
     ],
 )
 def test_removed_attribute_or_field_is_dropped(cls, expected, has_shapes):
-    database = stored()
+    hosts = stored()
     if not has_shapes:
-        database.remove_members(b"tf-raft:object:Shop", [b"$shapes"])
-    assert findings(checked(cls, database)) == expected
+        hosts.database.remove_members(b"tf-raft:object:Shop", [b"$shapes"])
+    assert findings(checked(cls, hosts)) == expected
 
 
 @dataclass
@@ -178,9 +174,9 @@ def test_migrate_without_a_raised_schema_fails():
 
 
 def test_class_with_a_lower_schema_than_the_data_fails():
-    database = stored()
-    checked(WithNumbers, database)
-    assert checked(Shop, database).verdict is DeployVerdict.FAILS
+    hosts = stored()
+    hosts.database.get(b"tf-raft:object:Shop")[b"$schema"] = b"2"
+    assert checked(Shop, hosts).verdict is DeployVerdict.FAILS
 
 
 def test_class_with_another_name_has_no_data():
@@ -188,5 +184,5 @@ def test_class_with_another_name_has_no_data():
 
 
 def test_changes_during_the_copy_are_noted():
-    (note,) = check_class(type_of(Shop), ObjectCopy(stored(), has_changed=True), LIMITS).notes
+    (note,) = checked(Shop, has_changed=True).notes
     assert "changed the object while it was copied" in note

@@ -5,7 +5,7 @@ from dataclasses import dataclass, make_dataclass, replace
 from enum import Enum
 from functools import cached_property
 from itertools import count
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 import pydantic
@@ -64,6 +64,7 @@ class Slot:
     marker: object = None
     has_factory: bool = False
     alias: str = ""
+    default: int = 0
 
     @property
     def stored_name(self):
@@ -114,8 +115,8 @@ class Version:
             field = {"dataclass": dataclasses.field, "struct": msgspec.field}.get(self.kind, pydantic.Field)
             return field(default_factory=lambda: next(_numbers))
         if slot.alias and "model" in self.kind:
-            return pydantic.Field(0, validation_alias=pydantic.AliasChoices(slot.name, slot.alias))
-        return 0
+            return pydantic.Field(slot.default, validation_alias=pydantic.AliasChoices(slot.name, slot.alias))
+        return slot.default
 
     @cached_property
     def cls(self):
@@ -203,3 +204,34 @@ def _migration_of_field(old_slot, new_slot):
             setattr(shop, new_slot.name, data.take(old_slot.stored_name, int, 0))
 
     return migrate
+
+
+FAULTS = "another default", "drops a record", "forgets an attribute", "multiplies", "swaps", "renames", "none"
+
+
+def faulty_version(random, old):
+    """A version that servers accept, although it may change values."""
+    fault = random.choice(FAULTS)
+    chosen, other = random.choices(old.attributes, k=2)
+    new = replace(old, migrate=None)
+    others = tuple(slot for slot in old.attributes if slot is not chosen)
+    if fault == "another default":
+        return replace(new, attributes=(*others, replace(chosen, default=random.randint(1, 9))))
+    if fault == "renames":
+        new = replace(new, attributes=(*others, new_slot()))
+
+    def migrate(shop, data, new):
+        for shelf in SHELVES:
+            for key, stored in data.take(shelf, dict[int, dict[str, Any]]).items():
+                values = {slot.name: stored[slot.stored_name] for slot in new.attributes if slot.stored_name in stored}
+                if fault == "forgets an attribute":
+                    values.pop(chosen.name, None)
+                elif fault == "multiplies":
+                    values[chosen.name] = 100 * values.get(chosen.name, 0)
+                elif fault == "swaps":
+                    values |= {chosen.name: values.get(other.name, 0), other.name: values.get(chosen.name, 0)}
+                if fault != "drops a record" or key != 1:
+                    item = new.item(status=new.status(stored["status"]), touched=stored["touched"], **values)
+                    getattr(shop, shelf)[key] = item
+
+    return replace(new, migrate=migrate, schema=old.schema + 1)

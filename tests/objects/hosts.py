@@ -1,14 +1,21 @@
 """Servers with different versions of a class, without Raft: they share one store, and ask each other directly."""
 
+from functools import partial
 from itertools import count
 
 from tfraft import CommandError
+from tfraft.doctor.class_check import MigrationLimits, check_class
+from tfraft.doctor.object_copy import ObjectCopy
+from tfraft.doctor.object_values import describe_on_server
 from tfraft.objects.calls import RemoteBacking
 from tfraft.objects.definition import type_of
 from tfraft.objects.deploys.needs import DECLINED, Search
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import codec, replies
 from tfraft.store.state.database import Database
+from tfraft.store.types.values import HashValue
+
+LIMITS = MigrationLimits(time_s=60, effect_bytes=1_000_000)
 
 
 class Hosts:
@@ -39,6 +46,18 @@ class Hosts:
         """Do what the leader does while nothing is called."""
         for words in self.runners[self.leader].calls_to_store_shapes(self.database):
             self.execute(words)
+
+    def copy_of_data(self):
+        copy = Database()
+        for key, value in self.database.items():
+            if isinstance(value, HashValue):
+                copy.put(key, HashValue(value))
+        return copy
+
+    def check_class(self, cls, allowed=(), limits=LIMITS, **options):
+        """What `tf-raft check-class` finds on a copy of the data."""
+        running = partial(describe_on_server, self.execute, type_of(cls).name)
+        return check_class(type_of(cls), ObjectCopy(self.copy_of_data(), **options), limits, running, allowed)
 
     def caller(self, cls):
         return type_of(cls).instance(RemoteBacking(type_of(cls), self))

@@ -1,16 +1,18 @@
 """Generated deploys on three hosts. Each call has the result of plain Python, or a clear error."""
 
 from collections import Counter
+from contextlib import suppress
 from copy import deepcopy
 from itertools import pairwise
 from random import Random
 
 import pytest
 
-from tests.objects.generated_classes import SHELVES, first_version, next_version
+from tests.objects.generated_classes import SHELVES, faulty_version, first_version, next_version
 from tests.objects.hosts import Hosts
 from tests.support.systems import TAKES_SECONDS
 from tfraft import Refused, ResultUnknown, TypeMismatch
+from tfraft.doctor.class_check import DeployVerdict
 
 pytestmark = TAKES_SECONDS
 
@@ -22,6 +24,7 @@ class Deploys:
 
     def __init__(self, seed):
         self.random = Random(seed)
+        self.random_faults = Random(seed)
         self.current = first_version(self.random)
         self.on_hosts = [self.current] * 3
         self.hosts = Hosts(*[self.current.cls] * 3)
@@ -40,6 +43,9 @@ class Deploys:
             self.fill()
             old = self.current
             new = next_version(self.random, old)
+            self.check_class(new)
+            if old.attributes:
+                self.check_class(faulty_version(self.random_faults, old))
             self.deploy(new, is_seamless=new.is_seamless and self.keeps_members(new))
             if new.slip:
                 with pytest.raises((TypeMismatch, KeyError)):
@@ -98,6 +104,43 @@ class Deploys:
         for record in self.records.values():
             for identity in record.keys() - kept - {"status", "touched"}:
                 record[identity] |= {0, UNKNOWN}
+
+    # --- check-class ---
+
+    def check_class(self, new):
+        """Compare its report with what callers get before and after a deploy on a copy of the data."""
+        hosts = Hosts(self.current.cls)
+        hosts.database = self.hosts.copy_of_data()
+        before = self.values_at(hosts, self.current)
+        check = hosts.check_class(new.cls)
+        is_safe = check.verdict is DeployVerdict.SAFE
+        self.outcomes[check.verdict] += 1
+        if new.slip or not self.keeps_members(new):
+            assert not (new.slip and is_safe)
+            if not is_safe:
+                return
+        hosts.start(0, new.cls)
+        after = self.values_at(hosts, new)
+        changed = [place for place in before if after.get(place, (None, None))[1] != before[place][1]]
+        assert is_safe or changed
+        if is_safe:
+            shown = {change.path: change.count for change in check.changes if change.outcome == "changed"}
+            assert shown == Counter(before[place][0] for place in changed)
+            self.outcomes["shown"] += len(changed)
+
+    def values_at(self, hosts, version):
+        """The path and the value of each field and attribute, by a key that survives a rename."""
+        shop = hosts.caller(version.cls)
+        values = {}
+        for slot in version.fields:
+            values[slot.identity] = slot.stored_name, getattr(shop, f"add_{slot.identity}").blocking(0)
+        for shelf, key in self.records:
+            with suppress(KeyError):
+                item = shop.get.blocking(shelf, key)
+                values[shelf, key] = shelf, (item.status.name, item.touched)
+                for slot in version.attributes:
+                    values[shelf, key, slot.identity] = f"{shelf}.{slot.stored_name}", getattr(item, slot.name)
+        return values
 
     # --- Calls ---
 
@@ -190,7 +233,7 @@ class Deploys:
 def test_each_call_has_the_result_of_plain_python_or_is_refused():
     outcomes = sum((Deploys(seed).run() for seed in range(30)), Counter())
     assert outcomes["done"] > outcomes["refused"] > outcomes["moves"] > 0
-    assert outcomes["repeated"] > 0
+    assert min(outcomes[name] for name in ("repeated", "shown", DeployVerdict.SAFE, DeployVerdict.DROPS)) > 0
 
 
 def test_a_key_is_not_misread_by_a_caller_whose_version_is_neither_that_of_the_result_nor_that_of_the_leader():

@@ -1,7 +1,14 @@
-"""A migration that fails is found before a deploy, and stops one, with three real servers."""
+"""The checks before and during a deploy, with real servers."""
+
+import shlex
+import shutil
+import subprocess
+import sys
 
 import pytest
 
+from tests.docs.blocks import the_block
+from tests.support.project import ROOT
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import CALM, Site, eventually
 from tfraft.server.objects import import_classes
@@ -34,3 +41,44 @@ def test_failing_migration_is_reported_before_and_during_a_deploy(tmp_path):
 
         status = site.tf_raft("status", at="n1")
         assert (status.returncode, "migration of Shop failed on n3" in status.stdout) == (7, True)
+
+
+def test_migration_of_the_guide_is_checked_and_started_as_printed(tmp_path):
+    examples = ROOT / "examples" / "ledger"
+    old = f"{examples}/ledger_v2.py:Ledger"
+    new = f"{shutil.copy(examples / 'ledger_v3.py', tmp_path / 'ledger.py')}:Ledger"
+    with Site(tmp_path) as site:
+        site.serve("n1", "--bootstrap", CALM, "--objects", old).wait_until_it_leads()
+        site.serve("n2", "--join", site.address("n1"), CALM, "--objects", old)
+        site.wait_for_voters("n1", "n2")
+        with import_classes([old])[0].connect(site.address("n1"), timeout_s=DEADLINE_S) as ledger:
+            ledger.deposit.blocking("ada", 3)
+        check = site.tf_raft("check-class", new, at="n1")
+        assert (check.returncode, "accounts[ada].cents: 300" in check.stdout) == (0, True)
+
+        site.serve("n3", "--join", site.address("n1"), CALM, "--objects", new)
+        site.wait_for_voters("n1", "n2", "n3")
+        line = the_block("docs/changing-a-class.md", "python -c").text.replace("127.0.0.1:7001", site.address("n1"))
+        subprocess.run([sys.executable, *shlex.split(line)[1:]], cwd=tmp_path, check=True)
+        assert "the data have schema 3" in site.tf_raft("check-class", new, at="n1").stdout
+
+
+def test_allowed_removal_of_an_attribute_passes_with_a_warning_of_the_pause(tmp_path):
+    source = "from tests.doctor.test_class_check import *\nShop = accounts_of(WithoutCredits)"
+    (tmp_path / "next_shop.py").write_text(source)
+    new = f"{tmp_path}/next_shop.py:Shop"
+    with Site(tmp_path) as site:
+        site.serve("n1", "--bootstrap", CALM, "--objects", OLD).wait_until_it_leads()
+        with import_classes([OLD])[0].connect(site.address("n1"), timeout_s=DEADLINE_S) as shop:
+            shop.fill.blocking(water="")
+        check = site.tf_raft("check-class", new, at="n1")
+        assert (check.returncode, "--allow-loss accounts.credits" in check.stdout) == (6, True)
+        check = site.tf_raft("check-class", new, "--allow-loss", "accounts.credits", at="n1")
+        assert (check.returncode, "stops the object" in check.stdout) == (0, True)
+
+
+def test_file_with_a_relative_import_gets_its_name_as_a_module(tmp_path):
+    (tmp_path / "app").mkdir()
+    (tmp_path / "app" / "club.py").write_text("from . import models")
+    command = sys.executable, "-m", "tfraft", "check-class", "app/club.py:Club"
+    assert "app.club:Club" in subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stderr

@@ -5,12 +5,13 @@ The class is tried on a copy of the data (see `object_copy.py`). A *schema* is t
 1. If the class has a higher schema, its migration runs on the copy, with the limits of a server.
 2. The class is compared with the data, by the same rule as on a server (see `objects/deploys/comparison.py`).
 3. Each stored value is decoded. Only that shows a missing default, a removed member of an enum, or a new constraint.
+4. Each value is compared with what the running class reads there before the migration (see `value_changes.py`).
 """
 
+import re
 import threading
 import time
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import field, replace
 from enum import StrEnum
 from functools import partial
@@ -19,17 +20,20 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.doctor.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
-from tfraft.errors import TypeMismatch
+from tfraft.doctor.object_values import Describe, read_field
+from tfraft.doctor.value_changes import LOSSES, ValueChange, ValueComparison
+from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, ObjectType, ReplicatedBase
 from tfraft.objects.deploys.comparison import Comparison
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
+from tfraft.objects.deploys.value_trees import ValueTree, describe
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.fields.stored_shapes import PREFIX, shapes_in, stored_schema, stored_shapes
 from tfraft.objects.in_memory import MIGRATION_TIME_FRACTION
 from tfraft.objects.runner import effects_of
 from tfraft.objects.user_code import UserCode
-from tfraft.objects.values.losses import differences
+from tfraft.objects.values.shapes import root_of
 from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.state.database import Database
@@ -90,13 +94,20 @@ class ClassCheck:
     migration: MigrationCheck | None = None
     fields: list[FieldCheck] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    changes: list[ValueChange] = field(default_factory=list)
+    knows_running_class: bool = True
+    """If not, its defaults could not be compared."""
 
 
-def check_class(declared: ObjectType, copy: ObjectCopy, limits: MigrationLimits) -> ClassCheck:
-    """What a deploy of this class would do. This runs code of the user, and may migrate the `copy`."""
+def check_class(
+    declared: ObjectType, copy: ObjectCopy, limits: MigrationLimits, running: Describe, allowed: Collection[str] = ()
+) -> ClassCheck:
+    """What a deploy of this class would do. This runs code of the user, and may migrate the `copy`.
+
+    `running` reads values with the class of the servers. `allowed` has the paths whose loss is intended."""
     try:
-        check = _check(declared, copy.database, limits)
-    except TypeMismatch as error:  # A Redis client has overwritten the data.
+        check = _check(declared, copy.database, limits, running, allowed)
+    except (TypeMismatch, msgspec.DecodeError) as error:  # A Redis client has overwritten the data.
         return ClassCheck(declared.name, declared.schema, 0, DeployVerdict.FAILS, str(error))
     return replace(check, notes=list(_notes(declared, check, copy, limits)))
 
@@ -106,7 +117,9 @@ def worst_of(verdicts: list[DeployVerdict]) -> DeployVerdict:
     return max(verdicts, key=list(DeployVerdict).index, default=DeployVerdict.SAFE)
 
 
-def _check(declared: ObjectType, database: Database, limits: MigrationLimits) -> ClassCheck:
+def _check(
+    declared: ObjectType, database: Database, limits: MigrationLimits, running: Describe, allowed: Collection[str]
+) -> ClassCheck:
     schema = stored_schema(database, declared.name.encode())
     check = ClassCheck(declared.name, declared.schema, schema)
     if not schema:
@@ -116,6 +129,12 @@ def _check(declared: ObjectType, database: Database, limits: MigrationLimits) ->
         return replace(check, verdict=DeployVerdict.FAILS, problem=problem)
     sizes_before = _sizes_of_fields(declared, database)
     served = shapes_in(stored_shapes(database, declared)).declared_fields()
+    names = [name for name in {**sizes_before, **declared.by_stored_name} if name in served or not served]
+    try:
+        before = {name: read_field(database, declared.name, name, running) for name in names}
+    except CommandError:
+        check = replace(check, knows_running_class=False)
+        before = {name: read_field(database, declared.name, name, partial(describe, None)) for name in names}
     if schema < declared.schema:
         migration = Migration(UserCode(declared), database, limits.effect_bytes)
         took_s = _run_migration(migration, limits.time_s)
@@ -126,11 +145,43 @@ def _check(declared: ObjectType, database: Database, limits: MigrationLimits) ->
         check = replace(check, migration=MigrationCheck(took_s, written_bytes))
         effects_of(database, migration.writes)
     fields = _check_fields(declared, database, sizes_before, served)
+    is_readable = all(field_check.verdict is not DeployVerdict.NEEDS_MIGRATION for field_check in fields)
+    # Without a migration, plain JSON shows nothing that the stored shapes have not shown. Release 0.2 has none.
+    if is_readable and (check.knows_running_class or check.migration or not stored_shapes(database, declared)):
+        check = replace(check, changes=_changes(declared, database, before, allowed))
+    fields = [_with_losses(declared, field_check, check.changes, allowed) for field_check in fields]
     check = replace(check, fields=fields, verdict=worst_of([field_check.verdict for field_check in fields]))
     if declared.schema == 1 and _has_migrate(declared):
         problem = f"migrate() would never run. Raise the schema: class {declared.cls.__name__}(Replicated, schema=2)"
         return replace(check, verdict=DeployVerdict.FAILS, problem=problem)
     return check
+
+
+def _changes(
+    declared: ObjectType, database: Database, before: dict[str, ValueTree | None], allowed: Collection[str]
+) -> list[ValueChange]:
+    comparison = ValueComparison()
+    for name in {**before, **declared.by_stored_name}:
+        is_kept = name in declared.by_stored_name
+        after = read_field(database, declared.name, name, partial(describe, declared)) if is_kept else None
+        comparison.add_field(name, before.get(name), after)
+    return comparison.changes(allowed)
+
+
+def _with_losses(
+    declared: ObjectType, check: FieldCheck, changes: list[ValueChange], allowed: Collection[str]
+) -> FieldCheck:
+    """The verdict on a field, after the comparison of its values."""
+    name = declared.fields[check.name].stored_name if check.name in declared.fields else check.name
+    lost = {change.path for change in changes if change.outcome in LOSSES and root_of(change.path) == name}
+    # The paths of values name neither the member of a union nor the position in a tuple.
+    dropped = sorted(lost.union(re.sub(r"\|\w+|\[\d+]", "", path) for path in check.dropped))
+    if not dropped:
+        return check
+    if set(dropped).issubset(allowed):
+        return FieldCheck(check.name, DeployVerdict.SAFE, f"drops {', '.join(dropped)}, as allowed", tuple(dropped))
+    detail = check.detail if check.dropped == (name,) else ", ".join(dropped)
+    return FieldCheck(check.name, DeployVerdict.DROPS, detail, tuple(dropped))
 
 
 def _has_migrate(declared: ObjectType) -> bool:
@@ -222,10 +273,6 @@ def _check_field(
     if failure:
         return FieldCheck(declared_field.name, DeployVerdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
     dropped = comparison.dropped
-    if has_data and declared_field.inner_shape:
-        fields_with_shapes = shapes_in(stored_shapes(database, declared)).fields
-        if declared_field.stored_name not in fields_with_shapes:
-            dropped = _lost_when_stored_again(declared, declared_field, database)
     if dropped:
         return FieldCheck(declared_field.name, DeployVerdict.DROPS, ", ".join(dropped), tuple(dropped))
     return FieldCheck(declared_field.name, DeployVerdict.SAFE, _NEW_FACTORY if state.has_completed_records() else "")
@@ -252,25 +299,6 @@ def _read_all(state: ObjectState, declared_field: DeclaredField) -> None:
             value[key]
         except TypeMismatch as error:
             raise TypeMismatch(f"at the key {key!r:.100}: {error}") from None
-
-
-def _lost_when_stored_again(declared: ObjectType, declared_field: DeclaredField, database: Database) -> list[str]:
-    """The attributes that the values of a field would lose, found by decoding each value.
-
-    This is for data of releases up to 0.2, which stored no description of their types to compare with."""
-    key = PREFIX + declared.name.encode()
-    stored = database.get(key if declared_field.kind is None else key + declared_field.suffix)
-    if not isinstance(stored, HashValue):
-        return []
-    values = [stored[declared_field.stored_name.encode()]] if declared_field.kind is None else stored.values()
-    paths = set()
-    for before in values:
-        with suppress(TypeMismatch):  # The member of a union may need its note to be decoded.
-            for difference in differences(
-                msgspec.json.decode(before), declared_field.values.decode(before), declared_field.stored_name
-            ):
-                paths.update(difference.dropped)
-    return sorted(paths)
 
 
 def _describe_sizes(before: int, after: int) -> str:

@@ -27,13 +27,16 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, TypeVar, cast
 
+import msgspec
+
 from tfraft.errors import CommandError, ResultUnknown, SettingError, TypeMismatch
 from tfraft.objects.arguments import check_result, checked_arguments, extras_in
 from tfraft.objects.calls import PROBE
 from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBase, type_of
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.needs import Needs, schema_of
-from tfraft.objects.deploys.stored_data import compare_with_data
+from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
+from tfraft.objects.deploys.value_trees import DESCRIBE, describe
 from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.fields.pending import PendingWrites, Writes
 from tfraft.objects.fields.state import ObjectState
@@ -139,7 +142,8 @@ class MethodRunner:
                 state = None
             schema = stored_schema(database, object_name) if state is None else state.schema
             if is_probe:
-                return self.needs.answer(args, database, schema), [], []
+                answer = self._describe if args[2] == DESCRIBE else self.needs.answer
+                return answer(args, database, schema), [], []
             has_method_name = bool(args[2])
             if not has_method_name and object_name in self.types and args[0].upper() == b"EVALMETHOD":
                 writes = self.shape_writes(self.types[object_name], database)
@@ -169,6 +173,18 @@ class MethodRunner:
             if sum(map(len, commands[first:])) - shape_bytes_in(writes[first:]) > self._effect_bytes:
                 raise ScriptStopped(f"it writes more than {self._effect_bytes:,} bytes (script_effect_bytes)")
         return reply, writes, commands
+
+    def _describe(self, args: list[bytes], database: DatabaseView, schema_of_data: int) -> bytes:
+        """The reply to `tf-raft check-class` (see `deploys/value_trees.py`). Raises CommandFailed."""
+        own = self.types.get(args[1])
+        if own is None or own.schema != schema_of_data or refusal_of(own, compare_with_data(own, database)):
+            raise CommandFailed(b"NOMETHOD the server does not have the class that serves the data")
+        try:
+            name, values = msgspec.msgpack.decode(args[3].removeprefix(PROBE), type=tuple[str, list[bytes]])
+            trees = self.within_time_limit(partial(describe, own, name, values))
+            return replies.bulk(msgspec.msgpack.encode(trees))
+        except Exception as error:  # The values may be invalid, and code of the user may raise anything.
+            raise CommandFailed(b"RAISED " + encode_error(error, "")) from None
 
     def samples(self) -> Iterator[tuple[str, dict[str, str], float]]:
         """The metrics of the classes, and of the calls that have ended with a reply."""

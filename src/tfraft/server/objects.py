@@ -25,8 +25,21 @@ def import_classes(names: Sequence[str]) -> list[type[ReplicatedBase]]:
             module = file.stem
             _check_file(file)
         sys.path.insert(0, str(directory.absolute()))
-        classes.append(import_class(f"{module}:{attribute}"))
+        try:
+            classes.append(import_class(f"{module}:{attribute}"))
+        except SettingError as error:
+            if directory != Path() and "attempted relative import" in str(error):
+                advice = f"Name it as a module of its package: {_package_of(directory)}.{module}:{attribute}"
+                raise SettingError(f"{error}. {advice}") from error
+            raise
     return classes
+
+
+def _package_of(directory: Path) -> str:
+    """The dotted name of the package in `directory`, from the current directory if it is below that."""
+    directory = directory.resolve()
+    top = Path.cwd() if Path.cwd() in directory.parents else directory.parent
+    return ".".join(directory.relative_to(top).parts)
 
 
 def _check_file(file: Path) -> None:

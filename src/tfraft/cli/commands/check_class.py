@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import redirect_stdout
 from dataclasses import asdict, replace
 from functools import partial
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 
 import typer
 
@@ -25,9 +25,12 @@ from tfraft.client.blocking import Client
 from tfraft.client.fork_safe import ForkSafeConnection
 from tfraft.client.settings import CallSettings
 from tfraft.clusters.remote.connect import open_connection
+from tfraft.core.requests import Consistency
 from tfraft.doctor.class_check import ClassCheck, DeployVerdict, MigrationLimits, check_class, worst_of
 from tfraft.doctor.object_copy import copy_object, stored_objects
-from tfraft.errors import SettingError
+from tfraft.doctor.object_values import describe_on_server
+from tfraft.doctor.value_changes import RESET
+from tfraft.errors import CommandError, SettingError
 from tfraft.node.settings import NodeSettings
 from tfraft.objects.definition import ObjectType, type_of
 from tfraft.server.config.addresses import addresses_in
@@ -38,13 +41,14 @@ EPILOG = """
 \b
 Examples:
   tf-raft check-class ledger:Ledger --connect 10.0.0.1:7001
+  tf-raft check-class ledger:Ledger --allow-loss accounts.note
   tf-raft check-class app/ledger.py:Ledger app/shop.py:Shop --allow-new --json
 
 \b
 Exit codes:
   0 safe    2 wrong arguments    3 no server answers
   4 the cluster refuses the read    5 the object has no data
-  6 data would be dropped    7 a migration is needed, or fails
+  6 values would be lost    7 a migration is needed, or fails
 """
 
 _EXIT_CODES: Final = {
@@ -61,6 +65,7 @@ _CONCLUSIONS: Final = {
     DeployVerdict.NEEDS_MIGRATION: "Do not deploy {}: it cannot use the data as they are.",
     DeployVerdict.FAILS: "Do not deploy {}.",
 }
+MAX_OTHER_SERVERS: Final = 9
 _DEFAULTS: Final = NodeSettings()
 
 Classes = Annotated[
@@ -70,6 +75,15 @@ AllowNew = Annotated[
     bool,
     typer.Option(
         "--allow-new", envvar="TFRAFT_CHECK_CLASS_ALLOW_NEW", help="Accept a class whose object has no data yet."
+    ),
+]
+AllowLoss = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--allow-loss",
+        metavar="PATH",
+        envvar="TFRAFT_CHECK_CLASS_ALLOW_LOSS",
+        help="Accept the loss of the values at this path of the report. Can be repeated.",
     ),
 ]
 TimeLimit = Annotated[
@@ -98,13 +112,14 @@ def command(
     classes: Classes,
     connect: Connect = LOCAL_SERVER,
     allow_new: AllowNew = False,
+    allow_loss: AllowLoss = None,
     migration_time_limit_s: TimeLimit = _DEFAULTS.migration_time_limit_s,
     script_effect_bytes: EffectBytes = _DEFAULTS.script_effect_bytes,
     timeout_s: Timeout = 10.0,
     as_json: AsJson = False,
 ) -> int:
     """It copies the data of the object into this process, runs migrate() on the copy if the class has a higher schema,
-    and reads every value. The cluster is not changed. Needs the role read."""
+    and compares every value with what the running class reads. The cluster is not changed. Needs the role read."""
     limits = MigrationLimits(
         time_s=above_0("--migration-time-limit-s", migration_time_limit_s),
         effect_bytes=above_0("--script-effect-bytes", script_effect_bytes),
@@ -112,11 +127,12 @@ def command(
     names = [name for text in classes for name in items_in(text)]
     if not names:
         raise SettingError("no class is given: use file.py:Class or module:Class")
+    allowed = [path for text in allow_loss or () for path in items_in(text)]
     opening = partial(open_connection, addresses_in(connect), credentials, checked_timeout(timeout_s))
     with redirect_stdout(sys.stderr):  # What the code of the user prints is no part of the result.
         types = [type_of(cls) for cls in import_classes(names)]
         with Client(ForkSafeConnection(opening), CallSettings(timeout_s)) as client:
-            checks = [_check(client, declared, limits, allow_new=allow_new) for declared in types]
+            checks = [_check(client, declared, limits, allowed, allow_new=allow_new) for declared in types]
     verdict = worst_of([check.verdict for check in checks])
     print_result(
         {"verdict": verdict, "classes": [asdict(check) for check in checks]},
@@ -127,10 +143,14 @@ def command(
     return _EXIT_CODES[verdict]
 
 
-def _check(client: Client, declared: ObjectType, limits: MigrationLimits, *, allow_new: bool) -> ClassCheck:
-    check = check_class(declared, copy_object(client, declared.name), limits)
+def _check(
+    client: Client, declared: ObjectType, limits: MigrationLimits, allowed: list[str], *, allow_new: bool
+) -> ClassCheck:
+    allowed = [path.removeprefix(f"{declared.name}.") for path in allowed]
+    running = partial(describe_on_server, partial(_ask_any_server, client), declared.name)
+    check = check_class(declared, copy_object(client, declared.name), limits, running, allowed)
     if check.verdict is not DeployVerdict.NO_DATA:
-        return check
+        return replace(check, notes=[*check.notes, *_advice(declared, check, allowed)])
     others = stored_objects(client)
     if others:
         found = f"It has data of {', '.join(others)}."
@@ -141,6 +161,50 @@ def _check(client: Client, declared: ObjectType, limits: MigrationLimits, *, all
     if allow_new:
         return replace(check, verdict=DeployVerdict.SAFE, problem="", notes=[f"{check.problem} {found}"])
     return replace(check, problem=f"{check.problem} {found} {advice}")
+
+
+def _ask_any_server(client: Client, words: list[bytes]) -> Any:
+    """The reply of the leader. During a deploy, it may lack the running class; then the servers are asked in turn."""
+    for consistency in [Consistency.LINEARIZABLE] + MAX_OTHER_SERVERS * [Consistency.FOLLOWER]:
+        try:
+            return client.reading(consistency).execute(*words)
+        except CommandError as error:
+            if not str(error).startswith("NOMETHOD"):
+                raise
+    raise CommandError("no server has the running class")
+
+
+def _advice(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> Iterator[str]:
+    """What to do before and during the deploy."""
+    name = declared.cls.__name__
+    dropped = [path for field in check.fields for path in field.dropped]
+    unintended = [path for path in dropped if path not in allowed]
+    reset = {change.path for change in check.changes if change.outcome == RESET}
+    if unintended and check.migration:
+        yield "migrate() must store every value that it takes, and convert every attribute that was renamed."
+    if reset.intersection(unintended):
+        yield (
+            "A value that was never stored follows its default. If you have changed a default, keep the old one, "
+            "or raise the schema and let migrate() store the old value."
+        )
+    if unintended:
+        yield f"If the result above is intended, pass --allow-loss {','.join(unintended)}"
+    if not check.migration and any("." in path and path not in reset for path in dropped):
+        yield (
+            "Removing an attribute stops the object while the last old server restarts. To avoid that, raise the "
+            f"schema, which rules out a rollback: class {name}(Replicated, schema={declared.schema + 1})"
+        )
+    if check.migration and check.verdict is DeployVerdict.SAFE:
+        call = f'{name}.connect("ADDRESSES").start().QUERY.blocking(ARGUMENTS)'
+        yield (
+            "Take a backup. After the restart of the first server, start the migration with any query: "
+            f"python -c 'from {declared.cls.__module__} import {name}; {call}'"
+        )
+    if not check.knows_running_class:
+        yield (
+            "No server could read the values with the running class, so its defaults were not compared. "
+            "That needs tf-raft 0.5 on the servers, and may fail for single values of several MB."
+        )
 
 
 def _describe(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
@@ -154,8 +218,15 @@ def _describe(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
     width = max((len(field.name) for field in check.fields), default=0)
     for field in check.fields:
         yield f"  {field.name:<{width}}  {field.verdict}: {field.detail}"
+    for change in check.changes:
+        yield f"  {change.path}: {change.count:,} {change.outcome}, such as {change.example}"
     if check.problem:
         yield check.problem
     for note in check.notes:
         yield f"Note: {note}"
-    yield _CONCLUSIONS[check.verdict].format(check.name)
+    if check.verdict is DeployVerdict.SAFE and not check.knows_running_class:
+        yield f"{check.name} is safe to deploy, unless it changes a default."
+    elif check.verdict is DeployVerdict.SAFE and any(change.outcome != "new" for change in check.changes):
+        yield f"{check.name} is safe to deploy, if you intend the changes above."
+    else:
+        yield _CONCLUSIONS[check.verdict].format(check.name)

@@ -120,9 +120,13 @@ def check_old_type(declared: ObjectType, field: DeclaredField, shapes: bytes) ->
         first_conflict = next(iter(conflicts.values()))
         raise TypeMismatch(_misread_message(field.title, first_conflict))
     lost = [path for paths in comparison.renames.values() for path in paths]
-    lost += [path for path in comparison.dropped if _has_attribute(declared.shape, path.rpartition(".")[2])]
+    for path in comparison.dropped:
+        location, _, attribute = path.rpartition(".")
+        is_read_as_record = any(own.startswith(f"{location}.") for own in field.shape)  # A plain dict loses nothing.
+        if is_read_as_record and _has_attribute(declared.shape, attribute):
+            lost.append(path)
     if lost:
         raise TypeMismatch(
             f"the stored data have {lost[0]}, but migrate() takes {field.title} with a type that lacks it: "
-            "use a complete copy of the old type"
+            "use a complete copy of the old type, or dict[str, Any] for its records"
         )

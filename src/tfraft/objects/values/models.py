@@ -92,6 +92,11 @@ class Model(RecordKind):
         self.takes_others = cls.model_config.get("extra") == "allow"
         self.reads_input = bool(self._validators("before", "wrap"))
         self.unstored_names = [name for name, field in cls.model_fields.items() if field.exclude]
+        for name, field in cls.model_fields.items():
+            if field.default_factory:
+                self.factories[name] = field.default_factory
+            elif not field.is_required():
+                self.defaults[name] = field.default
         if cls.__eq__.__qualname__.startswith("BaseModel."):
             self.compared_names = self.names
 
@@ -113,7 +118,7 @@ class Model(RecordKind):
 
     @property
     def may_compute(self) -> bool:
-        factories = [field.default_factory for field in self.cls.model_fields.values() if field.default_factory]
+        factories = self.factories.values()
         return self.may_derive or self.reads_input or any(factory not in EMPTY_FACTORIES for factory in factories)
 
     def values_of(self, record: Any) -> Collection[Any] | None:
