@@ -196,6 +196,7 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(12330235, id="repetition that makes room in a full session within a pipeline"),
         pytest.param(12351316, id="pipeline whose SESSION commands need one trip after another"),
         pytest.param(12351426, id="such a pipeline after an election"),
+        pytest.param(12360068, id="copy that joins its refused original in the turn of its commit"),
         pytest.param(2, id="SESSION RUN with an old number that a gateway repeats in order"),
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],

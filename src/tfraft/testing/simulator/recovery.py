@@ -118,7 +118,7 @@ def recover(world: World) -> None:
     repaired_at = world.loop.now
     progressed_at = world.loop.now
     progress: RecoveryProgress | None = None
-    within_s = WRITES_WITHIN_S
+    within_s = WRITES_WITHIN_S + backlog_left_s(world)
     while missing := what_is_missing(world, prober):
         world.loop.run(world.loop.now + STEP_S)
         if any(host.running and host.raft.incoming_snapshot is not None for host in world.hosts.values()):
@@ -131,6 +131,15 @@ def recover(world: World) -> None:
             progressed_at = world.loop.now
         if world.loop.now - progressed_at > no_progress_limit_s:
             raise Violation("the cluster recovers", f"{missing}, {no_progress_limit_s:g} s after the last progress")
+
+
+def backlog_left_s(world: World) -> float:
+    """The time until the last timeout in the leader's backlog. The prober has no session, so it overtakes no write."""
+    leader = world.leader()
+    if leader is None:
+        return 0.0
+    ends = [write.arrived_at + write.timeout_s for write in leader.service.admission.held]
+    return max(0.0, max(ends, default=0.0) - leader.raft.now)
 
 
 def run_outage(world: World, kind: FaultKind) -> None:
