@@ -70,3 +70,14 @@ def test_loop_of_the_cron_example_ends_with_its_client():
             await task
 
     run(main())
+
+
+def test_watch_reports_the_closing_once_and_then_raises():
+    async def main():
+        async with cluster() as (_, client):
+            watcher = client.watch("*")
+        assert await watcher.get(5) is None
+        with pytest.raises(ClientClosed):
+            await watcher.get(5)
+
+    run(main())

@@ -44,6 +44,7 @@ class AsyncWatcher:
         self._changes: deque[KeyChange] = deque()
         self._poll: asyncio.Task[TfRaftError | None] | None = None
         self._is_closed = False
+        self._has_reported_end = False
         self._has_lost_cluster = False
         self.cursor = position.cursor
         """The value of `since` that continues after the last change that was returned; None before the start. It also
@@ -63,11 +64,14 @@ class AsyncWatcher:
             raise error
 
     async def get(self, timeout_s: float | None = None) -> KeyChange | None:
-        """The next change; None if there is none within `timeout_s`, or the watch has ended. May be cancelled."""
+        """The next change; None if there is none within `timeout_s`, or the watch has ended. May be cancelled.
+
+        Once None has reported the closing of the client, further calls raise `ClientClosed`."""
         ends_at = inf if timeout_s is None else time.monotonic() + timeout_s
         ends_at = min(ends_at, self._settings.deadline or inf)
         while not self._changes:
             if self.is_closed:
+                self._report_end()
                 return None
             # The poll outlives a timeout, so that short ones do not leave many polls waiting at the server.
             if self._poll is None:
@@ -81,6 +85,12 @@ class AsyncWatcher:
             if not poll.cancelled() and (error := poll.result()) is not None:
                 raise error
         return self._take()
+
+    def _report_end(self) -> None:
+        """Raise `ClientClosed` from the second time on: a loop that takes None for a timeout would never end."""
+        if self._has_reported_end:
+            self._cluster.check_open()
+        self._has_reported_end = True
 
     def _take(self) -> KeyChange | None:
         """The next change, if it has arrived already."""
@@ -178,6 +188,7 @@ class Watcher:
             return self._background.run(lambda: self._watcher.get(timeout_s))
         except Unavailable:
             if self._watcher.is_closed:
+                self._watcher._report_end()
                 return None
             raise
 
