@@ -6,7 +6,6 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Any
 from uuid import uuid4
-from zoneinfo import ZoneInfo
 
 import msgspec
 import pydantic
@@ -101,7 +100,16 @@ def test_id_that_a_migration_forgets_is_reset(member):
     assert report(check) == (DeployVerdict.DROPS, {"members.token": (RESET, 2)})
 
 
-@pytest.mark.parametrize(("cls", "old", "new"), [(bool, True, False), (int, 100, 10), (list[str], list, lambda: ["a"])])
+@pytest.mark.parametrize(
+    ("cls", "old", "new"),
+    [
+        (bool, True, False),
+        (int, 100, 10),
+        (int, lambda: 5, lambda: 1),
+        (str, "$5", "€5"),
+        (list[str], list, lambda: ["a"]),
+    ],
+)
 def test_changed_default_of_an_attribute_that_old_records_lack_resets_it(member, cls, old, new):
     hosts = deployed(with_members(member()), release(member(added=(cls, old))))
     assert report(hosts.check_class(release(member(added=(cls, new))))) == (
@@ -130,14 +138,33 @@ def test_changed_values_are_shown_with_an_example(member):
         release(member(), lambda price, **others: others | {"price": 100 * price})
     )
     assert report(check) == (DeployVerdict.SAFE, {"members.price": ("changed", 2)})
-    assert check.changes[0].example == "members[ada].price: 3 -> 300"
+    assert [part.text for part in check.changes[0].example] == ["3", "300"]
 
 
 def test_attributes_that_a_migration_converts_have_moved(member):
     record = member(tag=None, price=None, tags=(list[str], list), cents=(int, 0))
     cls = release(record, lambda tag, plan, price: {"tags": [tag], "plan": plan, "cents": 100 * price})
-    expected = {"members.price": ("moved", 2), "members.tag": ("moved", 2)}
+    expected = {"members.price": ("moved to members.cents", 2), "members.tag": ("moved to members.tags", 2)}
     assert report(with_members(member()).check_class(cls)) == (DeployVerdict.SAFE, expected)
+
+
+def test_defaults_of_new_attributes_do_not_hide_a_forgotten_one(member):
+    record = member(price=None, low=(int, 3), high=(int, 20))
+    check = with_members(member()).check_class(release(record, lambda price, **others: others))
+    assert report(check) == (DeployVerdict.DROPS, {"members.price": ("lost", 2)})
+
+
+def test_forgotten_list_is_reset_to_a_default_of_the_same_size(member):
+    record = member(roles=(list[str], lambda: ["user"]))
+    hosts = running({"members": dict[str, record]}, {"members": {"ada": record(roles=["admin"])}})
+    check = hosts.check_class(release(record, lambda roles, **others: others))
+    assert report(check) == (DeployVerdict.DROPS, {"members.roles": (RESET, 1)})
+
+
+def test_attributes_may_be_joined(member):
+    record = member(tag=None, plan=None, label=(str, ""))
+    cls = release(record, lambda tag, plan, price: {"label": f"{tag} {plan}", "price": price})
+    assert with_members(member()).check_class(cls).verdict is DeployVerdict.SAFE
 
 
 def test_migration_is_compared_with_plain_json_if_no_server_has_the_class(member):
@@ -146,7 +173,7 @@ def test_migration_is_compared_with_plain_json_if_no_server_has_the_class(member
     assert (check.knows_running_class, *report(check)) == (False, DeployVerdict.DROPS, {"members.plan": (RESET, 1)})
 
 
-NOON = datetime(2020, 1, 2, 12, 30, tzinfo=ZoneInfo("Europe/Paris"))
+NOON = datetime(2020, 1, 2, 12, 30)
 
 
 @pytest.mark.parametrize("new_name", ["old", "renamed"])
@@ -159,12 +186,14 @@ NOON = datetime(2020, 1, 2, 12, 30, tzinfo=ZoneInfo("Europe/Paris"))
         (float, 3.5, Decimal, Decimal("3.50"), True),
         (str, "2020-01-02T12:30:00", datetime, NOON, True),
         (list[int], [2, 1], MutableSequence[int], [1, 2], True),
+        (dict[str, int], {"a": 1, "b": 20}, list[tuple[str, int]], [("a", 1), ("b", 2)], False),
         (list[int], [1, 1], MutableSet[int], {1}, False),
         (set[str], {"a", "b"}, MutableSet[str], {"a", "b"}, True),
         (MutableSet[str], {"a", "b"}, dict[str, int], {"a": 0, "b": 0}, True),
         (dict[str, int], {"Ada": 1}, dict[str, int], {"ada": 1}, True),
         (dict[str, int], {"Ada": 1, "ada": 1}, dict[str, int], {"ada": 1}, False),
         (dict[str, int], {"a": 1}, list[tuple[str, int]], [("a", 1)], True),
+        (list[dict[str, int]], [{"a": 1}], list[list[int]], [[1]], False),
         (dict[str, int], {"a": 1}, list[int], [1], False),
         (dict[str, list[int]], {"a": [], "b": [1]}, dict[str, list[int]], {"b": [1]}, False),
     ],
@@ -178,7 +207,7 @@ def test_conversion_is_safe_if_all_old_values_are_found(old_type, old, new_type,
     assert check.verdict is (DeployVerdict.SAFE if is_kept else DeployVerdict.DROPS)
 
 
-@pytest.mark.parametrize("question", [b"?", b"?\xc1", b"?" + msgspec.msgpack.encode(("name", [b"{"]))])
+@pytest.mark.parametrize("question", [b"", b"\xc1", msgspec.msgpack.encode(("name", {("name",): b"{"}))])
 def test_invalid_question_gets_an_error(question):
     with pytest.raises(CommandError):
-        running({"name": str}, {"name": "a"}).execute([b"EVALMETHOD_RO", b"Club", b"$describe", question])
+        running({"name": str}, {"name": "a"}).execute([b"EVALMETHOD_RO", b"Club", b"$describe", b"?" + question])

@@ -54,7 +54,10 @@ def test_migration_of_the_guide_is_checked_and_started_as_printed(tmp_path):
         with import_classes([old])[0].connect(site.address("n1"), timeout_s=DEADLINE_S) as ledger:
             ledger.deposit.blocking("ada", 3)
         check = site.tf_raft("check-class", new, at="n1")
-        assert (check.returncode, "accounts[ada].cents: 300" in check.stdout) == (0, True)
+        assert (
+            check.returncode,
+            "moved to accounts.cents, such as accounts/ada/balance: 3 -> 300" in check.stdout,
+        ) == (0, True)
 
         site.serve("n3", "--join", site.address("n1"), CALM, "--objects", new)
         site.wait_for_voters("n1", "n2", "n3")

@@ -20,14 +20,14 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.doctor.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
-from tfraft.doctor.object_values import Describe, read_field
-from tfraft.doctor.value_changes import LOSSES, ValueChange, ValueComparison
+from tfraft.doctor.object_values import Describe, parts_of_field
+from tfraft.doctor.value_changes import LOSSES, Parts, ValueChange, changes_between
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, ObjectType, ReplicatedBase
 from tfraft.objects.deploys.comparison import Comparison
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
-from tfraft.objects.deploys.value_trees import ValueTree, describe
+from tfraft.objects.deploys.value_parts import describe
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.fields.stored_shapes import PREFIX, shapes_in, stored_schema, stored_shapes
 from tfraft.objects.in_memory import MIGRATION_TIME_FRACTION
@@ -128,13 +128,20 @@ def _check(
         problem = "The class has a lower schema than the data, so it cannot serve them. A migration cannot be undone."
         return replace(check, verdict=DeployVerdict.FAILS, problem=problem)
     sizes_before = _sizes_of_fields(declared, database)
-    served = shapes_in(stored_shapes(database, declared)).declared_fields()
-    names = [name for name in {**sizes_before, **declared.by_stored_name} if name in served or not served]
+    shapes = stored_shapes(database, declared)
+    served = shapes_in(shapes).declared_fields()
+    new_fields = declared.by_stored_name
+    names = [name for name in {**sizes_before, **new_fields} if name in served or not served]
     try:
-        before = {name: read_field(database, declared.name, name, running) for name in names}
-    except CommandError:
+        before = _parts(declared, database, names, running)
+    except CommandError as error:
+        if not str(error).startswith(("NOMETHOD", "TRYAGAIN", "RAISED")):  # The last two come from older servers.
+            raise
         check = replace(check, knows_running_class=False)
-        before = {name: read_field(database, declared.name, name, partial(describe, None)) for name in names}
+        # The new class stands in for the running one, in the fields in which it would drop nothing.
+        comparison = compare_with_data(declared, database)
+        unchanged = {name: own for name, own in new_fields.items() if shapes and not comparison.of_field(name).missing}
+        before = _parts(declared, database, names, lambda name, values: describe(unchanged.get(name), values))
     if schema < declared.schema:
         migration = Migration(UserCode(declared), database, limits.effect_bytes)
         took_s = _run_migration(migration, limits.time_s)
@@ -145,10 +152,9 @@ def _check(
         check = replace(check, migration=MigrationCheck(took_s, written_bytes))
         effects_of(database, migration.writes)
     fields = _check_fields(declared, database, sizes_before, served)
-    is_readable = all(field_check.verdict is not DeployVerdict.NEEDS_MIGRATION for field_check in fields)
-    # Without a migration, plain JSON shows nothing that the stored shapes have not shown. Release 0.2 has none.
-    if is_readable and (check.knows_running_class or check.migration or not stored_shapes(database, declared)):
-        check = replace(check, changes=_changes(declared, database, before, allowed))
+    if all(field_check.verdict is not DeployVerdict.NEEDS_MIGRATION for field_check in fields):
+        after = _parts(declared, database, new_fields, lambda name, values: describe(new_fields[name], values))
+        check = replace(check, changes=changes_between(before, after))
     fields = [_with_losses(declared, field_check, check.changes, allowed) for field_check in fields]
     check = replace(check, fields=fields, verdict=worst_of([field_check.verdict for field_check in fields]))
     if declared.schema == 1 and _has_migrate(declared):
@@ -157,15 +163,8 @@ def _check(
     return check
 
 
-def _changes(
-    declared: ObjectType, database: Database, before: dict[str, ValueTree | None], allowed: Collection[str]
-) -> list[ValueChange]:
-    comparison = ValueComparison()
-    for name in {**before, **declared.by_stored_name}:
-        is_kept = name in declared.by_stored_name
-        after = read_field(database, declared.name, name, partial(describe, declared)) if is_kept else None
-        comparison.add_field(name, before.get(name), after)
-    return comparison.changes(allowed)
+def _parts(declared: ObjectType, database: Database, names: Collection[str], reader: Describe) -> Parts:
+    return {part.place: part for name in names for part in parts_of_field(database, declared.name, name, reader)}
 
 
 def _with_losses(
@@ -243,7 +242,7 @@ def _check_fields(
         name = declared_field.stored_name
         check = _check_field(declared, declared_field, database, comparison.of_field(name), has_data=name in sizes)
         if check.verdict is DeployVerdict.SAFE:
-            amount = _describe_sizes(sizes_before.get(name, 0), sizes.get(name, 0))
+            amount = _values(sizes[name]) if name in sizes else "nothing is stored"
             check = replace(check, detail=amount + check.detail)
         checks.append(check)
     declared_names = {declared_field.stored_name for declared_field in declared.fields.values()}
@@ -299,12 +298,6 @@ def _read_all(state: ObjectState, declared_field: DeclaredField) -> None:
             value[key]
         except TypeMismatch as error:
             raise TypeMismatch(f"at the key {key!r:.100}: {error}") from None
-
-
-def _describe_sizes(before: int, after: int) -> str:
-    if before != after:
-        return f"{_values(after)}; {before:,} before the migration"
-    return _values(after) if after else "nothing is stored"
 
 
 def _values(count: int) -> str:

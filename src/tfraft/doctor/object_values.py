@@ -1,64 +1,58 @@
 """Reads all values in the copy of an object, with the help of a class in this process or on a server."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 from zlib import crc32
 
 import msgspec
 
 from tfraft.objects.calls import PROBE
-from tfraft.objects.deploys.value_trees import DESCRIBE, ValueTree
+from tfraft.objects.deploys.value_parts import DESCRIBE, Part, Place
 from tfraft.objects.fields.entries import Note
+from tfraft.objects.fields.hashes import ChangedHash, DatabaseView
 from tfraft.objects.fields.stored_shapes import PREFIX
 from tfraft.objects.values.codec import SEPARATOR, encode_unchecked
-from tfraft.store.state.database import Database
-from tfraft.store.types.values import HashValue
 
 BATCH_BYTES: Final = 32 * 1024
 """A server decodes about this much at a time, so that its other clients hardly wait."""
 
-Describe = Callable[[str, list[bytes]], list[ValueTree | None]]
-"""Returns the trees for some packed values of the field with this stored name."""
+Describe = Callable[[str, dict[Place, bytes]], list[Part]]
+"""Returns the parts of some packed values of the field with this stored name."""
 
 
-def describe_on_server(
-    execute: Callable[[list[bytes]], bytes], object_name: str, name: str, values: list[bytes]
-) -> list[ValueTree | None]:
-    """A `Describe` for the running class. Raises CommandError if the server is too old, or lacks that class."""
-    reply = execute([b"EVALMETHOD_RO", object_name.encode(), DESCRIBE, PROBE + msgspec.msgpack.encode((name, values))])
-    return msgspec.msgpack.decode(reply, type=list[ValueTree | None])
+def describe_on_server(execute: Callable[..., bytes], owner: str, name: str, values: dict[Place, bytes]) -> list[Part]:
+    """A `Describe` for the running class `owner`. Raises CommandError."""
+    reply = execute([b"EVALMETHOD_RO", owner.encode(), DESCRIBE, PROBE + msgspec.msgpack.encode((name, values))])
+    return msgspec.msgpack.decode(reply, type=list[Part])
 
 
-def read_field(database: Database, object_name: str, name: str, describe: Describe) -> ValueTree | None:
-    """The whole value of the field with this stored name; None if it has neither data nor a literal default."""
-    key = PREFIX + object_name.encode()
-    single_values = _packed_values(database, key, b"")
-    entries = _packed_values(database, key, b":" + name.encode())
+def parts_of_field(database: DatabaseView, owner: str, name: str, describe: Describe) -> Iterator[Part]:
+    """All parts of the field with this stored name."""
+    single_values = dict(_packed_values(database, owner, ""))
+    entries = dict(_packed_values(database, owner, f":{name}"))
     if not entries:
-        return describe(name, [single_values.get(name, b"")])[0]
-    layout = single_values.get(f"$layout:{name}", b"")
+        yield from describe(name, {(name,): single_values.get(name, b"")})
+        return
+    layout = single_values.get(f"$layout:{name}", b"MutableMapping")
+    yield Part((name,), name, "mapping" if b"MutableMapping" in layout else "collection", f"of size {len(entries)}")
     if b"MutableSet" in layout:
-        return ValueTree("list", "", {member: ValueTree("member", member) for member in sorted(entries)})
-    trees = []
-    batch = []
+        yield from (Part((name, member), name, "str", member) for member in entries)
+        return
+    batch: dict[Place, bytes] = {}
     size_bytes = 0
-    for count, packed in enumerate(entries.values(), 1):
-        batch.append(packed)
-        size_bytes += len(packed) + 32
-        if size_bytes >= BATCH_BYTES or count == len(entries):
-            trees += describe(name, batch)
-            batch = []
+    for key, packed in entries.items():
+        batch[name, f"#{key}" if b"MutableSequence" in layout else key] = packed
+        size_bytes += len(key) + len(packed)
+        if size_bytes >= BATCH_BYTES:
+            yield from describe(name, batch)
+            batch = {}
             size_bytes = 0
-    parts = {entry: tree for entry, tree in zip(entries, trees, strict=True) if tree is not None}
-    return ValueTree("list" if b"MutableSequence" in layout else "entries", "", parts)
+    yield from describe(name, batch)
 
 
-def _packed_values(database: Database, key: bytes, suffix: bytes) -> dict[str, bytes]:
-    entries = database.get(key + suffix)
-    notes = database.get(key + b":$notes" + suffix)
-    packed = {}
-    for name, data in entries.items() if isinstance(entries, HashValue) else ():
-        note = msgspec.json.decode(notes.get(name, b"{}") if isinstance(notes, HashValue) else b"{}", type=Note)
+def _packed_values(database: DatabaseView, owner: str, suffix: str) -> Iterator[tuple[str, bytes]]:
+    notes = ChangedHash(database, PREFIX + f"{owner}:$notes{suffix}".encode()).stored
+    for name, data in ChangedHash(database, PREFIX + f"{owner}{suffix}".encode()).stored.items():
+        note = msgspec.json.decode(notes.get(name, b"{}"), type=Note)
         has_form = note.form is not None and note.checksum == crc32(data)
-        packed[name.decode(errors="replace")] = data + SEPARATOR + encode_unchecked(note.form) if has_form else data
-    return packed
+        yield name.decode(errors="replace"), data + SEPARATOR + encode_unchecked(note.form) if has_form else data

@@ -1,181 +1,141 @@
-"""Compares the values of an object before and after a deploy (see `objects/deploys/value_trees.py`).
+"""Compares the values of an object before and after a deploy (see `objects/deploys/value_parts.py`).
 
-A value that keeps its place may change, but it is lost if it becomes a default. A value whose place is gone is lost,
-unless it has *moved*: its words and numbers are found among the new values, each of which stands for one old value.
-Capitals and the position of a decimal point do not matter, so "Ada King" may become two names, and 3.5 become 350.
+A value that keeps its place may change, but it is lost if it becomes a default. The other values are compared by
+*columns*, which have the values of one attribute in all records. A column whose places are gone has *moved* if a new
+column has exactly the same words, and is otherwise lost. A column may also be split in two, or be joined with another.
 """
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, KeysView
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from decimal import Decimal
+from itertools import combinations, product
 from typing import Final
 
-from tfraft.objects.deploys.value_trees import ValueTree
+from tfraft.objects.deploys.value_parts import Part, Place
+from tfraft.record import record
 
 RESET: Final = "reset to a default"
 LOSSES: Final = ("lost", RESET)
-_WORD: Final = re.compile(r"(?<!\w)-?\d+(?:\.\d+)?(?=T\d|\b)|(?<=\dT)\d+|(?<!\d)[^\W_]+")
+_CONTAINERS: Final = ("record", "mapping", "collection")
+
+Parts = dict[Place, Part]
+Columns = dict[str, list[Part]]
+Finding = tuple[str, str, tuple[Part, ...]]
+"""A path, an outcome, and one value: its old part, its new part, or both."""
 
 
-@dataclass
+@record
 class ValueChange:
-    """What happens to `count` values of an attribute: they are "changed", "moved", "new", or one of the `LOSSES`."""
+    """What happens to `count` values of an attribute: they are "changed", "moved to …", "new", or a loss."""
 
     path: str
     outcome: str
-    example: str
-    count: int = 0
+    count: int
+    example: tuple[Part, ...]
 
 
-class ValueComparison:
-    """Collects the differences. A *path* names an attribute, as `members.tag`, and a *place* one of its values."""
+def changes_between(before: Parts, after: Parts) -> list[ValueChange]:
+    """All differences, by path."""
+    values = defaultdict(list)
+    for path, outcome, parts in (*_changes_in_place(before, after), *_changes_of_place(before, after)):
+        values[path, outcome].append(parts)
+    return [ValueChange(*key, len(values[key]), max(values[key], key=_rank_as_example)) for key in sorted(values)]
 
-    def __init__(self) -> None:
-        self._changes: dict[tuple[str, str], ValueChange] = {}
-        self._noted: set[tuple[str, str, str]] = set()
-        self._gone: defaultdict[str, list[tuple[str, ValueTree]]] = defaultdict(list)
-        self._new_words: Counter[str] = Counter()
-        self._old_keys: list[tuple[str, str]] = []
-        self._new_keys: set[str] = set()
 
-    def add_field(self, name: str, old: ValueTree | None, new: ValueTree | None) -> None:
-        """Compare the values of a field. Its keys count as values, too, but several fields may share them."""
-        self._old_keys += [(name, key) for key in _keys_of(old)]
-        self._new_keys.update(_keys_of(new))
-        for key in _keys_of(new) - _keys_of(old):
-            self._new_words.update(_words_of(ValueTree("key", key)))
-        self._add(old, new, name, name)
+def _rank_as_example(parts: tuple[Part, ...]) -> tuple[bool, bool]:
+    return _words_of(parts[0]) != _words_of(parts[-1]), not parts[0].may_be_default and parts[0].text != "0"
 
-    def _add(self, old: ValueTree | None, new: ValueTree | None, path: str, place: str) -> None:
-        """Compare the values at one place. None means that there is no such place."""
-        if old == new:
-            return
-        if old is not None and new is not None:
-            are_single = old.parts is None and new.parts is None
-            are_defaults = old.may_be_default and new.may_be_default and new.kind != "record"
-            if are_single or are_defaults:
-                self._add_whole(old, new, path, place)
-                return
-            if old.parts is not None and new.parts is not None and (old.kind == "list") == (new.kind == "list"):
-                self._add_parts(old, new, path, place)
-                return
-        self._gone[path] += _items_of(old, place)
-        for item_place, item in _items_of(new, place):
-            self._note(path, "new", item_place, item)
-            for _, leaf in _leaves_of(item, path):
-                self._new_words.update(_words_of(leaf, any_scale=not leaf.may_be_default))
 
-    def _add_whole(self, old: ValueTree, new: ValueTree, path: str, place: str) -> None:
-        if _shown(old) != _shown(new):
+def _is_in_place(part: Part, others: Parts) -> bool:
+    other = others.get(part.place)
+    return other is not None and (other.kind in _CONTAINERS) == (part.kind in _CONTAINERS)
+
+
+def _changes_in_place(before: Parts, after: Parts) -> Iterator[Finding]:
+    pairs = [(old, after[place]) for place, old in before.items() if place in after]
+    pairs = [(old, new) for old, new in pairs if (old.kind, old.text) != (new.kind, new.text)]
+    # A value that has only changed its position, as in a sorted list, has not vanished.
+    vanished = Counter((new.path, old.text) for old, new in pairs) - Counter((new.path, new.text) for _, new in pairs)
+    for old, new in pairs:
+        if old.kind in _CONTAINERS or new.kind in _CONTAINERS:  # Their contents are compared, too.
+            is_reset = old.may_be_default and new.may_be_default and new.text != "of size 0"
+        else:
             is_reset = (new.may_be_default or not _words_of(new)) and _words_of(old) != _words_of(new)
-            self._note(path, RESET if is_reset else "changed", place, old, new)
-
-    def _add_parts(self, old: ValueTree, new: ValueTree, path: str, place: str) -> None:
-        before = old.parts or {}
-        after = new.parts or {}
-        if old.kind == new.kind == "record" and old.text != new.text:
-            self._note(path, "changed", place, old, new)
-        if old.kind == "list":
-            removed = _without_items(before, after)
-            added = _without_items(after, before)
-            if not removed and not added and _shown(old) != _shown(new):
-                self._note(path, "reordered", place, old, new)
-            if not removed or len(before) != len(after):  # Positions mean nothing then.
-                for name in removed | added:
-                    self._add(removed.get(name), None, path, f"{place}[{name}]")
-                    self._add(None, added.get(name), path, f"{place}[{name}]")
-                return
-        for name in before | after:
-            if "record" in (old.kind, new.kind):
-                self._add(before.get(name), after.get(name), f"{path}.{name}", f"{place}.{name}")
-            else:
-                self._add(before.get(name), after.get(name), path, f"{place}[{name}]")
-
-    def changes(self, allowed: Collection[str]) -> list[ValueChange]:
-        """All differences; call it once. The paths whose loss is `allowed` are the last to claim new values."""
-        for path in sorted(self._gone, key=lambda path: (path in allowed, self._count_missing(path))):
-            for place, tree in self._gone[path]:
-                leaves = [(inner, leaf) for inner, leaf in _leaves_of(tree, path) if _words_of(leaf)]
-                lost = [inner for inner, leaf in leaves if not self._claim(leaf)]
-                if not lost:
-                    self._note(path, "moved" if leaves else "empty and removed", place, tree)
-                is_mostly_lost = 2 * len(lost) > len(leaves)
-                for lost_path in [path] if is_mostly_lost else lost:
-                    self._note(lost_path, "lost", place, tree)
-        for path, key in self._old_keys:
-            if key not in self._new_keys and not self._claim(ValueTree("key", key), is_shared=True):
-                self._note(path, "lost", f"{path}[{key}]", ValueTree("key", "its key"))
-        return [self._changes[key] for key in sorted(self._changes)]
-
-    def _count_missing(self, path: str) -> int:
-        words = Counter(word for _, tree in self._gone[path] for word in _words_of(tree, any_scale=True))
-        return sum(max(0, count - self._new_words[word]) for word, count in words.items())
-
-    def _claim(self, leaf: ValueTree, *, is_shared: bool = False) -> bool:
-        """Whether an old value is among the new ones. Unless it `is_shared`, it uses up these words."""
-        for any_scale in (False, True):
-            words = Counter(_words_of(leaf, any_scale=any_scale))
-            if is_shared and words.keys() <= self._new_words.keys():
-                return True
-            if all(self._new_words[word] >= count for word, count in words.items()):
-                self._new_words.subtract(words)
-                return True
-        return False
-
-    def _note(self, path: str, outcome: str, place: str, *trees: ValueTree) -> None:
-        if (path, outcome) not in self._changes:
-            values = " -> ".join(f"{_shown(tree):.100}" for tree in trees)
-            self._changes[path, outcome] = ValueChange(path, outcome, f"{place:.100}: {values}")
-        if (path, outcome, place) not in self._noted:
-            self._noted.add((path, outcome, place))
-            self._changes[path, outcome].count += 1
+        yield new.path, RESET if is_reset and vanished[new.path, old.text] else "changed", (old, new)
 
 
-def _keys_of(tree: ValueTree | None) -> KeysView[str]:
-    return tree.parts.keys() if tree is not None and tree.kind == "entries" and tree.parts else {}.keys()
+def _changes_of_place(before: Parts, after: Parts) -> Iterator[Finding]:
+    gone = _columns_only_in(before, after)
+    new = _columns_only_in(after, before)
+    moves = dict(_moves(gone, new))
+    # Several fields may have the same keys, and a key may become an attribute, or a part of a longer key.
+    names = {place[-1].casefold() for place in after}
+    known_keys = names.union(re.findall(r"\w+", " ".join(names)), (part.text.casefold() for part in after.values()))
+    # A lost entry is reported as a whole, unless it may be found under another key.
+    rebuilt_fields = {place[0] for place in after if len(place) > 1 and place[:2] not in before}
+    rebuilt_fields.update(gone[path][0].place[0] for path in moves)
+    lost_entries: Parts = {}
+    for path, column in gone.items():
+        for position, old in enumerate(column):
+            if path in moves:
+                counterpart = new[moves[path][0]][position : position + 1]
+                yield path, f"moved to {' and '.join(moves[path])}", (old, *counterpart)
+            elif old.kind != "key" or old.text.casefold() not in known_keys:
+                is_in_entry = before[old.place[:1]].kind != "record" and old.place[0] not in rebuilt_fields
+                if is_in_entry and old.place[:2] not in after:
+                    lost_entries[old.place[:2]] = before[old.place[:2]]
+                else:
+                    yield path, "lost", (old,)
+    yield from ((entry.path, "lost", (entry,)) for entry in lost_entries.values())
+    for path in new.keys() - {targets[0] for targets in moves.values()}:
+        yield from ((path, "new", (part,)) for part in new[path])
 
 
-def _items_of(tree: ValueTree | None, place: str) -> list[tuple[str, ValueTree]]:
-    """The items of a collection, or else the value itself, with their places."""
-    if tree is not None and tree.parts and tree.kind != "record":
-        return [(f"{place}[{name}]", part) for name, part in tree.parts.items()]
-    return [] if tree is None else [(place, tree)]
+def _columns_only_in(own: Parts, others: Parts) -> Columns:
+    """The values and keys that have no place in `others`, by path. Empty ones are left out."""
+    columns = defaultdict(list)
+    for place, part in own.items():
+        path = part.path
+        outer = others.get(place[:-1])
+        if outer is not None and outer.kind == "record":  # The keys of a dict may have become attributes.
+            path = f"{outer.path}.{place[-1]}"
+        elif place not in others and len(place) > 1 and own[place[:-1]].kind == "mapping":
+            columns[f"{part.path}.keys"].append(Part(place, part.path, "key", place[-1]))
+        if not _is_in_place(part, others) and part.kind not in _CONTAINERS and _words_of(part):
+            columns[path].append(part)
+    return columns
 
 
-def _without_items(items: dict[str, ValueTree], others: dict[str, ValueTree]) -> dict[str, ValueTree]:
-    counts = Counter(map(_shown, others.values()))
-    remaining = {}
-    for name, item in items.items():
-        text = _shown(item)
-        counts[text] -= 1
-        if counts[text] < 0:
-            remaining[name] = item
-    return remaining
+def _moves(gone: Columns, new: Columns) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """The path of each column that has moved, with its new paths. Each new column is used only once."""
+    new = dict(sorted(new.items(), key=lambda item: item[0].endswith(".keys")))  # Attributes are preferred to keys.
+    for any_scale, old_count, new_count in ((False, 1, 1), (True, 1, 1), (False, 1, 2), (False, 2, 1)):
+        old_sums = {path: _checksum(column, any_scale) for path, column in gone.items()}
+        new_sums = {path: _checksum(column, any_scale) for path, column in new.items()}
+        for sources, targets in product(combinations(gone, old_count), combinations(new, new_count)):
+            is_equal = sum(old_sums[path] for path in sources) == sum(new_sums[path] for path in targets)
+            if not (is_equal and gone.keys() >= set(sources) and new.keys() >= set(targets)):
+                continue
+            # A column that only has its default was not filled by the migration, so it must match exactly.
+            is_filled = all(any(not part.may_be_default for part in new[path]) for path in targets)
+            if is_filled or (not any_scale and old_count == new_count):
+                yield from ((path, targets) for path in sources)
+                gone = {path: column for path, column in gone.items() if path not in sources}
+                new = {path: column for path, column in new.items() if path not in targets}
 
 
-def _leaves_of(tree: ValueTree, path: str) -> Iterator[tuple[str, ValueTree]]:
-    if tree.parts is None:
-        yield path, tree
-    for name, part in (tree.parts or {}).items():
-        yield from _leaves_of(part, f"{path}.{name}" if tree.kind == "record" else path)
+def _checksum(column: list[Part], any_scale: bool) -> int:
+    """A hash of all words that ignores their order, so that the checksums of two columns can be added.
+
+    With `any_scale`, it stays the same if all numbers are multiplied by one power of ten."""
+    words = [word for part in column for word in _words_of(part)]
+    exponents = [word.adjusted() for word in words if isinstance(word, Decimal) and word]
+    shift = -max(exponents, default=0) if any_scale else 0
+    return sum(hash(str(word.scaleb(shift).normalize()) if isinstance(word, Decimal) else word) for word in words)
 
 
-def _words_of(tree: ValueTree, *, any_scale: bool = False) -> list[str]:
-    """The words and numbers in a value. With `any_scale`, a number is reduced to its significant digits."""
-    words: list[str] = []
-    for _, leaf in _leaves_of(tree, ""):
-        if leaf.kind != "NoneType":
-            words += _WORD.findall(leaf.text) or leaf.text.split()
-    words = [word.rstrip("0").rstrip(".") if "." in word else word.casefold() for word in words]
-    if any_scale:
-        return [re.sub(r"^(-?)0*([1-9]\d*?)0*$", r"~\1\2", word.replace(".", "")) for word in words]
-    return words
-
-
-def _shown(tree: ValueTree) -> str:
-    if tree.parts is None:
-        return repr(tree.text) if tree.kind == "str" else tree.text
-    if tree.kind == "list":
-        return f"[{', '.join(map(_shown, tree.parts.values()))}]"
-    return tree.text + "{" + ", ".join(f"{name}: {_shown(part)}" for name, part in tree.parts.items()) + "}"
+def _words_of(part: Part) -> Sequence[str | Decimal]:
+    if re.fullmatch(r"-?\d{1,15}(\.\d+)?", part.text):
+        return [Decimal(f"{float(part.text):.15g}")]  # Without the rounding errors of floats.
+    return [] if part.kind == "NoneType" else part.text.casefold().replace(",", " ").split()

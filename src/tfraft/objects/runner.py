@@ -36,7 +36,7 @@ from tfraft.objects.definition import MethodSignature, ObjectType, ReplicatedBas
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.needs import Needs, schema_of
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
-from tfraft.objects.deploys.value_trees import DESCRIBE, describe
+from tfraft.objects.deploys.value_parts import DESCRIBE, Place, describe
 from tfraft.objects.fields.hashes import DatabaseView
 from tfraft.objects.fields.pending import PendingWrites, Writes
 from tfraft.objects.fields.state import ObjectState
@@ -175,16 +175,16 @@ class MethodRunner:
         return reply, writes, commands
 
     def _describe(self, args: list[bytes], database: DatabaseView, schema_of_data: int) -> bytes:
-        """The reply to `tf-raft check-class` (see `deploys/value_trees.py`). Raises CommandFailed."""
+        """The reply to `tf-raft check-class` (see `deploys/value_parts.py`). Raises CommandFailed."""
         own = self.types.get(args[1])
         if own is None or own.schema != schema_of_data or refusal_of(own, compare_with_data(own, database)):
             raise CommandFailed(b"NOMETHOD the server does not have the class that serves the data")
         try:
-            name, values = msgspec.msgpack.decode(args[3].removeprefix(PROBE), type=tuple[str, list[bytes]])
-            trees = self.within_time_limit(partial(describe, own, name, values))
-            return replies.bulk(msgspec.msgpack.encode(trees))
+            name, values = msgspec.msgpack.decode(args[3].removeprefix(PROBE), type=tuple[str, dict[Place, bytes]])
+            parts = self.within_time_limit(partial(describe, own.by_stored_name.get(name), values))
+            return replies.bulk(msgspec.msgpack.encode(parts))
         except Exception as error:  # The values may be invalid, and code of the user may raise anything.
-            raise CommandFailed(b"RAISED " + encode_error(error, "")) from None
+            raise CommandFailed(f"ERR the running class cannot read the values: {error!r:.500}".encode()) from None
 
     def samples(self) -> Iterator[tuple[str, dict[str, str], float]]:
         """The metrics of the classes, and of the calls that have ended with a reply."""

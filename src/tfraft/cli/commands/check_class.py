@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import redirect_stdout
 from dataclasses import asdict, replace
 from functools import partial
+from os.path import commonprefix
 from typing import Annotated, Any, Final
 
 import typer
@@ -33,6 +34,7 @@ from tfraft.doctor.value_changes import RESET
 from tfraft.errors import CommandError, SettingError
 from tfraft.node.settings import NodeSettings
 from tfraft.objects.definition import ObjectType, type_of
+from tfraft.objects.deploys.value_parts import Part
 from tfraft.server.config.addresses import addresses_in
 from tfraft.server.objects import import_classes
 from tfraft.user_text import items_in
@@ -65,6 +67,7 @@ _CONCLUSIONS: Final = {
     DeployVerdict.NEEDS_MIGRATION: "Do not deploy {}: it cannot use the data as they are.",
     DeployVerdict.FAILS: "Do not deploy {}.",
 }
+EXAMPLE_CHARACTERS: Final = 80
 MAX_OTHER_SERVERS: Final = 9
 _DEFAULTS: Final = NodeSettings()
 
@@ -134,9 +137,11 @@ def command(
         with Client(ForkSafeConnection(opening), CallSettings(timeout_s)) as client:
             checks = [_check(client, declared, limits, allowed, allow_new=allow_new) for declared in types]
     verdict = worst_of([check.verdict for check in checks])
+    used = {prefix + path for check in checks for path in _dropped(check) for prefix in ("", f"{check.name}.")}
+    unused = [f"Note: --allow-loss {path} matches no loss." for path in allowed if path not in used]
     print_result(
-        {"verdict": verdict, "classes": [asdict(check) for check in checks]},
-        [line for check in checks for line in _describe(check, limits)],
+        {"verdict": verdict, "classes": [_as_json(check) for check in checks]},
+        unused + [line for check in checks for line in _describe(check, limits)],
         as_json=as_json,
         ok=verdict is DeployVerdict.SAFE,
     )
@@ -171,15 +176,26 @@ def _ask_any_server(client: Client, words: list[bytes]) -> Any:
         except CommandError as error:
             if not str(error).startswith("NOMETHOD"):
                 raise
-    raise CommandError("no server has the running class")
+    raise CommandError("NOMETHOD no server has the running class")
+
+
+def _as_json(check: ClassCheck) -> dict[str, Any]:
+    changes = [asdict(change) | {"example": _example(change.example)} for change in check.changes]
+    return asdict(check) | {"changes": changes}
+
+
+def _dropped(check: ClassCheck) -> list[str]:
+    return [path for field in check.fields for path in field.dropped]
 
 
 def _advice(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> Iterator[str]:
     """What to do before and during the deploy."""
     name = declared.cls.__name__
-    dropped = [path for field in check.fields for path in field.dropped]
+    dropped = _dropped(check)
     unintended = [path for path in dropped if path not in allowed]
     reset = {change.path for change in check.changes if change.outcome == RESET}
+    if "KeyError" in check.problem:
+        yield "A plain dict lacks the attributes that were added after its record was stored: use .get(name, default)."
     if unintended and check.migration:
         yield "migrate() must store every value that it takes, and convert every attribute that was renamed."
     if reset.intersection(unintended):
@@ -203,7 +219,7 @@ def _advice(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> Iter
     if not check.knows_running_class:
         yield (
             "No server could read the values with the running class, so its defaults were not compared. "
-            "That needs tf-raft 0.5 on the servers, and may fail for single values of several MB."
+            "That needs tf-raft 0.5 on the servers. Until then, a migration may also cause false alarms."
         )
 
 
@@ -219,7 +235,7 @@ def _describe(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
     for field in check.fields:
         yield f"  {field.name:<{width}}  {field.verdict}: {field.detail}"
     for change in check.changes:
-        yield f"  {change.path}: {change.count:,} {change.outcome}, such as {change.example}"
+        yield f"  {change.path}: {change.count:,} {change.outcome}, such as {_example(change.example)}"
     if check.problem:
         yield check.problem
     for note in check.notes:
@@ -230,3 +246,15 @@ def _describe(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
         yield f"{check.name} is safe to deploy, if you intend the changes above."
     else:
         yield _CONCLUSIONS[check.verdict].format(check.name)
+
+
+def _example(parts: tuple[Part, ...]) -> str:
+    """The place of a value, and its texts. Long ones are shown from shortly before their first difference."""
+    texts = [repr(part.text) if part.kind == "str" else part.text for part in parts]
+    if len(set(texts)) > 1 and max(map(len, texts)) > EXAMPLE_CHARACTERS:
+        start = len(commonprefix(texts)) - EXAMPLE_CHARACTERS // 2  # noqa: RUF071 -- these are no paths
+        texts = [f"…{text[start:]}" for text in texts] if start > 0 else texts
+    if parts[0].kind != parts[-1].kind or parts[0].kind in ("mapping", "collection"):
+        texts = [f"{part.kind} {text}" for part, text in zip(parts, texts, strict=True)]
+    place = "/".join(parts[0].place)[:EXAMPLE_CHARACTERS]
+    return f"{place}: {' -> '.join(text[:EXAMPLE_CHARACTERS] for text in texts)}"
