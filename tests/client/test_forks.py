@@ -139,7 +139,7 @@ print(client.set("a", 1))
 client.close()
 print(child(lambda: client.get("a")))
 """
-    assert printed_by(program) == "True\nTrue\nUnavailable: the client is closed\n"
+    assert printed_by(program) == "True\nTrue\nClientClosed: the client is closed\n"
 
 
 def test_normal_exit_of_a_child_does_not_affect_the_parent():

@@ -40,6 +40,7 @@ from tfraft import (
     query,
 )
 from tfraft.core.roles import PRIORITY_CHECK_TIMEOUTS
+from tfraft.errors import ClientClosed
 from tfraft.system.connections import descriptor_limit
 
 pytestmark = pytest.mark.slow
@@ -138,7 +139,7 @@ def test_a_call_that_is_neither_awaited_nor_blocking_is_refused(nodes):
 def test_a_call_after_the_block_is_refused(nodes):
     with Bank.connect(nodes.site.address("n1")) as bank:
         pass
-    with pytest.raises(Unavailable, match="only inside the `with` block"):
+    with pytest.raises(ClientClosed, match="only inside the `with` block"):
         bank.balances.blocking()
 
 

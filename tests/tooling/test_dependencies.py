@@ -127,6 +127,8 @@ PART_OF_NAMESPACE = {
 """Several distributions share the first part of these names."""
 BROUGHT_BY_USERS = {"pydantic", "pydantic-core", "pytest"}
 """Imported only for programs that use them: for their models, and for the contract tests of their adapters."""
+ONLY_FOR_TYPE_CHECKERS = {"typing-extensions"}
+"""They have its stubs built in."""
 WITH_PRIVATE_INTERFACE = ("hiredis", "lupa", "msgspec", "uvicorn")
 """We rely on more than these packages document."""
 
@@ -152,7 +154,7 @@ def test_every_imported_package_is_declared():
         parts = module.split(".")
         usual = installed.get(parts[0], parts)[0]
         imported.add(canonicalize_name(PART_OF_NAMESPACE.get(".".join(parts[:2]), usual)))
-    assert imported - declared - BROUGHT_BY_USERS == set()
+    assert imported - declared - BROUGHT_BY_USERS - ONLY_FOR_TYPE_CHECKERS == set()
 
 
 def test_dependencies_whose_private_interface_we_use_have_an_upper_bound():

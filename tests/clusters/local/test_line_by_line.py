@@ -7,6 +7,7 @@ import pytest
 from tests.support.cluster_lab import QuickCluster, run
 from tests.support.recorder import run_virtually
 from tfraft import Dashboard, MemoryCluster, SettingError, TransferLeadership, Unavailable
+from tfraft.errors import ClientClosed
 
 
 async def lock(cluster):
@@ -46,7 +47,7 @@ def test_operation_says_at_once_that_the_cluster_does_not_run(name, state):
         if state == "been stopped":
             await cluster.start()
             await cluster.stop()
-        with pytest.raises((SettingError, Unavailable), match=f"the cluster has {state}"):
+        with pytest.raises((SettingError, Unavailable, ClientClosed), match=f"the cluster has {state}"):
             await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
 
     run_virtually(main())
