@@ -38,7 +38,9 @@ groups:
           max by (job, namespace, cluster_id) (
             max by (job, namespace, instance) (up)
             * on (job, namespace, instance) group_right ()
-            topk by (job, namespace, instance) (1, max_over_time(timestamp(tfraft_cluster_info)[1d:1m]))
+            group by (job, namespace, instance, cluster_id) (
+              topk by (job, namespace, instance) (1, max_over_time(timestamp(tfraft_cluster_info)[1d:1m]))
+            )
           ) == 0
           or on (job, namespace)
           # All targets of a job with tf-raft in its name are down.
