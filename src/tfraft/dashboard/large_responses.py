@@ -31,6 +31,10 @@ class LargeResponse(Response):
         self._create = create
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if "state" not in scope:  # A lesson has no connections, and its commands may wait for minutes.
+            response = await self._create()
+            await response(scope, receive, send)
+            return
         try:
             async with asyncio.timeout(WAIT_TIMEOUT_S):
                 await self._slots.acquire()
