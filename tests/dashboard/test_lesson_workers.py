@@ -145,3 +145,22 @@ def test_commands_for_the_course_work_in_a_new_terminal(started, tmp_path):
     terminal = {"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)}
     output = subprocess.check_output(["sh", "-ec", *commands], cwd=tmp_path, env=terminal, encoding="utf-8")
     assert "tf-raft learn new election" in output
+
+
+DELAYED_EVENTS = """
+const dispatch = EventTarget.prototype.dispatchEvent;
+EventTarget.prototype.dispatchEvent = function (event) {
+  if (!(this instanceof EventSource)) return dispatch.call(this, event);
+  setTimeout(() => dispatch.call(this, event), 500);
+};
+"""
+
+
+def test_lesson_starts_although_the_header_of_its_events_is_late(started):
+    async def story():
+        async with browsing(started.lessons_url.removesuffix("learn"), "lessons-late") as page:
+            await page.add_init_script(DELAYED_EVENTS)
+            await page.get_by_role("link", name="New to Raft?").click()
+            await wait_for_lesson(page)
+
+    run(story(), LIMIT_S)

@@ -89,10 +89,12 @@ export class Lab {
   async until(condition, seconds = 0) {
     await this.#ifOpen();
     setRunning(true);
-    const from = (await clusterTime()) - (app.live?.history.header.started_at ?? 0) + seconds;
+    const due = (await clusterTime()) + seconds;
+    // The header of a new cluster may arrive only later.
+    const from = () => due - (app.live?.history.header.started_at ?? 0);
     // Without a running server there are no events that could show the time.
     const isSilent = (await servers()).every(({ status }) => !status);
-    const isReached = () => (isSilent ? !this.now.running.length : this.now.t >= from);
+    const isReached = () => (isSilent ? !this.now.running.length : this.now.t >= from());
     await this.seen(({ present }) => present && isReached() && condition(this.now));
   }
 
