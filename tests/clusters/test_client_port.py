@@ -64,7 +64,11 @@ def test_stale_read_needs_no_leader():
     run(main())
 
 
-def test_write_without_a_leader_is_known_not_to_be_executed():
+def test_write_without_a_leader_is_known_not_to_be_executed(monkeypatch):
+    # An attempt that is on its way when the timeout ends has an unknown outcome, so the client must pause until then.
+    monkeypatch.setattr("tfraft.client.sending.leader_search.FIRST_PAUSE_S", 0.2)
+    monkeypatch.setattr("tfraft.client.sending.router.MAX_PAUSE_S", 0.2)
+
     async def main():
         async with connected(1) as (cluster, _, client):
             await client.set("a", 1)
