@@ -138,9 +138,25 @@ def test_malformed_reply_closes_the_connection() -> None:
 def test_fixed_rate_produces_the_expected_number_of_requests() -> None:
     with FakeRedis() as fake:
         result = load(small(fake, rate=200.0, duration_s=0.5))
-        due = result.counts.requests + result.not_sent
-        assert 98 <= due <= 200 * result.elapsed_s + 1
+        assert result.counts.requests + result.not_sent == 100
         assert result.counts.requests == fake.seen["SET"] > 0
+
+
+def test_requests_that_are_due_at_the_end_are_sent_if_a_client_is_free() -> None:
+    with FakeRedis() as fake:
+        result = load(small(fake, rate=10_000.0, duration_s=0.05, pipeline=500))
+        assert (fake.seen["SET"], result.not_sent) == (500, 0)
+
+
+def test_load_lasts_for_its_duration_although_timers_run_early() -> None:
+    """asyncio runs timers early by the resolution of its clock, which is 15.6 ms on Windows."""
+
+    async def story(plan: LoadPlan) -> LoadResult:
+        asyncio.get_running_loop()._clock_resolution = 0.1
+        return await run_load(plan, NoProgress(), StopRequests())
+
+    with FakeRedis() as fake:
+        assert asyncio.run(story(small(fake, duration_s=0.2))).elapsed_s >= 0.2
 
 
 def test_each_connection_sets_its_read_mode() -> None:

@@ -63,8 +63,9 @@ class OpenLoop:
 
     The response time of a request counts from its due time, so it includes delays caused by earlier slow answers."""
 
-    def __init__(self, rate: float) -> None:
+    def __init__(self, rate: float, duration_s: float) -> None:
         self._rate = rate
+        self._duration_s = duration_s
         self._began_s = math.inf
         self._stopped_s = math.inf
         self._taken = 0
@@ -104,5 +105,8 @@ class OpenLoop:
         return max(self._due(self._stopped_s) - self._taken, 0) if self._stopped_s < math.inf else 0
 
     def _due(self, now_s: float) -> int:
-        """The number of requests that have become due since the start."""
-        return int((now_s - self._began_s) * self._rate) if now_s > self._began_s else 0
+        """The number of requests that were due before `now_s`. The first one is due at the start."""
+        if now_s <= self._began_s:
+            return 0
+        elapsed_s = min(now_s - self._began_s, self._duration_s)
+        return math.ceil(elapsed_s * self._rate)

@@ -104,7 +104,7 @@ async def _measure(
     plan: LoadPlan, workload: LoadRequests, progress: ProgressDisplay, interrupts: StopRequests
 ) -> LoadResult:
     counts = LoadCounts(width_for(plan.duration_s))
-    schedule: RequestSchedule = ClosedLoop() if plan.rate is None else OpenLoop(plan.rate)
+    schedule: RequestSchedule = ClosedLoop() if plan.rate is None else OpenLoop(plan.rate, plan.duration_s)
     login = plan.credentials.login
     handshake = [packed(*words) for words in plan.handshake]
     if login is not None:
@@ -121,8 +121,9 @@ async def _measure(
     tasks.append(asyncio.create_task(_tick(schedule)))
     tasks.append(asyncio.create_task(_show(progress, plan, counts)))
     try:
-        await _run_until(interrupts.first, _wait_for_end(tasks, plan.duration_s))
+        await _run_until(interrupts.first, _wait_for_end(tasks, began_s + plan.duration_s))
         stopped_s = perf_counter()
+        schedule.tick(stopped_s)  # Otherwise, the requests since the last tick would count as not sent.
         schedule.stop(stopped_s)
         await _run_until(interrupts.second, _wait_for_last_answers(clients))
     finally:
@@ -152,11 +153,13 @@ async def _connect(clients: list[LoadClient]) -> None:
         await _cancel(tasks)
 
 
-async def _wait_for_end(tasks: list[asyncio.Task[Any]], duration_s: float) -> None:
-    """Wait for the end of the load; if a task fails before, raise its error."""
-    done, _ = await asyncio.wait(tasks, timeout=duration_s, return_when=asyncio.FIRST_COMPLETED)
-    for task in done:
-        task.result()
+async def _wait_for_end(tasks: list[asyncio.Task[Any]], end_s: float) -> None:
+    """Wait until `perf_counter` reaches `end_s`; if a task fails before, raise its error."""
+    # The timers of an event loop can run early: by up to 15.6 ms on Windows.
+    while (left_s := end_s - perf_counter()) > 0:
+        done, _ = await asyncio.wait(tasks, timeout=left_s, return_when=asyncio.FIRST_COMPLETED)
+        for task in done:
+            task.result()
 
 
 async def _tick(schedule: RequestSchedule) -> None:
