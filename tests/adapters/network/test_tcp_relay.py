@@ -20,6 +20,12 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 LOT = bytes(range(256)) * (64 * MIB // 256)
 """More than any system buffers."""
 
+PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
+"""The start of an HTTP/2 connection, with empty settings (RFC 9113 §3.4)."""
+PING = b"\0\0\x08\6\0\0\0\0\0"
+PING_ACK = b"\0\0\x08\6\1\0\0\0\0"
+"""The headers of a ping and of its answer, which are followed by the same eight bytes (§6.7)."""
+
 
 class Caller:
     """The client at one of the two outer ends."""
@@ -216,7 +222,7 @@ def test_disconnected_grpc_client_frees_its_place(loop_factory: LoopFactory | No
                 async with raw_client(server.address) as stub:
                     assert await stub.clientQuery(pb.ClientQuery()) == pb.Answer(response=b"answer")
             async with raw_connection(server.address) as wire:
-                await wire.send_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+                await wire.send_all(PREFACE)
                 await wire.reader.readexactly(9)
             await eventually(lambda: not server._connections)
 
@@ -226,16 +232,21 @@ def test_disconnected_grpc_client_frees_its_place(loop_factory: LoopFactory | No
 @on_each_loop
 def test_grpc_preface_with_following_data_arrives_completely(loop_factory: LoopFactory | None) -> None:
     """Data received together with the preface are forwarded before later ones."""
+    # Under Wine, gRPC cannot answer more than 1,380 pings at once: Linux refuses a send of more than 1,024 buffers.
+    payloads = [number.to_bytes(8, "big") for number in range(1_000)]
+    pings = [PING + payload for payload in payloads]
 
     async def story() -> None:
         async with serving(Recorder()) as server, raw_connection(server.address) as wire:
-            pings = [b"\0\0\x08\6\0\0\0\0\0" + number.to_bytes(8, "big") for number in range(1, 2_000)]
-            await wire.send_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", *pings)
+            await wire.send_all(PREFACE, *pings[:500])
+            for ping in pings[500:]:
+                await asyncio.sleep(0)  # One in each turn of the loop, so that some arrive while the relay connects.
+                await wire.send_all(ping)
+            answered = []
             async with asyncio.timeout(DEADLINE_S):
-                received = await wire.reader.readuntil(pings[0][9:])
-                for ping in pings[1:]:
-                    received += await wire.reader.readuntil(ping[9:])
-            acknowledged = [b"\0\0\x08\6\1\0\0\0\0" + ping[9:] for ping in pings]
-            assert all(one in received for one in acknowledged[:: len(acknowledged) // 20])
+                for _ in pings:
+                    await wire.reader.readuntil(PING_ACK)
+                    answered.append(await wire.reader.readexactly(8))
+            assert answered == payloads
 
     run(story(), loop_factory)
