@@ -109,6 +109,46 @@ class Operator(Deployment):
         self.start(name)
         self.reload_proxy()
 
+    def move_all_servers(self):
+        for name in self.hosts:
+            self.stop(name)
+        self.hosts = {"n1": "10.0.0.5", "n2": "10.0.0.6", "n3": "10.0.0.7"}
+        self.founders = list(self.hosts.values())
+        for name in self.hosts:
+            self.certify(name)
+        self.deliver()
+        self.reload_proxy()
+        for name, host in self.hosts.items():
+            self.pause()
+            self.type(f"tf-raft update {name} {host}:7001")
+
+    def replace_running_leader(self):
+        self.type("tf-raft transfer n3")
+        self.hosts["n4"] = "10.0.0.4"
+        self.founders = ["10.0.0.1", "10.0.0.2", "10.0.0.4"]
+        self.certify("n4")
+        self.copy_files("n4")
+        self.start("n4")
+        eventually(lambda: "quorum 3 of 4" in self.run("tf-raft status").stdout, "n4 to vote")
+        self.pause()
+        self.note_state(STEP_S)
+        del self.hosts["n3"]
+        self.reload_proxy()
+        self.pause()
+        self._remove("n3")
+        self.deliver()
+
+    def replace_at_the_same_address(self):
+        self._remove("n3")
+        self.pause()
+        self.hosts["n4"] = self.hosts.pop("n3")
+        self.certify("n4")
+        self.deliver()
+
+    def _remove(self, name):
+        self.type(f"tf-raft remove {name}")
+        eventually(lambda: not self.is_running(name), f"{name} to exit")
+
     def restore(self, names=("n1",)):
         """Restore a backup on the machines of these servers. The manual says: on one machine only."""
         self.type("tf-raft backup monday.backup")
@@ -131,7 +171,16 @@ class Operator(Deployment):
         self.certify("n5")
         self.deliver()
 
-    PROCEDURES = (hand_over, move_follower, move_leader, restore, recover_lost_quorum)
+    PROCEDURES = (
+        hand_over,
+        move_follower,
+        move_leader,
+        move_all_servers,
+        replace_running_leader,
+        replace_at_the_same_address,
+        restore,
+        recover_lost_quorum,
+    )
 
     def roll_out(self, source):
         """Restart the servers in turn with this release; None for the present one."""
