@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
@@ -9,12 +10,16 @@ from pathlib import Path
 
 import pytest
 
+from tests.adapters.network.http2_frames import incomplete_call
 from tests.adapters.network.tcp_lab import WELCOME, hello
 from tests.resp.resp_lab import request
 from tests.support.server_processes import CALM, eventually
 from tests.support.systems import needs_linux
 from tests.support.tls_site import OptionalTlsSite, with_and_without_tls
+from tfraft.adapters.network import raft_pb2 as pb
+from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
+from tfraft.store import codec
 
 pytestmark = [pytest.mark.process, needs_linux("memory is measured with /proc and glibc"), with_and_without_tls]
 
@@ -161,6 +166,18 @@ def python_sender(site, stack):
     assert not stack.enter_context(site.python_client()).execute("SISMEMBER", "missing", SMALLER_VALUE)
 
 
+def ask_over_grpc(channel, *words):
+    return RaftNodeStub(channel).clientQuery(pb.ClientQuery(query=codec.encode(list(words)))).response
+
+
+def grpc_reader(site, stack):
+    assert SMALLER_VALUE in ask_over_grpc(stack.enter_context(site.grpc_channel()), b"GET", b"smaller")
+
+
+def grpc_sender(site, stack):
+    assert ask_over_grpc(stack.enter_context(site.grpc_channel()), b"SISMEMBER", b"missing", SMALLER_VALUE) == b":0\r\n"
+
+
 def http_reader(site, stack):
     assert SMALLER_VALUE in ask_over_http(site, stack.enter_context(site.connect("http")), "GET", "smaller")
 
@@ -169,7 +186,10 @@ def http_sender(site, stack):
     ask_over_http(site, stack.enter_context(site.connect("http")), "SISMEMBER", "missing", SMALLER_VALUE.decode())
 
 
-@pytest.mark.parametrize("client", [redis_reader, redis_sender, python_reader, python_sender, http_reader, http_sender])
+@pytest.mark.parametrize(
+    "client",
+    [redis_reader, redis_sender, python_reader, python_sender, grpc_reader, grpc_sender, http_reader, http_sender],
+)
 def test_idle_connection_keeps_no_memory_for_its_large_value(site, observer, used_before, client):
     count = 50
     with ExitStack() as stack:
@@ -221,6 +241,11 @@ def in_frame(site):
         leave_after_sending(connection, frame(FrameKind.REQUEST, VALUE)[:-10])
 
 
+def in_grpc_request(site):
+    with site.connect("n1") as connection:
+        leave_after_sending(connection, incomplete_call("clientQuery", SMALLER_VALUE))
+
+
 def in_http_request(site):
     with site.connect("http") as connection:
         leave_after_sending(connection, http_request(site, connection, "SET", "key", SMALLER_VALUE.decode())[:-10])
@@ -234,10 +259,36 @@ def in_http_reply(site):
 
 @pytest.mark.parametrize(
     "leave",
-    [in_redis_request, in_redis_reply, in_redis_transaction, in_redis_wait, in_frame, in_http_request, in_http_reply],
+    [
+        in_redis_request,
+        in_redis_reply,
+        in_redis_transaction,
+        in_redis_wait,
+        in_frame,
+        in_grpc_request,
+        in_http_request,
+        in_http_reply,
+    ],
 )
 def test_client_that_leaves_in_the_middle_gives_its_memory_back(site, observer, used_before, leave):
     for _ in range(30):
         leave(site)
     wait_for_memory(observer, used_before)
     assert observer.set("a", 1)
+
+
+# --- Links between servers ---
+
+
+def test_leader_keeps_less_than_half_of_the_writes_that_a_paused_follower_has_missed(site):
+    """While it tries to send a snapshot, it postpones the next one. Its log then holds up to 66 of these values."""
+    options = CALM, f"--snapshot-log-bytes={8 * MIB}", "--watch-history-bytes=1"
+    site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), *options).wait_until_it_leads()
+    followers = [site.serve(name, "--join", site.address("n1"), *options) for name in ("n2", "n3")]
+    eventually(lambda: all(follower.says("is now a voter") for follower in followers), "three voters")
+    followers[0].process.send_signal(signal.SIGSTOP)
+    with site.redis_client() as client:
+        used_before = used_bytes(client)
+        for _ in range(300):
+            client.set("key", SMALLER_VALUE)
+        wait_for_memory(client, used_before + 140 * MIB)

@@ -2,7 +2,9 @@
 
 import socket
 import ssl
+from pathlib import Path
 
+import grpc
 import pytest
 import redis
 
@@ -53,6 +55,14 @@ class OptionalTlsSite(Site):
         """A blocking Python client of n1."""
         files = {f"tls_{name}": file for name, file in self._files("n1").items()}
         return tfraft.connect(self.address("n1"), timeout_s=TIMEOUT_S, **files)
+
+    def grpc_channel(self):
+        """A blocking gRPC channel to n1, with a connection of its own."""
+        options = [("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)]
+        if not self._uses_tls:
+            return grpc.insecure_channel(self.address("n1"), options)
+        ca, cert, key = (Path(file).read_bytes() for file in self._files("n1").values())
+        return grpc.secure_channel(self.address("n1"), grpc.ssl_channel_credentials(ca, key, cert), options)
 
     def _files(self, server_id):
         names = {"ca": f"{server_id}-ca.crt", "cert": f"{server_id}.crt", "key": f"{server_id}.key"}

@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 
 from tests.adapters.network.grpc_lab import raw_client
+from tests.adapters.network.http2_frames import ACK, PING, PREFACE, http2_frame
 from tests.adapters.network.tcp_lab import MIB, OK, LoopFactory, on_each_loop, raw_connection, run, serving
 from tests.support.recorder import DEADLINE_S, Recorder, eventually
 from tests.support.systems import IS_WINDOWS, not_under_wine
@@ -19,12 +20,6 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 
 LOT = bytes(range(256)) * (64 * MIB // 256)
 """More than any system buffers."""
-
-PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
-"""The start of an HTTP/2 connection, with empty settings (RFC 9113 §3.4)."""
-PING = b"\0\0\x08\6\0\0\0\0\0"
-PING_ACK = b"\0\0\x08\6\1\0\0\0\0"
-"""The headers of a ping and of its answer, which are followed by the same eight bytes (§6.7)."""
 
 
 class Caller:
@@ -234,7 +229,7 @@ def test_grpc_preface_with_following_data_arrives_completely(loop_factory: LoopF
     """Data received together with the preface are forwarded before later ones."""
     # Under Wine, gRPC cannot answer more than 1,380 pings at once: Linux refuses a send of more than 1,024 buffers.
     payloads = [number.to_bytes(8, "big") for number in range(1_000)]
-    pings = [PING + payload for payload in payloads]
+    pings = [http2_frame(PING, payload) for payload in payloads]
 
     async def story() -> None:
         async with serving(Recorder()) as server, raw_connection(server.address) as wire:
@@ -242,11 +237,8 @@ def test_grpc_preface_with_following_data_arrives_completely(loop_factory: LoopF
             for ping in pings[500:]:
                 await asyncio.sleep(0)  # One in each turn of the loop, so that some arrive while the relay connects.
                 await wire.send_all(ping)
-            answered = []
             async with asyncio.timeout(DEADLINE_S):
-                for _ in pings:
-                    await wire.reader.readuntil(PING_ACK)
-                    answered.append(await wire.reader.readexactly(8))
-            assert answered == payloads
+                for payload in payloads:
+                    await wire.reader.readuntil(http2_frame(PING, payload, ACK))
 
     run(story(), loop_factory)

@@ -49,6 +49,8 @@ SERVER_OPTIONS: Final = (
     ("grpc.http2.max_ping_strikes", 0),
     # Limit per connection; further calls wait at the client. The default is unlimited.
     ("grpc.max_concurrent_streams", 1_000),
+    # Otherwise a connection keeps the read buffer that a large request has grown (grpc/grpc#42194).
+    ("grpc.experimental.tcp_max_read_buffer_size", 64 * 1024),
     # Detects clients whose machine has failed, and ends their calls.
     ("grpc.keepalive_time_ms", 5_000),
     ("grpc.http2.ping_timeout_ms", BUSY_PING_TIMEOUT_MS),
