@@ -39,6 +39,7 @@ RELEASES = (
     Release("d258b337", "0.3.0", 4),
     Release("9c916b74", "0.3.0", 5),
     Release("4df40857", "0.4.0", 6),
+    Release("365390aa", "0.5.0", 7),
 )
 """Each has two files here, named after its commit: see `keep.py` and `interface.py`."""
 
