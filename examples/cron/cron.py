@@ -12,7 +12,7 @@ import sys
 import time
 from contextlib import suppress
 
-from tfraft import AsyncClient, LeaseLost, OutcomeUnknown, Unavailable, aconnect
+from tfraft import AsyncClient, ClientClosed, LeaseLost, OutcomeUnknown, Overloaded, Unavailable, aconnect
 
 
 async def job(every_s: float) -> str:
@@ -24,7 +24,7 @@ async def job(every_s: float) -> str:
 async def run_jobs(client: AsyncClient, every_s: float, ttl_s: float) -> None:
     """Run the job once in each period, whenever this process holds the lock."""
     while True:
-        with suppress(LeaseLost, OutcomeUnknown, Unavailable):
+        try:
             async with client.lock("cron", ttl_s=ttl_s) as lease:
                 while not lease.lost():
                     period = int(time.time() // every_s)
@@ -34,6 +34,10 @@ async def run_jobs(client: AsyncClient, every_s: float, ttl_s: float) -> None:
                             transaction.set("cron:period", period)
                             transaction.rpush("cron:reports", f"{period} {lease.token} {report}")
                     await asyncio.sleep(every_s - time.time() % every_s)
+        except ClientClosed:  # A kind of Unavailable, but trying again is useless.
+            raise
+        except (LeaseLost, OutcomeUnknown, Overloaded, Unavailable):
+            continue
 
 
 async def main(addresses: str, every_s: str = "60", ttl_s: str = "10") -> None:

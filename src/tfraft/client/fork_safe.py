@@ -43,10 +43,8 @@ class ForkSafeConnection:
     def current(self) -> tuple[ClusterClient, BackgroundLoop]:
         """The client and the event loop of this process; connects first if the process is new.
 
-        Raises `ClientClosed` after `close`, and `Unavailable` if a new process cannot connect."""
+        In a new process, raises `ClientClosed` after `close`, and `Unavailable` if it cannot connect."""
         if self._process_id == os.getpid() and self._current is not None:
-            cluster, _ = self._current
-            cluster.check_open()
             return self._current
         with self._lock_and_detect_fork():
             if self._is_closed:

@@ -29,6 +29,7 @@ OPERATIONS = {
     "heal": lambda cluster: cluster.heal(),
     "kill_node": lambda cluster: cluster.kill_node("n1"),
     "lock": lock,
+    "log": lambda cluster: cluster.log("n1"),
     "partition": lambda cluster: cluster.partition([["n1"]]),
     "picture": lambda cluster: cluster.picture(),
     "pipeline": pipeline,
@@ -49,6 +50,29 @@ def test_operation_says_at_once_that_the_cluster_does_not_run(name, state):
             await cluster.stop()
         with pytest.raises((SettingError, Unavailable, ClientClosed), match=f"the cluster has {state}"):
             await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
+
+    run_virtually(main())
+
+
+@pytest.mark.parametrize("name", OPERATIONS)
+def test_operation_of_a_stopped_cluster_can_be_cancelled(name):
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            pass
+        with pytest.raises(TimeoutError):
+            async with asyncio.timeout(0):
+                await OPERATIONS[name](cluster)
+
+    run_virtually(main())
+
+
+@pytest.mark.parametrize("name", ["blpop", "get", "lock", "pipeline", "set", "sets"])
+def test_command_of_a_stopped_cluster_raises_client_closed(name):
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            pass
+        with pytest.raises(ClientClosed):
+            await OPERATIONS[name](cluster)
 
     run_virtually(main())
 

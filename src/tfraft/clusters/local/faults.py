@@ -119,25 +119,26 @@ class FaultInjection:
         if any(isinstance(group, str) for group in groups):
             raise SettingError('each side of a partition is a list of nodes: write partition([["n1"], ["n2", "n3"]])')
         new_groups = [list(group) for group in groups]
-        self._require(chain.from_iterable(new_groups))
+        await self._require(chain.from_iterable(new_groups))
         self._faults.partition(new_groups)
         await self._apply("Fault", f"the network is partitioned: {self._faults.description()}")
 
     async def cut(self, source: ServerId, target: ServerId) -> None:
-        self._require((source, target))
+        await self._require((source, target))
         self._faults.cut(source, target)
         await self._apply("Fault", f"messages from {source} to {target} are lost")
 
     async def inject(self, name: str, *nodes: ServerId, amount: float = 1.0) -> None:
-        self._require(nodes)
+        await self._require(nodes)
         self._faults.inject(name, *nodes, amount=amount)
         await self._apply("Fault", lasting_fault(name).describe(nodes, amount))
 
     async def heal(self) -> None:
+        await self._require(())
         self._faults.heal()
         await self._apply("Heal", "all faults removed: no partitions, delays, lost messages or slow disks")
 
-    def _require(self, servers: Iterable[ServerId]) -> None:
+    async def _require(self, servers: Iterable[ServerId]) -> None:
         for server_id in servers:
             self._roster.require(server_id)
 
