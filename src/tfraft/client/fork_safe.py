@@ -56,11 +56,13 @@ class ForkSafeConnection:
     def close(self) -> None:
         """Close the connection of this process. Can be called twice."""
         with self._lock_and_detect_fork():
+            if self._current is None:
+                self._is_closed = True
+                return
+            _, background = self._current
+            background.check_thread()
             self._is_closed = True
-            current = self._current
-        if current is not None:
-            _, background = current
-            background.close(self._close_client)
+        background.close(self._close_client)
 
     def is_closed_here(self) -> bool:
         """Whether this process has no open connection."""

@@ -23,6 +23,7 @@ from contextlib import suppress
 from math import ceil, inf
 from typing import Any, Final
 
+from tfraft.client.background import handle_outside_the_loop
 from tfraft.client.conversion import result_in
 from tfraft.client.encoded_command import encode
 from tfraft.client.locking.lock_queue import LockQueue
@@ -32,6 +33,7 @@ from tfraft.client.waiting import held_query
 from tfraft.errors import CommandError, LeaseLost, Refused, TfRaftError
 
 logger = logging.getLogger(__name__)
+logger.addFilter(handle_outside_the_loop)
 
 RENEWED_AFTER: Final = 1 / 3
 """The fraction of the time to live after which a contender is renewed."""
@@ -162,9 +164,7 @@ class Contender:
     def end(self) -> None:
         """Release the lock or leave the queue, without waiting for the cluster. Further calls have no effect."""
         if not self.ended.is_set():
-            if self.is_owner and not self.remaining_s:
-                key = self.key.decode(errors="backslashreplace")
-                logger.warning("the lease of %r (token %d) is lost: another client may hold the lock", key, self.token)
+            is_lost = self.is_owner and not self.remaining_s
             self._has_expired = True
             self.settled.set()
             self.ended.set()
@@ -173,6 +173,9 @@ class Contender:
             if self._renewal_task is not None:
                 self._renewal_task.cancel()
             self._removal_task = self._queue.leave(self, is_removed=self._may_be_stored)
+            if is_lost:  # This comes last, because a log handler may raise.
+                key = self.key.decode(errors="backslashreplace")
+                logger.warning("the lease of %r (token %d) is lost: another client may hold the lock", key, self.token)
 
     async def leave(self, timeout_s: float = inf) -> None:
         """Like `end`, but wait until the cluster has removed this contender.

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Final
 
+from tfraft.client.background import handle_outside_the_loop
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.leadership import Leadership
 from tfraft.core.configuration import ServerId
@@ -25,6 +26,7 @@ _REFUSALS: Final = {
 """The error for an action that needs a node in another state, by its current state."""
 
 logger = logging.getLogger(__name__)
+logger.addFilter(handle_outside_the_loop)
 
 
 class Roster:

@@ -24,6 +24,7 @@ from tfraft.adapters.network.tcp.link import OtherProtocol
 from tfraft.adapters.network.wire.identity import Claim, Identification, are_related
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.backoff import Backoff
+from tfraft.client.background import handle_outside_the_loop
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.remote.followed_server import FollowedServer
@@ -40,6 +41,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import NotLetIn, Unavailable
 
 logger = logging.getLogger(__name__)
+logger.addFilter(handle_outside_the_loop)
 
 ANSWER_TIMEOUT_S: Final = 1.0
 OTHERS_TIMEOUT_S: Final = 0.2
