@@ -23,7 +23,7 @@ async def pipeline(cluster):
 OPERATIONS = {
     "add": lambda cluster: cluster.add(),
     "ask": lambda cluster: cluster.ask(TransferLeadership("n1")),
-    "blpop": lambda cluster: cluster.blpop(["a"]),
+    "blpop": lambda cluster: cluster.blpop(["list"]),
     "change": lambda cluster: cluster.change(["n1"]),
     "get": lambda cluster: cluster.get("a"),
     "heal": lambda cluster: cluster.heal(),
@@ -38,17 +38,44 @@ OPERATIONS = {
     "take_snapshot": lambda cluster: cluster.take_snapshot("n1"),
     "wait_for_leader": lambda cluster: cluster.wait_for_leader(),
 }
+COMMANDS = ["blpop", "get", "lock", "pipeline", "set", "sets"]
 
 
 @pytest.mark.parametrize("name", OPERATIONS)
-@pytest.mark.parametrize("state", ["not been started", "been stopped"])
-def test_operation_says_at_once_that_the_cluster_does_not_run(name, state):
+def test_operation_says_that_the_cluster_has_not_been_started(name, caplog):
+    async def main():
+        with pytest.raises(SettingError, match="the cluster has not been started"):
+            await asyncio.wait_for(OPERATIONS[name](MemoryCluster(1)), 11)
+        await asyncio.sleep(15)  # Virtual time, in which no background task may fail.
+
+    run_virtually(main())
+    assert caplog.messages == []
+
+
+def test_cluster_that_is_not_started_in_time_is_unavailable():
+    with pytest.raises(Unavailable):
+        run_virtually(MemoryCluster(1).set("a", 1))
+
+
+@pytest.mark.parametrize("name", [*COMMANDS, "ask"])
+def test_request_waits_for_another_task_to_start_the_cluster(name):
     async def main():
         cluster = MemoryCluster(1)
-        if state == "been stopped":
-            await cluster.start()
-            await cluster.stop()
-        with pytest.raises((SettingError, Unavailable, ClientClosed), match=f"the cluster has {state}"):
+        request = asyncio.ensure_future(OPERATIONS[name](cluster))
+        await asyncio.wait([request], timeout=2)
+        async with cluster:
+            await cluster.rpush("list", 1)
+            await request
+
+    run_virtually(main())
+
+
+@pytest.mark.parametrize("name", OPERATIONS)
+def test_operation_says_at_once_that_the_cluster_has_been_stopped(name):
+    async def main():
+        async with MemoryCluster(1) as cluster:
+            pass
+        with pytest.raises((SettingError, ClientClosed), match="the cluster has been stopped"):
             await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
 
     run_virtually(main())
@@ -66,7 +93,7 @@ def test_operation_of_a_stopped_cluster_can_be_cancelled(name):
     run_virtually(main())
 
 
-@pytest.mark.parametrize("name", ["blpop", "get", "lock", "pipeline", "set", "sets"])
+@pytest.mark.parametrize("name", COMMANDS)
 def test_command_of_a_stopped_cluster_raises_client_closed(name):
     async def main():
         async with MemoryCluster(1) as cluster:
