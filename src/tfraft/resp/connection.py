@@ -61,6 +61,8 @@ class Connection(asyncio.Protocol):
         """Like `_is_finishing`, for a server that is cut off from the leader. It is reset when the outage ends."""
         self._is_half_closed = False
         """Whether the client has closed its sending side."""
+        self._waited_s = 0.0
+        """How long the client has waited for its replies before it left."""
         self.is_full = False
         """Whether the client has so much unread output that the server does not read from it."""
         self._unread_bytes_at_last_check = 0
@@ -104,6 +106,7 @@ class Connection(asyncio.Protocol):
             del self._server.clients[self._client.connection_id]
             self._client.close()
             self._note_left()
+            self._replies.has_given_up = self._waited_s >= SLICE_S
             self._server.blocked_clients.reports.on_disconnected(self._client)
             self._client.transaction = None
             self._client.unwatch()
@@ -156,18 +159,30 @@ class Connection(asyncio.Protocol):
         if self._client is not None:
             self._client.is_closing = True
             self._note_left()
+            self._give_up_if_in_storm(self._client)
             self._client.unblock()
             self._process_soon()
         # TLS closes both directions together.
         return self._client is not None and self._transport is not None and self._transport.can_write_eof()
 
     def _note_left(self) -> None:
-        """Note that the client has left, and whether it has first waited for its replies (see `input_clock.py`)."""
+        """Note that the client has left, and how long it has first waited for its replies (see `input_clock.py`)."""
         queue = self._replies
-        if not queue.has_left and not self._is_paused:
-            waited_s = self._server.input_clock.read_until_s - queue.last_received_s
-            queue.has_given_up = waited_s >= SLICE_S and not any(slot.is_silent for slot in queue.slots)
+        wants_replies = not any(slot.is_silent for slot in queue.slots)
+        if wants_replies and not queue.has_left and not self._is_paused:
+            self._waited_s = self._server.input_clock.read_until_s - queue.last_received_s
         queue.has_left = True
+
+    def _give_up_if_in_storm(self, client: ClientState) -> None:
+        """Take the end of the client's input for a timeout, if many other clients leave in the same way."""
+        queue = self._replies
+        if self._waited_s < SLICE_S or not (queue.open_writes or queue.open_reads):
+            return
+        departures = self._server.departures
+        command_count = queue.pending + len(client.unprocessed)
+        now = self._server.loop.time()
+        departures.note(command_count, self._waited_s, now)
+        queue.has_given_up = departures.is_storm(command_count, now)
 
     def pause_writing(self) -> None:
         """Stop reading from a client that has too much unread output."""

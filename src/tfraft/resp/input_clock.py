@@ -1,7 +1,7 @@
 """Tells a client that has waited before it closed its connection from one that has closed it at once.
 
-The first has given up (see `node/admission/turns.py`). The second relies on its requests being executed. The times at
-which the server reads the request and the end of the connection do not show the difference, since a slow command may
+The first may have given up (see `node/admission/turns.py`). The second relies on its requests being executed. The times
+at which the server reads the request and the end of the connection do not show the difference, since a slow command may
 block the event loop in between. But the loop reads its sockets between two timers, so what it reads after the second
 timer has arrived after the first.
 """

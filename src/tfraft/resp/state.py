@@ -14,6 +14,7 @@ from tfraft.adapters.network.access.log_limit import LogLimit
 from tfraft.adapters.network.reply_budget import ReplyBudget
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.core.requests import ClientCall, ClientQuery, ClientRequest, Consistency
+from tfraft.node.admission.turns import Departures
 from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.resp.authentication import DEFAULT_USER, Authentication
@@ -62,6 +63,7 @@ class ServerState:
         "blocked_clients",
         "budget",
         "clients",
+        "departures",
         "durable",
         "gateway",
         "host",
@@ -105,6 +107,7 @@ class ServerState:
         """Settings that were changed with CONFIG SET but have no effect here."""
         self.loop = loop
         self.input_clock = InputClock(loop)
+        self.departures = Departures()
         self.redis_addresses = RedisAddresses()
         self.pause: ClientPause | None = None
         """The current CLIENT PAUSE, if any."""

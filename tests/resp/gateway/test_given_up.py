@@ -47,7 +47,7 @@ class Client:
         await self.is_closed.wait()
 
 
-async def storm(server, words, timeout_s=2.0, duration_s=16):
+async def storm(server, words, timeout_s=2.0, duration_s=16, length=1):
     """Let 60 clients call again and again. Returns how many replies they get in time during the last 8 s."""
     began = now()
     answered_at = []
@@ -55,7 +55,7 @@ async def storm(server, words, timeout_s=2.0, duration_s=16):
     async def call_repeatedly(delay_s):
         await asyncio.sleep(delay_s)
         while now() < began + duration_s:
-            client = Client(server, words)
+            client = Client(server, *[words] * length)
             sent_at = now()
             try:
                 await asyncio.wait_for(client.has_reply.wait(), timeout_s)
@@ -75,6 +75,14 @@ def test_clients_that_time_out_and_retry_get_useful_work_done(name, call):
         return await storm(server_at(lab, name), call(0.1))
 
     assert in_lab(scenario) >= 55  # Of 80 without any break.
+
+
+@AT_ANY_SERVER
+def test_clients_that_time_out_and_retry_a_pipeline_get_useful_work_done(name):
+    async def scenario(lab):
+        return await storm(server_at(lab, name), work(0.025), length=4)
+
+    assert in_lab(scenario) >= 55
 
 
 @AT_ANY_SERVER
@@ -106,13 +114,54 @@ def test_a_pipeline_that_is_given_up_ends_without_a_hole(name):
     async def scenario(lab):
         client = Client(server_at(lab, name), *[INCR, work(0.3)] * 1000)
         await asyncio.sleep(2)
-        await client.half_close()
-        executed, _, refused = client.received.partition(b"-BUSY")
+        client.connection.eof_received()
+        client.connection.connection_lost(ConnectionResetError())
+        await asyncio.sleep(10)
         counter = replies.parse(await (await lab.client()).execute([b"INCRBY", b"counter", b"0"]))
         calls = await lab.executed_calls()
-        assert calls == executed.count(b"$") < 20
-        assert counter == executed.count(b":") <= calls + 1
-        assert all(line.startswith(b"-BUSY") for line in refused.splitlines()[1:])
+        assert calls <= counter <= calls + 1 < 20
+
+    in_lab(scenario)
+
+
+@AT_ANY_SERVER
+@pytest.mark.parametrize("call", [work, look])
+@pytest.mark.parametrize(("clients", "length"), [(1, 20), (9, 1), (12, 5)])
+def test_clients_that_wait_and_then_close_their_sending_side_get_all_replies(name, call, clients, length):
+    async def scenario(lab):
+        server = server_at(lab, name)
+        loaders = [Client(server, *[call(0.2)] * length) for _ in range(clients)]
+        await asyncio.sleep(1)
+        await asyncio.gather(*(loader.half_close() for loader in loaders))
+        return [loader.received.count(b"$") for loader in loaders]
+
+    assert in_lab(scenario) == [length] * clients
+
+
+@AT_ANY_SERVER
+def test_a_bulk_load_that_closes_its_sending_side_survives_the_retry_storm_of_others(name):
+    async def scenario(lab):
+        server = server_at(lab, name)
+        others = asyncio.create_task(storm(server, work(0.1), duration_s=9))
+        await asyncio.sleep(4)
+        loader = Client(server, *[work(0.1)] * 30)
+        await asyncio.sleep(1)
+        await asyncio.gather(loader.half_close(), others)
+        return loader.received.count(b"$")
+
+    assert in_lab(scenario) == 30
+
+
+@AT_ANY_SERVER
+def test_clients_that_are_taken_for_a_storm_get_a_true_reply_to_each_command(name):
+    async def scenario(lab):
+        server = server_at(lab, name)
+        clients = [Client(server, *[work(0.3)] * 3) for _ in range(30)]
+        await asyncio.sleep(2)
+        await asyncio.gather(*(client.half_close() for client in clients))
+        received = [client.received.partition(b"-BUSY") for client in clients]
+        assert await lab.executed_calls() == sum(executed.count(b"$") for executed, _, _ in received) < 90
+        assert all(line.startswith(b"-BUSY") for _, _, refused in received for line in refused.splitlines()[1:])
 
     in_lab(scenario)
 

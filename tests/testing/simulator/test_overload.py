@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tfraft.node.admission.backlog import Backlog
+from tfraft.node.admission.turns import Departures
 from tfraft.node.service import admission
 from tfraft.testing.simulator.checks.excuses import RULE
 from tfraft.testing.simulator.checks.overload_checker import FREE
@@ -47,6 +48,13 @@ def test_overload_of_built_in_commands_breaks_no_rule(load, work):
 @pytest.mark.parametrize("work", SlowWork)
 def test_pipeline_whose_client_leaves_breaks_no_rule(work):
     assert broken_rule(replace(PIPELINE, work=work, leaves_after_s=2.0)) is None
+
+
+def test_server_that_takes_a_closed_sending_side_for_a_timeout_is_detected(monkeypatch):
+    load = replace(PIPELINE, pipeline_length=41)
+    assert broken_rule(load) is None
+    monkeypatch.setattr(Departures, "is_storm", lambda *arguments: True)
+    assert broken_rule(load) == RULE
 
 
 def test_every_server_takes_time_for_a_built_in_write():

@@ -216,6 +216,11 @@ class SimulatedTransport:
             self._input = b""
             self.protocol.data_received(data)
 
+    def receive_eof(self) -> None:
+        """The client closes its sending side. A server that does not read at the moment never notices that."""
+        if self.protocol is not None and not (self._input or self._is_paused or self._is_closing):
+            self.protocol.eof_received()
+
     def hold_output(self) -> None:
         """The client stops reading."""
         if self._output is None and not self._is_closing:

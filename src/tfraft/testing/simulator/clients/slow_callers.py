@@ -12,6 +12,7 @@ from tfraft.testing.simulator.checks.overload_checker import IN_TIME, OverloadCh
 from tfraft.testing.simulator.clients.lock_clients import LeaseHolder
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S
 from tfraft.testing.simulator.clients.redis_clients import EXPECTED_ERRORS, RedisClient
+from tfraft.testing.simulator.clients.redis_server import SimulatedTransport
 from tfraft.testing.simulator.loops.processor import filling_command, slow_call, slow_command, slow_token
 from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, OVERLOAD_UNTIL_S, Overload, Plan, SlowWork
 from tfraft.testing.simulator.random_streams import pick
@@ -21,6 +22,7 @@ TTLS_S: Final = (3.0, 10.0)
 """Lifetimes of a lease: the minimum that the manual advises, and the default."""
 TTL_PER_WAIT: Final = 4
 """The manual also advises this many times the wait of a renewal."""
+HALF_CLOSES_AFTER_S: Final = 1.0
 THINK_TIME_S: Final = 0.5
 
 
@@ -122,6 +124,9 @@ class SlowPipeline(RedisClient):
         self._send(list(calls.values()), on_replies, wait_s=len(tokens) * load.call_s)
         if load.leaves_after_s is not None:
             self._loop.call_at(self._last_sent_at + load.leaves_after_s, self._leave, tokens)
+        elif len(tokens) % 2:  # Half of the others close their sending side, which must not cost them any call.
+            closes_at = self._last_sent_at + HALF_CLOSES_AFTER_S
+            self._loop.call_at(closes_at, self._at_server, self._connection, SimulatedTransport.receive_eof)
 
     def _leave(self, tokens: list[bytes]) -> None:
         if self._step is None:
