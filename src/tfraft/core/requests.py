@@ -66,7 +66,8 @@ class ClientRequest:
     lower numbers will not be sent again, so that their responses can be deleted. Without a session (0), a command is
     applied each time it is sent. With `in_order`, it is refused once a higher number has been applied.
 
-    `timeout_s` is how long the caller still waits, or 0. An overloaded leader refuses what it cannot begin by then."""
+    `timeout_s` is how long the caller still waits, or 0. An overloaded leader refuses what it cannot begin by then.
+    It may also refuse only the end of a batch of commands, unless the request `needs_whole_batch`."""
 
     command: bytes
     client_id: int = 0
@@ -74,6 +75,7 @@ class ClientRequest:
     lowest_unanswered: int = 0
     in_order: bool = False
     timeout_s: float = field(default=0.0, compare=False, repr=False)
+    needs_whole_batch: bool = field(default=False, compare=False, repr=False)
 
 
 class Consistency(IntEnum):
@@ -112,7 +114,7 @@ class Caller:
         self.has_left = False
         """Whether the client has closed the connection or its sending side. After QUIT, it still waits for replies."""
         self.has_given_up = False
-        """Whether it has left after waiting for a reply (see `node/admission/turns.py`)."""
+        """Whether it has left, and no longer wants its waiting requests (see `node/admission/turns.py`)."""
         self.last_received_s = 0.0
         """When a Redis client has last sent something."""
         self.is_discarded = False

@@ -1,7 +1,8 @@
 """Shortens a batch of slow built-in commands to one time slice, before it enters the log.
 
 The sender repeats the rest. A batch of Redis clients is cut short with a mark (see `store/transactions.py`). In a batch
-that the Python client has combined, the remaining calls are refused.
+that the Python client has combined, the remaining calls are refused. Older clients get their whole batch: up to release
+0.4.0, `tf-raft import` stopped at a refused command.
 """
 
 from typing import Final
@@ -13,8 +14,8 @@ from tfraft.version import CUT_MARKS_SINCE, TIME_SLICES_SINCE
 
 NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", BEHIND_SLOW])
 MAX_COMBINED_CALLS: Final = 64
-"""The Python client combines at most this many calls. A longer batch is from `tf-raft import`, which did not repeat
-refused commands before version 0.5.0."""
+"""The Python client combines at most this many calls. A longer batch is from `tf-raft import`, which would have to send
+most of it again after each slice."""
 
 
 def first_parts_of(request: ClientRequest, count: int, version: int, *, is_followed: bool) -> bytes | None:
@@ -26,7 +27,8 @@ def first_parts_of(request: ClientRequest, count: int, version: int, *, is_follo
         return None
     rest = len(parts) - count
     if not request.in_order:
-        if rest and len(parts) <= MAX_COMBINED_CALLS and version >= TIME_SLICES_SINCE:
+        may_refuse_rest = len(parts) <= MAX_COMBINED_CALLS and not request.needs_whole_batch
+        if rest and may_refuse_rest and version >= TIME_SLICES_SINCE:
             return together(parts[:count] + [NOT_EXECUTED] * rest)
         return None
     if (rest or is_followed) and version >= CUT_MARKS_SINCE and may_cut_before(parts, count):

@@ -250,10 +250,10 @@ def _call_to_protobuf(request: ClientCall) -> pb.ClientCall:
             return pb.ClientCall(register=pb.RegisterClient())
 
 
-def _read_call(message: pb.ClientCall) -> ClientCall:
+def _read_call(message: pb.ClientCall, sent_at: float) -> ClientCall:
     match message.WhichOneof("call"):
         case "request":
-            return _read_client_request(message.request)
+            return _read_client_request(message.request, sent_at)
         case "query":
             return _read_query(message.query)
         case "register":
@@ -262,7 +262,9 @@ def _read_call(message: pb.ClientCall) -> ClientCall:
             raise UnfitRequest("a batch can contain only requests, queries and registrations of clients")
 
 
-def _read_client_request(message: pb.ClientRequest) -> ClientRequest:
+def _read_client_request(message: pb.ClientRequest, sent_at: float) -> ClientRequest:
+    # Since release 0.5.0, clients state `sent_at`, and all of them send the refused end of a batch again.
+    needs_whole_batch = not sent_at
     return ClientRequest(
         message.command,
         message.client_id,
@@ -270,6 +272,7 @@ def _read_client_request(message: pb.ClientRequest) -> ClientRequest:
         message.lowest_unanswered,
         message.in_order,
         _read_timeout_s(message.timeout_s),
+        needs_whole_batch,
     )
 
 
@@ -295,11 +298,12 @@ def _from_protobuf(message: RequestMessage) -> NodeRequest:
         case pb.RegisterClient():
             return RegisterClient()
         case pb.ClientRequest():
-            return _read_client_request(message)
+            return _read_client_request(message, message.sent_at)
         case pb.ClientQuery():
             return _read_query(message)
         case pb.ClientBatch():
-            return ClientBatch(tuple(map(_read_call, message.requests)), message.chain, message.position)
+            calls = [_read_call(call, message.sent_at) for call in message.requests]
+            return ClientBatch(tuple(calls), message.chain, message.position)
         case pb.PubSub():
             return PubSub(tuple(message.commands))
         case pb.AddServer():
