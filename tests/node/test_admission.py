@@ -9,6 +9,7 @@ from tests.support.script_lab import encoded
 from tfraft.core.messages import AppendEntriesReply
 from tfraft.core.requests import AnswerStatus, ClientQuery, ClientRequest, Consistency, RegisterClient
 from tfraft.errors import Cause
+from tfraft.node.admission.window import Window
 from tfraft.node.service.costs import is_quick, slow_calls_in
 from tfraft.node.service.slicing import NOT_EXECUTED
 from tfraft.store import codec, registry
@@ -58,10 +59,10 @@ class Leader:
         self.lab.loop.advance(self.lab.loop.now + seconds)
 
     def commit(self, after_s=0.0):
-        """Commit the tail, and wait for the end of a break."""
-        self.wait(after_s)
+        """Commit the tail, `after_s` after the leader has saved it, and wait for the end of a break."""
         while self.lab.disk.saves:
             self.lab.saved()
+        self.wait(after_s)
         self.lab.receive(AppendEntriesReply(1, "b", True, match_index=self.raft.log.last_index))
         if self.lab.node.service._breaks.is_on:
             self.wait(0.5)
@@ -106,6 +107,7 @@ def test_window_shrinks_to_what_is_committed_in_half_a_second():
 
 def test_renewal_just_before_a_slow_commit_does_not_enlarge_the_window():
     leader = Leader().ask(*[LARGE] * 100)
+    leader.lab.saved()
     leader.wait(1.9)
     assert len(leader.ask(RENEW).commit(after_s=0.1).tail) == 8
 
@@ -115,6 +117,36 @@ def test_window_grows_if_a_small_write_is_slow_too():
     for _ in range(4):
         leader.ask(SMALL).commit(after_s=0.5)
     assert len(leader.ask(*[LARGE] * 200).commit(after_s=0.9).tail) == 64
+
+
+def window_after(*commits):
+    """The size of a window, in first windows, after it was filled for each pair of a save's and a commit's time."""
+    window = Window(CONFIG)
+    for save_s, took_s in commits:
+        size_bytes = window.size_bytes
+        window.note_save(save_s, is_last=False)
+        window.note_answer(size_bytes, 0.0, took_s, was_alone=False)
+    return window.size_bytes / WINDOW
+
+
+def test_window_has_room_for_two_full_saves_if_a_sync_takes_all_the_time():
+    assert window_after((0.5, 0.5)) == 8
+
+
+def test_window_shrinks_again_if_larger_saves_take_longer():
+    assert window_after((0.25, 0.25), (2.5, 2.5)) == 1
+
+
+def test_slow_sync_does_not_hide_a_narrow_link():
+    assert window_after((0.25, 2.5)) == 0.25
+
+
+def test_one_slow_save_at_most_doubles_the_window_of_a_narrow_link():
+    window = Window(CONFIG)
+    window.note_answer(WINDOW, 0.0, 2.0, was_alone=False)
+    window.note_save(0.5, is_last=True)
+    window.note_answer(WINDOW // 4, 2.0, 2.5, was_alone=False)
+    assert window.size_bytes == WINDOW / 2
 
 
 def test_write_that_cannot_begin_in_time_is_refused():

@@ -6,7 +6,9 @@ from collections import Counter
 import pytest
 
 from tests.support.overload_lab import SET, duration_of, in_lab, look, now, number_in, outcome_of, work
+from tests.support.recorder import run_virtually
 from tests.support.systems import TAKES_SECONDS
+from tfraft import MemoryCluster, RaftConfig
 from tfraft.client.encoded_command import encode
 from tfraft.client.locking.contender import Contender
 from tfraft.client.sending.leader_search import SlidingDeadline
@@ -27,6 +29,24 @@ def start_calls(client, words, count):
 
 def kinds_of(outcomes):
     return Counter("answered" if isinstance(outcome, bytes) else outcome for outcome in outcomes)
+
+
+@pytest.mark.parametrize(("servers", "gap_s"), [(1, 0.0), (1, 0.002), (3, 0.0)])
+def test_a_burst_that_slow_disks_can_save_within_its_timeout_is_not_refused(servers, gap_s):
+    async def write(client, number):
+        await asyncio.sleep(number * gap_s)
+        return await outcome_of(client.set(f"key {number}", bytes(200_000)))
+
+    async def main():
+        async with MemoryCluster(servers, config=RaftConfig(election_timeout_s=2)) as cluster:
+            cluster.client.clock = now
+            await cluster.set("key", "value")
+            for number in range(1, servers + 1):
+                await cluster.inject("slow-disk", f"n{number}", amount=0.5)
+            client = cluster.as_client().with_timeout(3)
+            return await asyncio.gather(*(write(client, number) for number in range(60)))
+
+    assert run_virtually(main()) == [True] * 60
 
 
 def test_a_write_that_waits_for_more_than_half_of_its_timeout_is_answered():

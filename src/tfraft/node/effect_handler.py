@@ -93,13 +93,18 @@ class EffectHandler:
         self._is_stopped = True
 
     def _save_then_reply(self, save: Save, replies: list[Envelope]) -> None:
+        started_at = self._node.raft.state.now
+
         def on_saved(error: TfRaftError | None) -> None:
             if self._is_stopped:
                 return
             if error is not None:
                 self._fail(error)
                 return
-            self._node.raft.saved(save.current_term, save.last_index, self._time())
+            now = self._time()
+            self._node.raft.saved(save.current_term, save.last_index, now)
+            if self._admission.tail.term:
+                self._admission.note_save(now - started_at)
             self._peers.send(replies)
             self._after_save()
 

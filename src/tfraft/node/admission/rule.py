@@ -136,7 +136,12 @@ class Admission:
         while self.held:
             self._raft.settle(self.writes.take().on_answer, AnswerStatus.NOT_LEADER)
 
-    # --- Commits ---
+    # --- Saves and commits ---
+
+    def note_save(self, took_s: float) -> None:
+        """Note that a save is durable. Call this while the tail has a term."""
+        is_last = not self.held and self._raft.durable_index == self._raft.log.last_index
+        self.tail.window.note_save(took_s, is_last)
 
     def before_applying(self) -> None:
         """Note that entries have been committed. Call this while the tail has a term."""

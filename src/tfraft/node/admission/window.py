@@ -2,12 +2,16 @@
 
 The *window* is as many bytes as can be answered within a target time, judging by the last answer (as in TCP Vegas). The
 target is `QUEUE_S`, plus a few times what a small write takes, so that distant servers and slow disks stay busy.
+
+A slow sync takes as long for many bytes as for few, so a smaller window would only waste it. A leader therefore also
+times its own saves, and allows as many bytes as would take `QUEUE_S` without the syncs.
 """
 
 from math import inf
 from typing import Final
 
 from tfraft.core.config import RaftConfig
+from tfraft.core.raft import SAVED_BYTES
 
 QUEUE_S: Final = 0.5
 """How long a write should wait behind the bytes of earlier ones."""
@@ -15,6 +19,8 @@ ROUND_TRIPS: Final = 3
 """The target has room for this many small writes in a row. Under load, a write waits for two syncs of a disk."""
 SHORT_BYTES: Final = 64 * 1024
 """This many bytes cause no noticeable wait. It is the smallest window; the first one is `max_batch_bytes`."""
+BYTES_PER_SYNC_S: Final = 2 * SAVED_BYTES / QUEUE_S
+"""How far each second of a sync may open the window. The slowest disk gets two full saves: this one and the next."""
 
 
 class Window:
@@ -33,6 +39,15 @@ class Window:
         """How long a small write takes alone."""
         self.delay_s = 0.0
         """How much longer the last write took, because of the bytes before it."""
+        self._sync_s = 0.0
+        """The quickest save since the disk was last idle, up to `QUEUE_S`. Any further time is put down to the size."""
+        self._was_disk_idle = True
+
+    def note_save(self, took_s: float, is_last: bool) -> None:
+        """Note a save of the sender's own disk. `is_last` means that no write waits for another one."""
+        if self._was_disk_idle or took_s < self._sync_s:
+            self._sync_s = min(took_s, QUEUE_S)
+        self._was_disk_idle = is_last
 
     def start_of(self, size_bytes: int, oldest_sent_at: float, now: float) -> float:
         """From when to time a write that is sent now, as the last of `size_bytes` on their way.
@@ -51,8 +66,20 @@ class Window:
         target_s = min(QUEUE_S + ROUND_TRIPS * self.round_trip_s, self._max_target_s)
         self.delay_s = 0.0 if is_small else min(took_s - self.round_trip_s, target_s)
         fitting_bytes = size_bytes * target_s / max(took_s, target_s / 2)  # At most twice as many as were tried.
+        disk_bytes = self._bytes_for_slow_syncs(size_bytes, took_s)
         if took_s <= target_s:
             # An unused window is no reason to shrink it, but a large one soon becomes outdated.
             self.size_bytes = max(fitting_bytes, min(self.size_bytes, self._first_bytes))
         elif not is_small:
             self.size_bytes = max(fitting_bytes, self._min_bytes)
+        self.size_bytes = max(self.size_bytes, disk_bytes)
+
+    def _bytes_for_slow_syncs(self, size_bytes: int, took_s: float) -> float:
+        """The window that keeps slow disks busy, if `size_bytes` were answered in `took_s`. Tiny for a quick disk."""
+        most_bytes = self._sync_s * BYTES_PER_SYNC_S
+        if self.size_bytes < self._first_bytes:  # The link has proved narrow, so one slow save must not flood it.
+            most_bytes = min(most_bytes, 2 * size_bytes)
+        transfer_s = took_s - 2 * self._sync_s
+        if transfer_s <= 0:
+            return most_bytes
+        return min(size_bytes * QUEUE_S / transfer_s, most_bytes)
