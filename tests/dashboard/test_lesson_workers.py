@@ -4,6 +4,7 @@ import asyncio
 import json
 import re
 import subprocess
+from contextlib import aclosing
 
 import pytest
 from playwright.async_api import expect
@@ -77,7 +78,17 @@ def test_one_worker_too_many_ends_the_least_recently_used():
         async with pool.running("a"), pool.running("b") as unused, pool.running("c"):
             pool.write("a", b"")
             async with pool.running("d"):
-                assert [json.loads(line) async for line in unused.output()] == [{"ended": TOO_MANY_TABS}]
+                messages = [json.loads(line) async for line in unused.output() if line.strip()]
+                assert messages == [{"ended": TOO_MANY_TABS}]
+
+    recorder.run(story())
+
+
+@pytest.mark.ci
+def test_idle_worker_keeps_sending_empty_lines():
+    async def story():
+        async with WorkerPool().running("a") as worker, aclosing(worker.output()) as output:
+            assert [await anext(output) for _ in range(3)] == [b"\n"] * 3
 
     recorder.run(story())
 

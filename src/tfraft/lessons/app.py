@@ -4,14 +4,14 @@
 """
 
 import secrets
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from mimetypes import guess_type
 from pathlib import Path
 from typing import Final
 
 from starlette.applications import Starlette
 from starlette.requests import ClientDisconnect, Request
-from starlette.responses import HTMLResponse, PlainTextResponse, Response, StreamingResponse
+from starlette.responses import HTMLResponse, JSONResponse, PlainTextResponse, Response, StreamingResponse
 from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
@@ -80,6 +80,12 @@ class WorkerEndpoint:
         self._workers = workers
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        async with self._workers.running(scope["path_params"]["name"]) as worker:
-            response = StreamingResponse(worker.output(), media_type="application/jsonl")
+        async with AsyncExitStack() as stack:
+            response: Response
+            try:
+                worker = await stack.enter_async_context(self._workers.running(scope["path_params"]["name"]))
+            except OSError as error:
+                response = JSONResponse({"detail": f"It cannot start a process: {error}"}, 503)
+            else:
+                response = StreamingResponse(worker.output(), media_type="application/jsonl")
             await response(scope, receive, send)

@@ -3,6 +3,7 @@
 A worker must be a process, because a lesson stops the clock and changes rules of Raft for its whole interpreter.
 """
 
+import asyncio
 import json
 from asyncio.subprocess import Process
 from collections.abc import AsyncIterator
@@ -15,6 +16,8 @@ from tfraft.system.processes import start_python
 MAX_WORKERS: Final = 3
 """Each holds one of the six connections that a browser opens to a server. The dashboard needs the others."""
 READ_BYTES: Final = 65536
+QUIET_S: Final = 0.25
+"""After this time without output, the page gets an empty line."""
 TOO_MANY_TABS: Final = f"The cluster of this page was stopped, because only {MAX_WORKERS} tabs can have one at a time."
 HAS_QUIT: Final = "tf-raft has quit. To continue, first start it again in your terminal."
 
@@ -34,10 +37,20 @@ class WorkerProcess:
             self._process.stdin.write(lines)
 
     async def output(self) -> AsyncIterator[bytes]:
-        """The messages of the process, as complete lines. The last message says why the process has ended."""
+        """The messages of the process, as complete lines. The last message says why the process has ended.
+
+        Empty lines keep page and worker from waiting for each other. Firefox completes a `fetch` only with the first
+        byte of the body, and WebKit may hold data back until more arrives (its bug 322545)."""
         assert self._process.stdout is not None, "its standard output is a pipe"
+        yield b"\n"
         incomplete = b""
-        while part := await self._process.stdout.read(READ_BYTES):
+        while not self._process.stdout.at_eof():
+            try:
+                async with asyncio.timeout(QUIET_S):
+                    part = await self._process.stdout.read(READ_BYTES)
+            except TimeoutError:
+                yield b"\n"
+                continue
             lines, newline, incomplete = (incomplete + part).rpartition(b"\n")
             yield lines + newline
         reason = self._end_reason or self._crash_reason()

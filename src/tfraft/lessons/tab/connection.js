@@ -8,7 +8,10 @@ import { contentOf } from "../server/api.js";
 /** Whether the worker computes the stories of bugs. Otherwise they are files. */
 export const COMPUTES_STORIES = true;
 
-const NO_ANSWER = "tf-raft does not answer. If it has quit, first start it again in your terminal.";
+/** @returns {never} */
+function noAnswer() {
+  throw new Error("tf-raft does not answer. If it has quit, first start it again in your terminal.");
+}
 
 /** @returns {Worker} */
 export const newWorker = () => /** @type {any} */ (new RemoteWorker());
@@ -31,7 +34,7 @@ class RemoteWorker extends EventTarget {
     super();
     const started = pageShown().then(() => this.#post(this.#address));
     this.#sent = started;
-    started.then((response) => this.#read(response)).catch(() => this.#deliver({ ended: NO_ANSWER }));
+    started.then((response) => this.#read(response)).catch((error) => this.#fail(error));
     // A browser may keep a page for its Back button.
     addEventListener("pagehide", () => this.terminate());
     addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
@@ -40,7 +43,7 @@ class RemoteWorker extends EventTarget {
   /** @param {object} message */
   postMessage(message) {
     this.#unsent += `${JSON.stringify(message)}\n`;
-    this.#sent = this.#sent.then(() => this.#flush()).catch(() => this.#deliver({ ended: NO_ANSWER }));
+    this.#sent = this.#sent.then(() => this.#flush()).catch((error) => this.#fail(error));
   }
 
   terminate() {
@@ -56,9 +59,11 @@ class RemoteWorker extends EventTarget {
   /** @param {string} address @param {string} [body] */
   async #post(address, body) {
     const headers = { "X-Tfraft-Token": contentOf("tfraft-worker-token") };
-    const response = await fetch(address, { method: "POST", headers, body, signal: this.#connection.signal });
-    if (!response.ok) throw new Error(response.statusText);
-    return response;
+    const { signal } = this.#connection;
+    const response = await fetch(address, { method: "POST", headers, body, signal }).catch(noAnswer);
+    if (response.ok) return response;
+    const { detail = "" } = await response.json().catch(() => ({}));
+    throw new Error(`tf-raft has refused this page with status ${response.status}. ${detail}`);
   }
 
   /** @param {Response} response */
@@ -66,12 +71,17 @@ class RemoteWorker extends EventTarget {
     const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
     let incomplete = "";
     for (;;) {
-      const { done, value } = await reader.read();
-      if (done) return;
+      const { done, value } = await reader.read().catch(noAnswer);
+      if (done) noAnswer();
       const lines = (incomplete + value).split("\n");
       incomplete = lines.pop() ?? "";
-      for (const line of lines) this.#deliver(JSON.parse(line));
+      for (const line of lines.filter(Boolean)) this.#deliver(JSON.parse(line));
     }
+  }
+
+  /** @param {Error} error */
+  #fail(error) {
+    this.#deliver({ ended: error.message });
   }
 
   /** @param {any} data */
