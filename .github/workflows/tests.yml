@@ -1,7 +1,7 @@
 # For each change: the quick tests on Linux, macOS and Windows, and .ci/run. Each night: `make check`.
 #
 # The images are pinned, because `-latest` changes without notice to us. Before you choose a newer Ubuntu, check that it
-# has conda, for Redis 7.4, and Chromium, which Ubuntu itself offers only as a snap.
+# has conda, for Redis 7.4, and Chromium, Firefox and geckodriver, which Ubuntu itself offers only as snaps.
 name: tests
 
 on:
