@@ -18,6 +18,8 @@ from tests.support.programs import require
 from tests.support.project import ROOT
 from website.build import SiteFiles
 
+pytest.register_assert_rewrite("tests.dashboard.lesson_claims")
+
 PATH = "a-path"
 BUILD_S = 600
 

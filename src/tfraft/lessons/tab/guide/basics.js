@@ -24,7 +24,7 @@ Time is divided into numbered **terms**. Each server has one vote per term, and 
         result: (now) =>
           `${now.leader} became the leader of term ${now.term} as soon as it had three votes, a majority of five. It did not wait for the fourth.`,
       }),
-      ({ leader, followers: [partner, ...others] }) => ({
+      ({ leader, followers: [partner, ...others], term }) => ({
         text: `Four servers are left. The network now splits them into ${listed([leader, partner])} on one side, and ${listed(others)} on the other.`,
         question: "Which side can still get a majority?",
         choices: [`The side of ${leader}`, "The other side", "Both", "Neither"],
@@ -32,7 +32,7 @@ Time is divided into numbered **terms**. Each server has one vote per term, and 
         action: "Split the network",
         run: async (lab) => {
           await lab.network("partition", { groups: [[leader, partner], others] });
-          await lab.until((now) => now.isElecting, 2.5);
+          await lab.until((now) => now.isElecting && now.term >= term + 2);
         },
         result: `A majority counts all five members, whether they run or not, and each side has only two. ${listed(others)} hold one election after another, and never get a third vote. ${leader} still calls itself the leader, but could not get any write to three servers.`,
       }),

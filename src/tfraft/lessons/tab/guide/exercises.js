@@ -226,14 +226,19 @@ export const REPEATED_REQUEST = {
     offers: [lossy("INCR visits", "from"), lossy("INCR visits", "to")],
     goals: [
       {
-        text: "Get a single request into the log twice.",
-        isReached: ({ before, after }) => incrementsIn(after) - incrementsIn(before) >= 2,
-        hint: () => "The logs have that request only once.",
+        text: "Make the client repeat a request that the next leader already has in its log.",
+        isReached: ({ before, after }) =>
+          after.leader !== before.leader &&
+          incrementsIn(after).some(({ index, term }) => index > before.committed && term === before.term),
+        hint: ({ before, after }) =>
+          after.leader === before.leader
+            ? "The same leader answered the request."
+            : "The client repeated the request, but it was new to this leader.",
       },
     ],
   },
   result:
-    "The old leader copied the entry, but got no acknowledgement, so the client sent it again. The counter still grew by only one: the session had the reply.",
+    "The old leader copied the entry, but got no acknowledgement, so it never replied. The next leader executed that entry, and answered the repeated request with the stored reply. The counter grew by only one.",
 };
 
 /** @type {Step} */
@@ -279,6 +284,6 @@ function newlyCommitted(before, after) {
 /** Whether the client has read a value in this turn. @param {Turn} turn */
 const hasRead = ({ request, answer }) => request.startsWith("GET") && /^\d+$/.test(answer ?? "");
 
-/** @param {Cluster} now */
-const incrementsIn = ({ nodes, leader }) =>
-  nodes[leader]?.log.filter(({ command }) => command.startsWith("INCR")).length;
+/** The entries with INCR in the log of the leader. @param {Cluster} now */
+export const incrementsIn = ({ nodes, leader }) =>
+  nodes[leader]?.log.filter(({ command }) => command.startsWith("INCR")) ?? [];

@@ -204,8 +204,14 @@ So each client opens a **session** and numbers its requests. The servers remembe
           await lab.send("INCR visits");
           await lab.settle();
         },
-        result: (now) =>
-          `The command is in the log of ${now.leader} twice, but was executed only once. The second copy had the same session and number, so the servers returned the stored reply.`,
+        result: (now) => {
+          // Rarely, the repetition arrives before the new leader has committed the original.
+          const repetition =
+            exercises.incrementsIn(now).length === 1
+              ? `so ${now.leader} returned the stored reply, and added no second entry.`
+              : "but came before there was a reply to store. It became a second entry, for which the servers only looked up the reply.";
+          return `${now.leader} had the entry from ${leader}, committed it along with its own no-op, and executed it: the counter is 1. The repeated request had the same session and number, ${repetition}`;
+        },
       }),
       {
         text: "The network is repaired. The client counts another visit, with exactly the same command.",
@@ -223,7 +229,7 @@ So each client opens a **session** and numbers its requests. The servers remembe
         choices: ["Yes", "No"],
         right: 1,
         result:
-          "Both copies were committed, and both were executed. Raft only makes the logs equal. Duplicates have to be detected when commands are applied.",
+          "Both copies were committed, and both were executed. Raft only makes the logs equal. Even correct servers append a repetition if they have no reply for it yet, so they check the number again when they apply an entry.",
       },
       exercises.REPEATED_REQUEST,
     ],
