@@ -21,6 +21,7 @@ from tfraft.core.effects import Save
 from tfraft.core.messages import Message
 from tfraft.core.requests import ClientRequest
 from tfraft.core.state import Role
+from tfraft.errors import CorruptSnapshot
 from tfraft.node.reporting.status import EventKind
 from tfraft.ports import PeerFactory
 from tfraft.store import codec
@@ -428,7 +429,7 @@ class World:
             case "snapshot received":
                 self.turn_observer.snapshot_received(host)
                 self._on_trigger(Trigger.SNAPSHOT_RECEIVED, host)
-            case "snapshot failed":
+            case "snapshot failed" if isinstance(args[0], CorruptSnapshot):
                 self.coverage[RareState.SNAPSHOT_DAMAGED] += 1
             case "stop":
                 if host.shutdown.has_transferred_leadership:
