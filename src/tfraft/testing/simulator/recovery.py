@@ -11,11 +11,12 @@ from tfraft.record import record
 from tfraft.testing.simulator.checks.quorum import is_quorum
 from tfraft.testing.simulator.checks.request_checker import CheckedRequest
 from tfraft.testing.simulator.clients.operations import KEYS, ClientOperation, read_of, write_of
-from tfraft.testing.simulator.clients.python_clients import PythonClient
+from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
+from tfraft.testing.simulator.clients.python_programs import WRITES_PER_S
 from tfraft.testing.simulator.clients.redis_clients import FINAL_READS, REPLY_TIMEOUT_S, RedisClient
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome
 from tfraft.testing.simulator.clients.workloads import final_reads
-from tfraft.testing.simulator.plan import FaultKind, PlannedFault
+from tfraft.testing.simulator.plan import FaultKind, Plan, PlannedFault
 from tfraft.testing.simulator.random_streams import between, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
@@ -118,7 +119,7 @@ def recover(world: World) -> None:
     repaired_at = world.loop.now
     progressed_at = world.loop.now
     progress: RecoveryProgress | None = None
-    within_s = WRITES_WITHIN_S + backlog_left_s(world)
+    within_s = writes_within_s(world.plan)
     while missing := what_is_missing(world, prober):
         world.loop.run(world.loop.now + STEP_S)
         if any(host.running and host.raft.incoming_snapshot is not None for host in world.hosts.values()):
@@ -133,13 +134,16 @@ def recover(world: World) -> None:
             raise Violation("the cluster recovers", f"{missing}, {no_progress_limit_s:g} s after the last progress")
 
 
-def backlog_left_s(world: World) -> float:
-    """The time until the last timeout in the leader's backlog. The prober has no session, so it overtakes no write."""
-    leader = world.leader()
-    if leader is None:
-        return 0.0
-    ends = [write.arrived_at + write.timeout_s for write in leader.service.admission.held]
-    return max(0.0, max(ends, default=0.0) - leader.raft.now)
+def writes_within_s(plan: Plan) -> float:
+    """The time after the repair within which a write must succeed, unless a server needs a snapshot.
+
+    The prober has no session, so it waits behind the writes that the Python client has begun within its last timeout.
+    That takes seconds if the plan allows only one or two entries per round trip."""
+    if not plan.has_python_client:
+        return WRITES_WITHIN_S
+    earlier_writes = WRITES_PER_S * TIMEOUT_S
+    backlog_s = plan.commit_s * earlier_writes / plan.entries_per_commit
+    return WRITES_WITHIN_S + min(backlog_s, TIMEOUT_S)
 
 
 def run_outage(world: World, kind: FaultKind) -> None:

@@ -30,6 +30,8 @@ THINK_TIME_S: Final = 0.9
 CALL_COUNTS: Final = (1, 1, 3, 4, 6)
 """Possible numbers of concurrent calls. The client sends the first call alone, and may combine the others."""
 PIPELINE_LENGTHS: Final = (2, 4, 10)
+WRITES_PER_S: Final = 2 * max(PIPELINE_LENGTHS) / THINK_TIME_S
+"""A high estimate of the client's rate: two long pipelines after each pause."""
 LONG_BYTES: Final = 110
 """With small limits, two replies of this size fill a session."""
 SHORT_TIMEOUTS_S: Final = (0.002, 0.01, 0.03, 0.2)
