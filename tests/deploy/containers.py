@@ -14,6 +14,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import IO, Self
 
+import pexpect
 import pytest
 
 from tests.support.programs import needs_program
@@ -76,17 +77,30 @@ class Container:
         self, *command: str, script: str = "", stdout: IO[bytes] | int = subprocess.PIPE
     ) -> "subprocess.CompletedProcess[str]":
         """Run a command inside, as `docker exec` and `kubectl exec` do."""
-        enter = ["nsenter", f"--target={self._process.pid}", "--mount", "--net", "--root"]
-        user = ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups"]
         return subprocess.run(
-            [*enter, *user, "env", "-i", *_place(self.spec), *command],
+            self._inside(command),
             input=script,
             stdout=stdout,
             stderr=subprocess.PIPE,
             text=True,
             timeout=DEADLINE_S,
             cwd="/",
+            start_new_session=True,  # Without the terminal of pytest.
         )
+
+    def run_at_a_terminal(self, *command: str, password: str) -> int:
+        """Run a command inside, as `kubectl exec -it` does, and type the password. Returns the exit code."""
+        program, *args = self._inside(command)
+        with pexpect.spawn(program, args, cwd="/", encoding="utf-8", timeout=DEADLINE_S) as terminal:
+            terminal.expect("password of admin: ")
+            terminal.sendline(password)
+            print(terminal.read())
+            return terminal.wait()
+
+    def _inside(self, command: Sequence[str]) -> list[str]:
+        enter = ["nsenter", f"--target={self._process.pid}", "--mount", "--net", "--root"]
+        user = ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups"]
+        return [*enter, *user, "env", "-i", *_place(self.spec), *command]
 
     def end(self, number: int = signal.SIGTERM) -> int:
         """Send a signal, and wait for the exit code."""

@@ -15,13 +15,14 @@ import pytest
 
 from tests.deploy.containers import USER, Container, Machine, needs_namespaces
 from tests.deploy.manifests import Kubernetes
-from tests.docs.blocks import the_block
+from tests.docs.blocks import PAGES, the_block
 from tests.support.server_processes import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, needs_namespaces]
 
 FIRST = the_block("docs/deploy.md", "$ tf-raft cert n1 n2 n3").text
 BACKUP = the_block("docs/deploy.md", "$ kubectl exec -it tf-raft-0 -- tf-raft backup").text
+UPDATE = the_block("docs/deploy.md", "$ kubectl apply").text
 RESTORE = the_block("docs/deploy.md", "$ tf-raft restore --check").text
 REPLACING = the_block("docs/reference/deploy.md", "$ kubectl exec").text
 RENEWAL = the_block("docs/reference/deploy.md", "$ cp ca.key").text
@@ -58,8 +59,18 @@ class Pods:
         return self[name].run("curl", "--silent", "--fail", "--insecure", url).returncode == 0
 
     def tf_raft(self, name: str, *args: str, script: str = "") -> "subprocess.CompletedProcess[str]":
-        """Run a command in a pod, with the password that a user would type."""
+        """Run a command in a pod, with a password file. Documented commands have none, and use `exec`."""
         return self[name].run("tf-raft", *args, "--password-file", "/tmp/password", script=script)
+
+    def exec(self, *arguments: str) -> int:
+        """The exit code of `kubectl exec`. Only with `-it` is there a terminal, at which the password is typed."""
+        match arguments:
+            case ("-it", name, "--", *command):
+                return self[name].run_at_a_terminal(*command, password=PASSWORD)
+            case (name, "--", *command):
+                return self[name].run(*command).returncode
+            case _:
+                raise AssertionError(f"kubectl exec {arguments} is not imitated")
 
     def kubectl(self, *words: str) -> None:
         """Do what these arguments of kubectl ask for."""
@@ -81,10 +92,8 @@ class Pods:
                 eventually(lambda: self[pod.removeprefix("pod/")].run("true").returncode == 0, f"{pod} to run")
             case ("cp", source, target):
                 os.chown(shutil.copy(self._file(source), self._file(target)), USER, USER)
-            case ("exec", "-it", name, "--", "tf-raft", *args):
-                assert self.tf_raft(name, *args).returncode == 0
-            case ("exec", name, "--", *command):
-                assert self[name].run(*command).returncode == 0
+            case ("exec", *arguments):
+                assert self.exec(*arguments) == 0
             case _:
                 raise AssertionError(f"kubectl {words} is not imitated")
 
@@ -158,8 +167,7 @@ def test_pod_that_lost_its_volume_is_replaced_as_documented(pods: Pods) -> None:
     assert pods["tf-raft-0"].exit_code() == 2
     assert "n1 is already a member" in pods["tf-raft-0"].log
 
-    removing = re.findall(r"kubectl exec -it (\S+) -- tf-raft (.*)", REPLACING)
-    assert [pods.tf_raft(pod, *words.split()).returncode for pod, words in removing] == [0]
+    follow(REPLACING.splitlines()[0], pods)
     prepared(REPLACING, pods.directory)
     put_secret(REPLACING, pods.directory)
     servers = pods.kubernetes.servers
@@ -179,15 +187,34 @@ def test_certificates_are_renewed_as_documented(pods: Pods) -> None:
     new = [(secret / f"{server}.crt").read_text() for server in ("n1", "n2", "n3")]
     assert not set(old) & set(new)
     eventually(lambda: presented() == new, "all to present their new certificates")
-    eventually(lambda: pods.tf_raft("tf-raft-0", "doctor").returncode == 0, "the doctor to find nothing")
+    (check,) = re.findall(r"`kubectl exec (.* doctor)`", PAGES["docs/reference/deploy.md"])
+    eventually(lambda: pods.exec(*check.split()) == 0, "the doctor to find nothing")
+
+
+def try_to_restart(name: str, pods: Pods) -> bool:
+    """Run the documented line that restarts a pod. Returns whether it has deleted the pod."""
+    line = UPDATE.splitlines()[1].replace("tf-raft-2", name)
+    test, deletion = line.removeprefix("$ kubectl exec ").split(" && kubectl ")
+    if pods.exec(*shlex.split(test)) != 0:
+        return False
+    pods.kubectl(*shlex.split(deletion))
+    pods.start(name)
+    return True
+
+
+def test_pods_are_updated_as_documented(pods: Pods) -> None:
+    for name in ("tf-raft-2", "tf-raft-1", "tf-raft-0"):
+        eventually(partial(try_to_restart, name, pods), f"{name} to be deleted")
+    eventually(lambda: pods.are_healthy("n1", "n2", "n3"), "all to be there")
+
+
+def test_update_deletes_no_pod_while_another_is_down(pods: Pods) -> None:
+    assert pods["tf-raft-1"].end() == 0
+    assert not try_to_restart("tf-raft-2", pods)
 
 
 def test_update_of_the_pods_uses_the_test_for_a_restart() -> None:
-    test = the_block("docs/operations.md", "tf-raft status | grep").text.strip()
-    assert (
-        f"$ kubectl exec tf-raft-0 -- {test} && kubectl delete pod"
-        in the_block("docs/deploy.md", "$ kubectl apply").text
-    )
+    assert the_block("docs/operations.md", "tf-raft status | grep").text.strip() in UPDATE
 
 
 def follow(commands: str, pods: Pods) -> None:

@@ -1,4 +1,4 @@
-"""The restore under systemd in docs/deploy.md, on three containers that run what the unit says, without systemd."""
+"""The steps for systemd in docs/deploy.md, on three containers that run what the unit says, without systemd."""
 
 import os
 import re
@@ -19,6 +19,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.process, needs_namespaces]
 
 PAGE = "docs/deploy.md"
 FIRST = the_block(PAGE, "$ tf-raft cert n1 --host").text
+LOGIN = the_block(PAGE, "export").text
+RESTART_TEST = the_block("docs/operations.md", "tf-raft status | grep").text
 CHECK = the_block(PAGE, "/opt/tf-raft/bin/tf-raft restore --check").text
 EMPTY = the_block(PAGE, "systemctl stop").text
 RESTORE = the_block(PAGE, "/opt/tf-raft/bin/tf-raft restore monday").text
@@ -78,11 +80,19 @@ class Units:
         login = ["--connect=localhost:7001", "--user=admin", "--password-file=/etc/tf-raft/password"]
         return self._running[server].run("tf-raft", *args, *login, **options)
 
+    def start_own_machine(self):
+        """The operator's machine, which has `certs/` and none of the unit's variables."""
+        certs = self._directory / "certs"
+        for path in (certs, *certs.iterdir()):
+            os.chown(path, USER, USER)
+        return self._machine.start(Spec("own", ["sleep", "infinity"], {}, {"/own/certs": certs}, "/own"))
+
     def wait_until_healthy(self):
         eventually(lambda: "healthy · quorum 2 of 3" in self.tf_raft("n2", "status").stdout, "a cluster of three")
 
 
-def test_backup_is_restored_as_documented(tmp_path):
+@pytest.fixture
+def units(tmp_path):
     prepared(changed(FIRST, HERE), tmp_path)
     (tmp_path / "password").write_text(PASSWORD)
     with Machine(tmp_path) as machine:
@@ -91,15 +101,25 @@ def test_backup_is_restored_as_documented(tmp_path):
             units.install(server)
             units.start(server)
         units.wait_until_healthy()
-        assert units.tf_raft("n1", "prompt", script="SET a saved\n").stdout == "OK\n"
-        with (tmp_path / "monday.backup").open("wb") as backup:
-            assert units.tf_raft("n1", "backup", "/dev/stdout", stdout=backup).returncode == 0
-        assert units.tf_raft("n1", "prompt", script="SET a later\n").stdout == "OK\n"
+        yield units
 
-        units.type_as_root(CHECK)
-        for server in SERVERS:
-            units.type_as_root(EMPTY.replace("n1", server))
-        units.type_as_root(RESTORE)
-        units.type_as_root("\n".join(START_OTHERS))
-        units.wait_until_healthy()
-        assert units.tf_raft("n3", "prompt", script="GET a\n").stdout == "saved\n"
+
+def test_documented_login_is_enough_for_the_test_for_a_restart(units):
+    own = units.start_own_machine()
+    script = changed(f"{LOGIN}\n{RESTART_TEST}", HERE)
+    eventually(lambda: own.run_at_a_terminal("sh", "-c", script, password=PASSWORD) == 0, "the test to succeed")
+
+
+def test_backup_is_restored_as_documented(units, tmp_path):
+    assert units.tf_raft("n1", "prompt", script="SET a saved\n").stdout == "OK\n"
+    with (tmp_path / "monday.backup").open("wb") as backup:
+        assert units.tf_raft("n1", "backup", "/dev/stdout", stdout=backup).returncode == 0
+    assert units.tf_raft("n1", "prompt", script="SET a later\n").stdout == "OK\n"
+
+    units.type_as_root(CHECK)
+    for server in SERVERS:
+        units.type_as_root(EMPTY.replace("n1", server))
+    units.type_as_root(RESTORE)
+    units.type_as_root("\n".join(START_OTHERS))
+    units.wait_until_healthy()
+    assert units.tf_raft("n3", "prompt", script="GET a\n").stdout == "saved\n"
