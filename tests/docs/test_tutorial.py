@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.docs.lessons import LESSONS, play, typed_in
+from tests.e2e.terminal import Terminal
 from tests.support.project import ROOT
 
 PARTS = ("At the prompt", "Break it", "Why", "The lines that do it", "Your turn")
@@ -54,3 +55,14 @@ def test_the_first_lesson_shows_what_it_says(tmp_path: Path, environ: dict[str, 
 @pytest.mark.parametrize("lesson", LESSONS[1:], ids=[lesson.stem for lesson in LESSONS[1:]])
 def test_a_lesson_shows_what_it_says(lesson: Path, tmp_path: Path, environ: dict[str, str]) -> None:
     play(lesson, tmp_path, environ)
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_exercise_of_lesson_11_leaves_an_outcome_unknown(tmp_path: Path, environ: dict[str, str]) -> None:
+    exercise = LESSONS[10].read_text(encoding="utf-8").partition("## Your turn")[2].partition("Read the reply")[0]
+    start, *lines = re.findall("`(.+?)`", exercise)
+    with Terminal(*start.removeprefix("tf-raft start").split(), environ=environ, directory=tmp_path) as terminal:
+        terminal.ready()
+        replies = [terminal.ask(line) for line in lines]
+    assert "UNKNOWN outcome" in " ".join(replies[-1])
