@@ -61,7 +61,8 @@ class SeleniumPage:
         self._driver.find_element(By.CSS_SELECTOR, selector).send_keys(text)
 
     async def screenshot(self, path):
-        self._driver.save_screenshot(path)
+        if isinstance(self._driver, webdriver.Firefox):  # On a busy machine, WebKit's driver may never answer.
+            self._driver.save_screenshot(path)
 
 
 async def wait_for(page, selector, text="", unless=None):

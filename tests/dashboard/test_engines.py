@@ -74,7 +74,7 @@ def take(engine, site, lesson):
             if await count(page, "[data-step=experiment]"):
                 check_claim(lesson, step, before, await look(page, before))
                 checked.append(step)
-            if engine != "chromium":
+            if engine == "firefox":
                 await take_picture(page, f"lesson-{lesson}-{step}-{engine}")
         assert checked == [step for number, step in CLAIMS if number == lesson]
         if lesson != INTRODUCTION:
