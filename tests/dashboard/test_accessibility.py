@@ -39,9 +39,9 @@ def test_dashboard_has_no_serious_fault(site):
 @pytest.mark.parametrize(
     ("address", "shown"),
     [
-        pytest.param("museum/", "article", marks=pytest.mark.campaign),
-        pytest.param("#bug=any-log-is-good-enough", "#guide .text", marks=pytest.mark.campaign),
-        pytest.param("#lessons", ".lessons", marks=pytest.mark.campaign),
+        ("museum/", "article"),
+        ("#bug=any-log-is-good-enough", "#guide .text"),
+        ("#lessons", ".lessons"),
         ("learn/", ".cm-content"),
         ("docs/teaching.html", "article"),
     ],
@@ -56,15 +56,15 @@ def test_page_has_no_serious_fault(site, address, shown):
 
 
 @of_the_built_site
-@pytest.mark.campaign
-def test_no_page_of_the_manual_has_a_serious_fault(site, site_folder):
+@pytest.mark.parametrize("every", [25, pytest.param(1, marks=pytest.mark.campaign)])
+def test_no_page_of_the_manual_has_a_serious_fault(site, site_folder, every):
     pages = [path for path in sorted(site_folder.rglob("*.html")) if "furo.css" in path.read_text(encoding="utf-8")]
     assert len(pages) > 30
 
     async def story():
         faults = []
         async with browsing(f"{site}/website/index.html", "accessible", site=site) as page:
-            for path in pages:
+            for path in pages[::every]:
                 await page.goto(f"{site}/{path.relative_to(site_folder).as_posix()}")
                 faults += await faults_at_each_width(page)
         assert faults == []

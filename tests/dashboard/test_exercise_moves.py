@@ -31,6 +31,8 @@ ENDED_BY = {1: "Kill", 3: "Kill", 4: "Kill", 5: "Kill", 7: "Stop", 8: "Kill", 10
 WITH_CUTS = {2, 9, 12}
 WITH_DELAYS = 6
 WITH_SNAPSHOTS = 10
+ONE_OF_EACH_KIND = (3, 6, 7, 9, 10, 11)
+"""Lessons whose exercises kill, delay, stop, cut off, take snapshots, and lose messages."""
 
 
 @asynccontextmanager
@@ -146,7 +148,11 @@ async def check_menus(reader, number):
 
 
 @pytest.mark.parametrize(
-    ("number", "moves"), [(3, 4), *(pytest.param(number, 12, marks=pytest.mark.campaign) for number in EXERCISES)]
+    ("number", "moves"),
+    [
+        *((number, 4) for number in ONE_OF_EACH_KIND),
+        *(pytest.param(number, 12, marks=pytest.mark.campaign) for number in EXERCISES),
+    ],
 )
 def test_page_agrees_with_the_cluster_after_each_random_move(lessons_url, number, moves):
     rng = Random(number)
@@ -174,7 +180,6 @@ def test_first_server_that_starts_after_all_were_killed_is_shown_running(lessons
     run(story(), limit_s=LIMIT_S)
 
 
-@pytest.mark.campaign
 def test_added_server_keeps_its_moves_when_only_a_server_that_missed_it_runs(lessons_url):
     async def story():
         async with exercise(lessons_url, 8) as reader:
