@@ -30,7 +30,7 @@ def test_leader_that_ignores_a_late_refusal_gets_another_election():
     assert run_actions(world, student, *random_run(world, 133)).mistake is None
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_correct_solution_passes)
 @pytest.mark.parametrize(("step", "style"), CORRECT)
 def test_correct_solution_passes_2000_random_clusters(step, style):
     assert check(STEPS[step], correct_files(step)[style], 2000).failure is None
@@ -43,18 +43,6 @@ def test_scenes_catch_a_mistake_without_random_clusters(step, name, tmp_path):
     world = STEPS[step].world
     student = Student(tmp_path / "wrong.py", world.functions)
     assert any(run.mistake for scene in STEPS[step].scenes for run in run_scene(world, student, scene))
-
-
-@pytest.mark.campaign
-def test_nine_of_ten_explanations_mark_the_wrong_line_or_none_if_one_is_missing(tmp_path):
-    right = harm = 0
-    for step, name in ALL_MISTAKES:
-        code, lines = with_mistake(step, name)
-        mistake = checked(tmp_path, step, code, 0).failure.mistake
-        right += mistake.line in (lines or [None])
-        harm += bool(mistake.harm)
-    print(f"{len(ALL_MISTAKES)} mistakes: {right} with the right line, {harm} with harm")
-    assert min(right, harm) >= 0.9 * len(ALL_MISTAKES)
 
 
 @pytest.mark.slow
@@ -78,6 +66,18 @@ def test_explanation_marks_the_cause_and_plays_on_to_the_harm(step, name, harm, 
     mistake = checked(tmp_path, step, code, 0).failure.mistake
     assert mistake.line in lines
     assert harm in mistake.harm
+
+
+@pytest.mark.campaign(extends=test_explanation_marks_the_cause_and_plays_on_to_the_harm)
+def test_nine_of_ten_explanations_mark_the_wrong_line_or_none_if_one_is_missing(tmp_path):
+    right = harm = 0
+    for step, name in ALL_MISTAKES:
+        code, lines = with_mistake(step, name)
+        mistake = checked(tmp_path, step, code, 0).failure.mistake
+        right += mistake.line in (lines or [None])
+        harm += bool(mistake.harm)
+    print(f"{len(ALL_MISTAKES)} mistakes: {right} with the right line, {harm} with harm")
+    assert min(right, harm) >= 0.9 * len(ALL_MISTAKES)
 
 
 @pytest.mark.slow

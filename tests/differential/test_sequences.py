@@ -46,7 +46,7 @@ def test_any_sequence_of_commands_in_one_group_has_the_replies_of_redis(redis: C
     check()
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_any_sequence_of_commands_has_the_replies_of_redis)
 @given(commands=ALL)
 @settings(COMPARED, max_examples=20_000, derandomize=False)
 def test_thousands_of_sequences_of_commands_have_the_replies_of_redis(

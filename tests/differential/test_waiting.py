@@ -114,7 +114,7 @@ def test_random_waits_and_writes_have_the_replies_of_redis(redis_socket, seed):
     run(compare(redis_socket, 2 + seed % 2, random_steps(seed)))
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_random_waits_and_writes_have_the_replies_of_redis)
 def test_a_thousand_random_waits_and_writes_have_the_replies_of_redis(redis_socket):
     for seed in range(100, 1100):
         run(compare(redis_socket, 2 + seed % 2, random_steps(seed)))

@@ -196,7 +196,7 @@ def test_shutdown_ends_a_connection_like_that_of_redis(name):
     run(scenario())
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_connection_that_waits_is_like_one_to_redis)
 @at_both
 @pytest.mark.parametrize("first", range(100, 1100, 100))
 def test_a_thousand_connections_are_like_those_to_redis(redis_socket, name, first):

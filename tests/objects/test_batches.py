@@ -174,7 +174,7 @@ def test_idempotency_keys_migrations_and_limits_do_the_same_in_a_batch_as_alone(
     assert outcomes.keys() == {b"done", b"-RAISED", b"-OOM", b"-ERR", b"-NOMETHOD", "one effect"}
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_idempotency_keys_migrations_and_limits_do_the_same_in_a_batch_as_alone)
 @pytest.mark.parametrize("compare", [compare_generated_methods, compare_under_limits])
 @pytest.mark.parametrize("first", range(100, 1100, 250))
 def test_many_batches_do_the_same_as_their_calls_alone(monkeypatch, compare, first):

@@ -240,7 +240,7 @@ def test_a_key_is_not_misread_by_a_caller_whose_version_is_neither_that_of_the_r
     Deploys(2151).run()
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_each_call_has_the_result_of_plain_python_or_is_refused)
 @pytest.mark.parametrize("first", range(100, 4100, 500))
 def test_many_deploys(first):
     for seed in range(first, first + 500):

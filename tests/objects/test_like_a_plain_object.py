@@ -63,7 +63,7 @@ def test_generated_methods_do_what_they_do_on_a_plain_object_and_few_are_refused
     assert outcomes["done"] > 5 * outcomes["refused"] > 0 < outcomes["raised"]
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_generated_methods_do_what_they_do_on_a_plain_object_and_few_are_refused)
 @pytest.mark.parametrize("first", range(0, 5000, 500))
 def test_many_generated_methods_do_what_they_do_on_a_plain_object(first):
     compare_in_memory(range(first, first + 500))

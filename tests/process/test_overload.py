@@ -29,7 +29,7 @@ from tfraft.doctor.overload import is_overloaded
 from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.campaign]
+pytestmark = [pytest.mark.process, pytest.mark.campaign(measures="the waits of clients")]
 
 UNIONS = 200
 

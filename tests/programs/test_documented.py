@@ -19,7 +19,7 @@ from tests.programs.queues import JOBS, QUEUES, variables_for
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
 
-pytestmark = [pytest.mark.campaign, pytest.mark.process]
+pytestmark = [pytest.mark.campaign(needs="the job queues"), pytest.mark.process]
 
 SERVERS = ("n1", "n2", "n3")
 BY_NAME = {program.name: program for program in QUEUES}

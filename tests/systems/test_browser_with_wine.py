@@ -17,7 +17,10 @@ from tfraft.course.syllabus import NODE
 WINDOWS_PYTHON = os.environ.get("WINDOWS_PYTHON")
 LIMIT_S = 280.0
 
-pytestmark = [pytest.mark.campaign, pytest.mark.skipif(not WINDOWS_PYTHON, reason="needs Wine: run `make windows`")]
+pytestmark = [
+    pytest.mark.campaign(needs="Wine"),
+    pytest.mark.skipif(not WINDOWS_PYTHON, reason="needs Wine: run `make windows`"),
+]
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -73,7 +73,7 @@ def test_mistake_with_requests_fails_in_a_scene_that_has_its_advice(path, mistak
     assert advice in explained(next(found)).mistake.advice
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_mistake_fails_in_a_scene)
 @pytest.mark.parametrize("seed", range(1, 21))
 def test_verdicts_do_not_depend_on_random_numbers(path, seed):
     missed = [name for name, code in MISTAKES.items() if not any(failures(path, code, seed))]
@@ -131,14 +131,6 @@ def test_explanation_shows_the_message_that_has_deleted_a_committed_entry(path):
     assert "s1 → s2  AppendEntries" in failure.messages[-1]
 
 
-@pytest.mark.campaign
-def test_nine_of_ten_explanations_name_the_symptom_of_the_mistake(path):
-    named = {name: checked(path, code, 0).failure.mistake for name, code in MISTAKES.items()}
-    wrong = {name: one.facts for name, one in named.items() if harm_in(one) != symptom_of(name)}
-    print(f"{len(MISTAKES) - len(wrong)} of {len(MISTAKES)} mistakes get their symptom; the others: {wrong}")
-    assert len(wrong) <= len(MISTAKES) / 10
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "reached"),
@@ -155,6 +147,14 @@ def test_mistake_is_named_by_its_symptom_and_spares_earlier_milestones(path, mis
     report = checked(path, MISTAKES[mistake])
     assert (harm_in(report.failure.mistake), report.grade) == (symptom_of(mistake), 0)
     assert milestones(report)[: len(reached)] == reached
+
+
+@pytest.mark.campaign(extends=test_mistake_is_named_by_its_symptom_and_spares_earlier_milestones)
+def test_nine_of_ten_explanations_name_the_symptom_of_the_mistake(path):
+    named = {name: checked(path, code, 0).failure.mistake for name, code in MISTAKES.items()}
+    wrong = {name: one.facts for name, one in named.items() if harm_in(one) != symptom_of(name)}
+    print(f"{len(MISTAKES) - len(wrong)} of {len(MISTAKES)} mistakes get their symptom; the others: {wrong}")
+    assert len(wrong) <= len(MISTAKES) / 10
 
 
 @pytest.mark.slow

@@ -52,6 +52,6 @@ def test_flipped_bit_is_detected_or_harmless() -> None:
     assert "damage of the log" in flip(37)
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_flipped_bit_is_detected_or_harmless)
 def test_flipped_bit_in_any_byte_is_detected_or_harmless() -> None:
     assert "damage of the log" in flip(1)

@@ -38,7 +38,7 @@ def test_long_commands_break_no_rule(seed):
     assert first_broken_rule(plans([seed])) is None
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_long_commands_break_no_rule)
 @pytest.mark.parametrize("first", range(1_000, 2_000, 100))
 def test_campaign_of_long_commands(first):
     assert [plan.seed for plan in plans(range(first, first + 100), 60.0) if broken_rule(plan)] == []

@@ -211,7 +211,7 @@ def test_mixed_seed_gives_the_same_run_each_time(seed):
     assert len({run_plan(plan_of(seed, 8.0), Trace()).checksum for _ in range(2)}) == 1
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_mixed_seeds_break_no_rule)
 @pytest.mark.parametrize("first", range(1_000, 4_000, 100))
 def test_campaign_of_mixed_seeds(first):
     assert [seed for seed in range(first, first + 100) if run_plan(plan_of(seed), Trace()).violation] == []

@@ -21,7 +21,7 @@ def test_methods_break_no_rule(seed):
     assert run_plan(plan_of(seed, 10.0), Trace()).violation is None
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_methods_break_no_rule)
 @pytest.mark.parametrize("first", range(1_000, 1_300, 50))
 def test_campaign_of_methods(first):
     assert [seed for seed in range(first, first + 50) if run_plan(plan_of(seed, 60.0), Trace()).violation] == []

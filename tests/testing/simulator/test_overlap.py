@@ -32,7 +32,7 @@ def test_read_that_a_witness_has_confirmed_may_be_answered_after_a_change_of_lea
     assert broken_rule(111, 15.0) is None
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_overlapping_round_trips_break_no_rule)
 @pytest.mark.parametrize("first", range(1_000, 1_500, 50))
 def test_campaign_of_overlapping_round_trips(first):
     assert [seed for seed in range(first, first + 50) if broken_rule(seed, 30.0)] == []

@@ -39,7 +39,7 @@ def test_scripts_break_no_rule(seed):
     assert broken_rule(seed) is None
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_scripts_break_no_rule)
 @pytest.mark.parametrize("first", range(1_000, 1_500, 50))
 def test_campaign_of_scripts(first):
     assert [seed for seed in range(first, first + 50) if broken_rule(seed, 60.0)] == []

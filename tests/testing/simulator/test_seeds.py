@@ -59,7 +59,7 @@ def test_seeds_violate_no_property_if_keys_expire_in_many_steps(monkeypatch: pyt
     assert any(pauses)
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_seeds_violate_no_property)
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize("first", range(10_000, 30_000, 200))
 def test_campaign_violates_no_property(first: int) -> None:

@@ -29,7 +29,7 @@ def test_shortages_break_no_rule(seed):
     assert broken_rule(seed) is None
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_shortages_break_no_rule)
 @pytest.mark.parametrize("first", range(1_000, 2_000, 100))
 def test_campaign_of_shortages(first):
     assert [seed for seed in range(first, first + 100) if broken_rule(seed, 60.0)] == []

@@ -33,7 +33,7 @@ def test_client_that_gives_the_lock_to_every_contender_is_detected(monkeypatch):
     assert broken_rule(18, 3.0) == ONE_HOLDER
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_some_fenced_writes_are_refused_and_no_rule_is_broken)
 @pytest.mark.parametrize("first", range(1_000, 1_500, 100))
 def test_campaign_of_locks(first):
     assert [seed for seed in range(first, first + 100) if broken_rule(seed, 60.0)] == []

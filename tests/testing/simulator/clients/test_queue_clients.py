@@ -48,7 +48,7 @@ def test_no_job_is_lost_or_taken_twice_while_servers_are_full(seed):
     assert run_plan(with_shortages(plan_of(seed)), Trace()).violation is None
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_no_job_is_lost_or_taken_twice_while_servers_fail)
 def test_no_job_is_lost_or_taken_twice_in_hundreds_of_runs():
     failed = {seed: run_plan(plan_of(seed), Trace()).violation for seed in range(100, 500)}
     assert {seed: violation for seed, violation in failed.items() if violation is not None} == {}

@@ -22,7 +22,7 @@ def test_watch_gets_changes_and_resets_and_breaks_no_rule(monkeypatch):
     assert kinds == {"changed", "reset"}
 
 
-@pytest.mark.campaign
+@pytest.mark.campaign(extends=test_watch_gets_changes_and_resets_and_breaks_no_rule)
 @pytest.mark.parametrize("first", range(1_000, 1_500, 100))
 def test_campaign_of_watches(first):
     assert [seed for seed in range(first, first + 100) if broken_rule(seed, 60.0)] == []
