@@ -20,6 +20,7 @@ from typing import Final
 
 import msgspec
 
+from tfraft.core.causes import cause_of
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
@@ -183,17 +184,17 @@ def outcome_of_write(answer: Answer, maybe_executed: bool) -> Answer:
 
 def is_session_full(answer: Answer) -> bool:
     """Whether a write was refused because its session has too many responses that are not acknowledged."""
-    return answer.cause is Cause.SESSION_FULL
+    return cause_of(answer) is Cause.SESSION_FULL
 
 
 def is_overtaken(answer: Answer) -> bool:
     """Whether an `in_order` write was refused because a later one came first. None of its attempts is ever executed."""
-    return answer.cause is Cause.OVERTAKEN
+    return cause_of(answer) is Cause.OVERTAKEN
 
 
 def is_late(answer: Answer) -> bool:
     """Whether a request was refused because it could not begin within its timeout."""
-    return answer.cause is Cause.TOO_LATE
+    return cause_of(answer) is Cause.TOO_LATE
 
 
 def needs_new_number(answer: Answer) -> bool:

@@ -4,8 +4,8 @@ import pytest
 
 from tests.support.node_lab import Lab
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.protobuf_requests import read_answer, write_answer
+from tfraft.core.causes import read_refusal
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, TransferLeadership
 from tfraft.errors import Cause
 from tfraft.node.postponing import POSTPONED

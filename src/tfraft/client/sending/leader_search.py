@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable
 from math import inf
 from typing import Final
 
+from tfraft.core.causes import cause_of
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Cause
@@ -25,7 +26,7 @@ AVOIDED_S: Final = 10.0
 
 def is_foreign(answer: Answer) -> bool:
     """Whether this is the refusal of a server that belongs to another cluster."""
-    return answer.cause is Cause.OTHER_CLUSTER
+    return cause_of(answer) is Cause.OTHER_CLUSTER
 
 
 class Deadline:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
+from tfraft.core.causes import cause_of
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Cause
@@ -139,7 +140,7 @@ def _failover_reply(answer: Answer) -> bytes:
         return replies.OK
     if answer.status is not AnswerStatus.REFUSED:
         return reply_to_write(answer)
-    code = "INPROG" if answer.cause is Cause.IN_PROGRESS else "NOGOODSLAVE"
+    code = "INPROG" if cause_of(answer) is Cause.IN_PROGRESS else "NOGOODSLAVE"
     return replies.error(f"{code} {answer.reason}".encode())
 
 

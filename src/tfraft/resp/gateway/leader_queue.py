@@ -24,6 +24,7 @@ from typing import Final
 
 from tfraft.client.sending.session import IDLE_S
 from tfraft.core.busy import LIMIT_S
+from tfraft.core.causes import cause_of
 from tfraft.core.requests import (
     Answer,
     AnswerStatus,
@@ -279,7 +280,7 @@ class LeaderQueue:
         if pending.state is RequestState.ANSWERED:  # It was taken back.
             return
         match answer.status:
-            case AnswerStatus.NOT_LEADER if self._postponed is not None and answer.cause is Cause.POSTPONED:
+            case AnswerStatus.NOT_LEADER if self._postponed is not None and cause_of(answer) is Cause.POSTPONED:
                 pending.state = RequestState.ANSWERED
                 self._postponed.request(pending.request, pending.on_answer)
             case AnswerStatus.NOT_LEADER:

@@ -9,6 +9,7 @@ import re
 from typing import Final
 
 from tfraft.client.retry import WriteOutcome, verdict_of
+from tfraft.core.causes import cause_of
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Cause
 from tfraft.store import replies
@@ -80,7 +81,7 @@ def _refusal(answer: Answer) -> bytes:
     match answer.status:
         case AnswerStatus.SESSION_EXPIRED:
             return replies.error(b"SESSIONEXPIRED " + reason)
-        case AnswerStatus.OVERLOADED if answer.cause is Cause.NO_MEMORY:
+        case AnswerStatus.OVERLOADED if cause_of(answer) is Cause.NO_MEMORY:
             return replies.error(b"OOM " + reason)
         case AnswerStatus.OVERLOADED:
             return _BusyError(replies.error(b"BUSY " + reason))

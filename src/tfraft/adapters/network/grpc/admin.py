@@ -33,10 +33,10 @@ from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.raft_pb2_grpc import AdminServicer, add_AdminServicer_to_server
 from tfraft.adapters.network.tls_probe import tls_problem
-from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.messages import MalformedMessage
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.core.base import Snapshot
+from tfraft.core.causes import read_refusal
 from tfraft.errors import Cause, NotLetIn, RoleMissing, Unavailable
 from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.record import inspected, record

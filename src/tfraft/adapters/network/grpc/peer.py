@@ -28,10 +28,10 @@ from tfraft.adapters.network.grpc.channel import (
 from tfraft.adapters.network.grpc.refusal_probe import RefusalProbe, was_refused
 from tfraft.adapters.network.outbox import Outbox
 from tfraft.adapters.network.wire import protobuf_requests
-from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.identity import RIVAL_KEY, Claim, Identification
 from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, UnfitRequest
+from tfraft.core.causes import read_refusal
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest

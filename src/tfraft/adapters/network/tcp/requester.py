@@ -20,10 +20,10 @@ from tfraft.adapters.network.tcp.frames import MAX_FRAME_BYTES
 from tfraft.adapters.network.tcp.link import UNKNOWN, ConnectionRefused, TcpLink
 from tfraft.adapters.network.tcp.requests import identification_in, write_identify, write_request
 from tfraft.adapters.network.unread_time import after_waiting
-from tfraft.adapters.network.wire.causes import read_refusal
 from tfraft.adapters.network.wire.identity import Claim, Identification
 from tfraft.adapters.network.wire.names import address_fault
 from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
+from tfraft.core.causes import read_refusal
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest

@@ -6,9 +6,9 @@ from itertools import chain
 from typing import Final, TypeAlias, assert_never
 
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.wire.causes import cause_in
 from tfraft.adapters.network.wire.identity import Identification
 from tfraft.adapters.network.wire.names import address_fault, invalid_name_reason
+from tfraft.core.causes import cause_in
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import (
     AddServer,

@@ -1,6 +1,7 @@
-"""Finds the cause of a refusal that arrives without a code. No other code looks at the text of a reason. No I/O here.
+"""Finds the cause of a refusal that arrives without a code. No other code looks at the text of a reason.
 
-Answers of older servers have no code. Neither has the refusal of a whole connection, or of a call of gRPC.
+Answers of older servers have no code. Neither has the refusal of a whole connection, or of a call of gRPC. A user's
+own network may also lose the code, if it was written before release 0.5.0 and copies answers field by field.
 """
 
 from typing import Final
@@ -38,6 +39,13 @@ def cause_in(status: AnswerStatus, reason: str) -> Cause:
         if text in reason:
             return cause
     return Cause.OTHER
+
+
+def cause_of(answer: Answer) -> Cause:
+    """The cause of an answer that has crossed any network."""
+    if answer.cause is Cause.OTHER and answer.reason:
+        return cause_in(answer.status, answer.reason)
+    return answer.cause
 
 
 def read_refusal(reason: str) -> Answer:
