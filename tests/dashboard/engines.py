@@ -58,7 +58,7 @@ class SeleniumPage:
         self._driver.find_element(By.XPATH if selector.startswith("//") else By.CSS_SELECTOR, selector).click()
 
     async def type(self, selector, text):
-        self._driver.find_element(By.CSS_SELECTOR, selector).send_keys(text)
+        self._driver.find_element(By.CSS_SELECTOR, selector).send_keys(text.replace("\n", webdriver.Keys.ENTER))
 
     async def screenshot(self, path):
         if isinstance(self._driver, webdriver.Firefox):  # On a busy machine, WebKit's driver may never answer.
