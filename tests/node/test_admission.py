@@ -133,6 +133,13 @@ def test_window_has_room_for_two_full_saves_if_a_sync_takes_all_the_time():
     assert window_after((0.5, 0.5)) == 8
 
 
+def test_window_for_slow_syncs_follows_the_size_of_batches():
+    window = Window(replace(CONFIG, max_batch_bytes=64))
+    window.note_save(0.5, is_last=True)
+    window.note_answer(64, 0.0, 0.5, was_alone=True)
+    assert window.size_bytes == 8 * 64
+
+
 def test_window_shrinks_again_if_larger_saves_take_longer():
     assert window_after((0.25, 0.25), (2.5, 2.5)) == 1
 

@@ -11,7 +11,6 @@ from math import inf
 from typing import Final
 
 from tfraft.core.config import RaftConfig
-from tfraft.core.raft import SAVED_BYTES
 
 QUEUE_S: Final = 0.5
 """How long a write should wait behind the bytes of earlier ones."""
@@ -19,8 +18,8 @@ ROUND_TRIPS: Final = 3
 """The target has room for this many small writes in a row. Under load, a write waits for two syncs of a disk."""
 SHORT_BYTES: Final = 64 * 1024
 """This many bytes cause no noticeable wait. It is the smallest window; the first one is `max_batch_bytes`."""
-BYTES_PER_SYNC_S: Final = 2 * SAVED_BYTES / QUEUE_S
-"""How far each second of a sync may open the window. The slowest disk gets two full saves: this one and the next."""
+SLOW_SYNC_BATCHES: Final = 8
+"""The window for the slowest syncs, in units of `max_batch_bytes`. By default, that is two full saves of a leader."""
 
 
 class Window:
@@ -76,7 +75,7 @@ class Window:
 
     def _bytes_for_slow_syncs(self, size_bytes: int, took_s: float) -> float:
         """The window that keeps slow disks busy, if `size_bytes` were answered in `took_s`. Tiny for a quick disk."""
-        most_bytes = self._sync_s * BYTES_PER_SYNC_S
+        most_bytes = SLOW_SYNC_BATCHES * self._first_bytes * self._sync_s / QUEUE_S
         if self.size_bytes < self._first_bytes:  # The link has proved narrow, so one slow save must not flood it.
             most_bytes = min(most_bytes, 2 * size_bytes)
         transfer_s = took_s - 2 * self._sync_s
