@@ -26,7 +26,8 @@ class WithUnrelatedMethods:
         job.start()
 
     async def stop(self, node):
-        await self.stop_node(node)
+        self.timer.stop()
+        await super().stop_node(node)
 
 
 class WithExtendedMethods:
@@ -36,6 +37,31 @@ class WithExtendedMethods:
 
     async def stop(self):
         self.calls.append("stop")
+        await super().stop()
+
+
+def decorated(method):
+    async def wrapper(self):
+        return await method(self)
+
+    return wrapper
+
+
+class WithIndirectlyExtendedMethods:
+    @decorated
+    async def start(self):
+        await asyncio.Lock().__aenter__()
+        self.calls.append("start")
+        return await super().start()
+
+    async def stop(self):
+        async def nested():
+            await self.helper()
+
+        self.calls.append("stop")
+        await nested()
+
+    async def helper(self):
         await super().stop()
 
 
@@ -75,6 +101,7 @@ def test_start_and_stop_of_a_subclass_run_once(create, mixin):
         ([WithUnrelatedMethods], []),
         ([WithExtendedMethods, WithOwnMethods], []),
         ([WithExtendedMethods], ["start", "stop"]),
+        ([WithIndirectlyExtendedMethods], ["start", "stop"]),
     ],
 )
 def test_async_with_calls_only_methods_that_extend_ours(create, mixins, calls):
