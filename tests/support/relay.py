@@ -1,7 +1,7 @@
 """A TCP relay between a client and a server, which a test can freeze."""
 
 import asyncio
-from contextlib import suppress
+from contextlib import closing, suppress
 
 
 class Relay:
@@ -16,7 +16,7 @@ class Relay:
         self._tasks = set()
 
     async def __aenter__(self):
-        self._server = await asyncio.start_server(self._relay, "127.0.0.1", 0)
+        self._server = await asyncio.start_server(self._accept, "127.0.0.1", 0)
         self.address = f"127.0.0.1:{self._server.sockets[0].getsockname()[1]}"
         return self
 
@@ -26,15 +26,26 @@ class Relay:
         self.flowing.set()
         await asyncio.gather(*self._tasks)
 
-    async def _relay(self, reader, writer):
-        self._tasks.add(asyncio.current_task())
+    def _accept(self, reader, writer):
+        if not self._server.is_serving():  # The connection was accepted just before the end of the block.
+            writer.close()
+            return
+        task = asyncio.create_task(self._relay(reader, writer))
+        self._tasks.add(task)
         self.open += 1
+        # Unlike a `finally`, this also runs if the task is cancelled before its first step.
+        task.add_done_callback(lambda _: self._end(writer))
+
+    def _end(self, writer):
+        writer.close()
+        self.open -= 1
+
+    async def _relay(self, reader, writer):
         host, _, port = self.target.rpartition(":")
         with suppress(ConnectionError):
             inner_reader, inner_writer = await asyncio.open_connection(host, int(port))
-            await asyncio.gather(self._copy(reader, inner_writer), self._copy(inner_reader, writer))
-        writer.close()
-        self.open -= 1
+            with closing(inner_writer):
+                await asyncio.gather(self._copy(reader, inner_writer), self._copy(inner_reader, writer))
 
     async def _copy(self, reader, writer):
         with suppress(ConnectionError):

@@ -1,8 +1,9 @@
 """The network faults of `tf-raft chaos`: they affect each direction separately, and only servers."""
 
 import asyncio
+import socket
 from collections.abc import AsyncIterator, Coroutine
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from random import Random
 from typing import Any
 
@@ -109,5 +110,25 @@ def test_connection_over_a_lossy_link_is_closed_during_a_transfer() -> None:
             n1.writer.write(b"x" * 1000)
             with pytest.raises(asyncio.IncompleteReadError):
                 await n1.reader.readexactly(1000)
+
+    run(scenario())
+
+
+@pytest.mark.parametrize("turns", range(10))
+@pytest.mark.parametrize("greeting", [b"", HELLO], ids=["silent", "hello"])
+def test_closing_a_relay_ends_a_connection_at_any_stage_of_its_setup(greeting, turns):
+    async def scenario():
+        with socket.create_server((HOST, 0)) as server:
+            relay = Relay("n2", f"{HOST}:{server.getsockname()[1]}", RelayLinks(Random(1)))
+            address = await relay.listen(f"{HOST}:0")
+            # A blocking call connects without a turn of the event loop, so the relay has not seen the caller yet.
+            with socket.create_connection((HOST, int(address.rpartition(":")[2]))) as caller:
+                caller.sendall(greeting)
+                caller.setblocking(False)
+                for _ in range(turns):
+                    await asyncio.sleep(0)
+                await relay.close()
+                with suppress(ConnectionResetError):
+                    assert await asyncio.get_running_loop().sock_recv(caller, 1) == b""
 
     run(scenario())

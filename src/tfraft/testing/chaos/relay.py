@@ -90,6 +90,7 @@ class Relay:
         self._links = links
         self._server: asyncio.Server | None = None
         self._calls: set[asyncio.Task[None]] = set()
+        self._is_closed = False
 
     async def listen(self, address: str) -> str:
         """Accept connections at this address, where port 0 means any free port; returns the actual address."""
@@ -98,6 +99,7 @@ class Relay:
 
     async def close(self) -> None:
         """Close all connections, and stop listening."""
+        self._is_closed = True
         if self._server is not None:
             self._server.close()
         for call in self._calls:
@@ -106,17 +108,21 @@ class Relay:
             await asyncio.wait(self._calls)
 
     def _accept(self, reader: StreamReader, writer: StreamWriter) -> None:
+        if self._is_closed:  # The event loop reports a connection a turn after it has accepted it.
+            writer.transport.abort()
+            return
         call = asyncio.create_task(self._forward(reader, writer))
+        # A task that is cancelled before its first step runs none of its code, not even a `finally`.
+        call.add_done_callback(lambda _: writer.transport.abort())
         self._calls.add(call)
         call.add_done_callback(self._calls.discard)
 
     async def _forward(self, reader: StreamReader, writer: StreamWriter) -> None:
-        """Forward one connection until it ends."""
-        writers = [writer]
+        """Forward one connection until it ends. The caller must close `writer`."""
+        server_writer: StreamWriter | None = None
         try:
             first_bytes, caller = await read_caller(reader)
             server_reader, server_writer = await asyncio.open_connection(host_of(self._address), port_of(self._address))
-            writers.append(server_writer)
             to_server = self._links.between(caller, self._server_id)
             to_caller = self._links.between(self._server_id, caller)
             async with asyncio.TaskGroup() as group:
@@ -125,8 +131,8 @@ class Relay:
         except* (OSError, RuntimeError):
             pass  # One end has closed the connection (uvloop raises RuntimeError then), so we close the other.
         finally:
-            for open_writer in writers:
-                open_writer.transport.abort()
+            if server_writer is not None:
+                server_writer.transport.abort()
 
     async def _pump(self, first: bytes, reader: StreamReader, writer: StreamWriter, link: RelayLink) -> None:
         """Forward the data of one direction, starting with `first`, which has already been read.
