@@ -105,6 +105,10 @@ class StoreGateway:
         else:
             self.request(ClientRequest(together(commands)), partial(_pass_joined, on_answer))
 
+    def write_directly(self, command: bytes, on_answer: OnAnswer) -> None:
+        """Such a write overtakes those that are held."""
+        on_answer(self._answer(ClientRequest(command)))
+
     def withdraw_writes(self, is_withdrawn):
         """Do nothing, as if all held writes were at a leader already."""
 

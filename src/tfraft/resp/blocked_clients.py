@@ -105,6 +105,13 @@ class BlockedClients:
         for command in list(self.commands.values()):
             command.end(None)
 
+    def give_back_unanswered(self) -> None:
+        """Put back what was taken for the commands in flight. All clients must be closing, so that none gets an item.
+
+        The answers may not arrive before the shutdown ends, and nothing else puts back an item that is claimed."""
+        for ticket in list(self.commands):
+            self.reports.give_back(ticket)
+
     @property
     def count(self) -> int:
         """The number of clients that wait."""

@@ -103,15 +103,18 @@ class RespServer:
             return
         self._server.close()
         ends_at = self.state.loop.time() + timeout_s
-        self.state.blocked_clients.stop()
+        blocked_clients = self.state.blocked_clients
+        blocked_clients.stop()
         for connection in list(self.connections):
             connection.finish()
-        if not await self.wait_disconnected(timeout_s / 2):
-            for client in list(self.state.clients.values()):
-                client.close()
-            await self.wait_disconnected(timeout_s / 2)
-        # Without these reports, the cluster would put back items that clients have received.
-        await self.state.blocked_clients.reports.wait_answered(ends_at - self.state.loop.time())
+        with blocked_clients.reports.sending_copies():
+            if not await self.wait_disconnected(timeout_s / 2):
+                for client in list(self.state.clients.values()):
+                    client.close()
+                blocked_clients.give_back_unanswered()
+                await self.wait_disconnected(timeout_s / 2)
+            # Without these reports, the cluster would put back items that clients have received.
+            await blocked_clients.reports.wait_answered(ends_at - self.state.loop.time())
 
     async def wait_disconnected(self, timeout_s: float) -> bool:
         """Wait at most `timeout_s` until no client is connected. Returns whether all have disconnected."""
@@ -139,6 +142,7 @@ class RespServer:
         server.close()
         self._state.input_clock.stop()
         self._state.blocked_clients.stop()
+        self._state.blocked_clients.reports.close()
         self._redis_addresses.close()
         for client in list(self._state.clients.values()):
             client.abort()

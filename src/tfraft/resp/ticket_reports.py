@@ -10,11 +10,18 @@ is put back, although the client may have processed it:
 * The server fails, stops or disconnects its clients meanwhile.
 * The server finds no leader when the time is over.
 * The server refuses a request, as at the memory limit, and the client then disconnects.
+
+Reports are sent in order with the other writes of the server. A write that is lost on its way holds up all later ones
+for longer than a shutdown may take. So a shutdown also sends *copies* of the unanswered reports, which wait for no
+other write. A report may be executed any number of times, since a ticket is never used again. A confirmation may
+overtake other writes, because the command that it confirms has been executed. If one of the other reports overtakes its
+command, the original report still follows that command.
 """
 
 import asyncio
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from functools import partial
 from typing import Final, NamedTuple
 
@@ -27,13 +34,21 @@ CONFIRM_S: Final = 0.01
 """Confirmations are collected for this long."""
 HOLD_S: Final = 1.0
 RETRY_S: Final = 0.1
-"""The pause after an attempt that has failed."""
+"""The pause after an attempt that has failed, and between two copies."""
 
 
 class _HeldTicket(NamedTuple):
     ticket: bytes
     timer: asyncio.TimerHandle
     refusals_before: int
+
+
+@dataclass(slots=True, eq=False)
+class _SentReport:
+    command_name: bytes
+    tickets: list[bytes]
+    has_failed: bool = False
+    """Whether it has failed during the shutdown, so that only a copy can end it."""
 
 
 class TicketReports:
@@ -53,10 +68,16 @@ class TicketReports:
         self._timed_out_holds: set[bytes] = set()
         """Tickets that are being confirmed only because `HOLD_S` has passed. If that fails, their items are put
         back."""
-        self.unanswered = 0
-        """The number of commands that are on their way."""
+        self._sent: dict[_SentReport, None] = {}
+        """The reports that are on their way, oldest first."""
         self._all_answered: asyncio.Future[None] | None = None
         self._is_stopped = False
+        self._is_closed = False
+
+    @property
+    def unanswered(self) -> int:
+        """The number of reports that are on their way."""
+        return len(self._sent)
 
     def confirm(self, ticket: bytes) -> None:
         """Confirm that the client has its reply."""
@@ -103,11 +124,34 @@ class TicketReports:
         self._add(LEAVE, [ticket], 0)
 
     def stop(self) -> None:
-        """Send all reports at once from now on, and only once, as the server is shutting down."""
+        """Send all reports at once from now on, as the server is shutting down. Only `sending_copies` repeats them."""
         self.give_back_held()
         self._is_stopped = True
         for name in list(self._unsent):
             self._send(name)
+
+    def close(self) -> None:
+        """Send no more copies, and do not wait for them, as the gateway is about to be closed."""
+        self._is_closed = True
+        for report in list(self._sent):
+            if report.has_failed:
+                self._end(report)
+
+    @contextmanager
+    def sending_copies(self) -> Iterator[None]:
+        """Within the block, send copies of the unanswered reports every `RETRY_S`."""
+        timer: asyncio.TimerHandle
+
+        def send_copies() -> None:
+            nonlocal timer
+            timer = self._loop.call_later(RETRY_S, send_copies)
+            self._send_copies()
+
+        timer = self._loop.call_later(RETRY_S, send_copies)
+        try:
+            yield
+        finally:
+            timer.cancel()
 
     async def wait_answered(self, timeout_s: float) -> None:
         """Wait at most `timeout_s` seconds until all reports that were sent are answered."""
@@ -128,17 +172,52 @@ class TicketReports:
 
     def _send(self, command_name: bytes) -> None:
         if tickets := self._unsent.pop(command_name, None):
-            self.unanswered += 1
-            self._gateway.write(
-                [codec.encode([command_name, *tickets])], partial(self._on_answer, command_name, tickets)
-            )
+            report = _SentReport(command_name, tickets)
+            self._sent[report] = None
+            self._gateway.write([codec.encode([command_name, *tickets])], partial(self._on_answer, report))
 
-    def _on_answer(self, command_name: bytes, tickets: list[bytes], answer: Answer) -> None:
-        self.unanswered -= 1
-        self.open.difference_update(tickets)
-        if answer.status is not AnswerStatus.OK and not self._is_stopped:
-            for ticket in tickets:
-                self._add(RETURN if ticket in self._timed_out_holds else command_name, [ticket], RETRY_S)
-        self._timed_out_holds.difference_update(tickets)
-        if not self.unanswered and self._all_answered is not None and not self._all_answered.done():
+    def _on_answer(self, report: _SentReport, answer: Answer) -> None:
+        if answer.status is AnswerStatus.OK:
+            self._end(report)
+        elif not self._is_stopped:
+            timed_out_holds = self._timed_out_holds.intersection(report.tickets)
+            self._end(report)
+            for ticket in report.tickets:
+                self._add(RETURN if ticket in timed_out_holds else report.command_name, [ticket], RETRY_S)
+        elif self._tickets_to_copy(report):
+            report.has_failed = True
+        else:
+            self._end(report)
+
+    def _end(self, report: _SentReport) -> None:
+        del self._sent[report]
+        self.open.difference_update(report.tickets)
+        self._timed_out_holds.difference_update(report.tickets)
+        if not self._sent and self._all_answered is not None and not self._all_answered.done():
             self._all_answered.set_result(None)
+
+    # --- Copies ---
+
+    def _tickets_to_copy(self, report: _SentReport) -> list[bytes]:
+        if self._is_closed:
+            return []
+        # After a hold has timed out, the write that is stuck may be the one with which the client stores its job.
+        return [ticket for ticket in report.tickets if ticket not in self._timed_out_holds]
+
+    def _send_copies(self) -> None:
+        """Send one command for each kind of report: a server with many waiting clients has many reports."""
+        reports_by_name: dict[bytes, list[_SentReport]] = {}
+        for report in self._sent:
+            reports_by_name.setdefault(report.command_name, []).append(report)
+        for command_name, reports in reports_by_name.items():
+            tickets = [ticket for report in reports for ticket in self._tickets_to_copy(report)]
+            if tickets:
+                command = codec.encode([command_name, *tickets])
+                self._gateway.write_directly(command, partial(self._on_copy_answered, reports))
+
+    def _on_copy_answered(self, reports: list[_SentReport], answer: Answer) -> None:
+        if answer.status is not AnswerStatus.OK:
+            return
+        for report in reports:
+            if report.has_failed and report in self._sent:
+                self._end(report)

@@ -15,6 +15,7 @@ from tfraft.core.requests import (
     ClientQuery,
     ClientRequest,
     Consistency,
+    NodeRequest,
     TransferLeadership,
 )
 from tfraft.core.state import Role
@@ -86,6 +87,9 @@ class Gateway(Protocol):
         `values` is the number of stored values that the replies can contain (see `store/reply_sizes.py`). `is_read`
         says that the commands change nothing. While slow commands run, writes keep their order only within one
         `caller`. Those without a caller are never overtaken."""
+
+    def write_directly(self, command: bytes, on_answer: OnAnswer) -> None:
+        """Send `command` to the leader once, without a session, and without waiting for earlier writes."""
 
     def withdraw_writes(self, is_withdrawn: Callable[[OnAnswer], bool]) -> None:
         """Send no further attempts of the writes whose callback `is_withdrawn`. Ignore their answers.
@@ -177,6 +181,7 @@ class NodeGateway:
         answer_wait_s: float = ANSWER_WAIT_S,
     ) -> None:
         self._node = node
+        self._loop = loop
         service = StoreService.of(node.service)
         self._service = service
         self.store = service.store
@@ -205,7 +210,7 @@ class NodeGateway:
         service.version.observers.append(self._end_upgrade)
         service.late_deliveries.request = self.request
         self._cancelled_tasks: list[asyncio.Task[None]] = []
-        self._transfer_tasks: list[asyncio.Task[None]] = []
+        self._direct_tasks: list[asyncio.Task[None]] = []
 
     def _end_upgrade(self) -> None:
         if self._service.version.is_newest:
@@ -290,17 +295,24 @@ class NodeGateway:
 
     def transfer_leadership(self, on_answer: OnAnswer) -> None:
         """See `Gateway`."""
+        self._ask_leader_once(TransferLeadership(), on_answer)
+
+    def write_directly(self, command: bytes, on_answer: OnAnswer) -> None:
+        """See `Gateway`."""
+        self._ask_leader_once(ClientRequest(command), on_answer)
+
+    def _ask_leader_once(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         raft = self._node.raft.state
         if raft.leader_id is None or raft.leader_id == raft.server_id:
-            self._node.request(TransferLeadership(), on_answer)
+            self._node.request(request, on_answer)
             return
         leader = self._peers.connection_to(raft.leader_id, raft.address_of(raft.leader_id))
 
         async def ask() -> None:
-            on_answer(await leader.request(TransferLeadership(), ANSWER_WAIT_S + raft.config.election_timeout_s))
+            on_answer(await leader.request(request, ANSWER_WAIT_S + raft.config.election_timeout_s))
 
-        self._transfer_tasks = [task for task in self._transfer_tasks if not task.done()]
-        self._transfer_tasks.append(asyncio.create_task(ask()))
+        self._direct_tasks = [task for task in self._direct_tasks if not task.done()]
+        self._direct_tasks.append(self._loop.create_task(ask()))
 
     def status(self) -> NodeStatus:
         """See `Gateway`."""
@@ -324,9 +336,9 @@ class NodeGateway:
     async def close(self) -> None:
         """Give up all requests, and close the connections to other servers. No request may follow."""
         self.abort_requests()
-        for task in self._transfer_tasks:
+        for task in self._direct_tasks:
             task.cancel()
-        tasks = [*self._cancelled_tasks, *self._transfer_tasks, *self._peer_queries.close()]
+        tasks = [*self._cancelled_tasks, *self._direct_tasks, *self._peer_queries.close()]
         if tasks:
             await asyncio.wait(tasks)
         await self._peers.close()
