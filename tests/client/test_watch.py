@@ -168,6 +168,23 @@ def test_server_without_watches_is_named_as_the_cause():
 
 @pytest.mark.process
 @pytest.mark.parametrize("closed", ["watcher", "client"])
+def test_is_closed_distinguishes_a_closed_blocking_watch_from_a_timeout(closed):
+    def use(address):
+        with tfraft.connect(address) as client:
+            changes = client.watch("a")
+            assert (changes.get(0.01), changes.is_closed) == (None, False)
+            (changes if closed == "watcher" else client).close()
+            assert (changes.get(0.01), changes.is_closed) == (None, True)
+
+    async def whole():
+        async with make("tcp", 1) as cluster:
+            await asyncio.to_thread(use, cluster.members[0].address)
+
+    run(whole())
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("closed", ["watcher", "client"])
 def test_blocking_watch_ends_when_another_thread_closes_it(closed):
     def use(address):
         with tfraft.connect(address) as client:
