@@ -48,9 +48,9 @@ def test_damaged_log_is_set_aside_and_repaired(server: str) -> None:
     cluster.elect("s2")
     cluster.write_many("s2", 5)
     cluster.lose_disk(server)
-    assert cluster.raft(server).repairing
+    assert cluster.raft(server).repair.in_progress
     cluster.end()
-    assert not cluster.raft(server).repairing
+    assert not cluster.raft(server).repair.in_progress
 
 
 def test_log_that_returns_other_data_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
