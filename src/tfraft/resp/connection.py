@@ -18,7 +18,7 @@ from typing import Final, cast
 from tfraft.adapters.network.reply_budget import PostponedRead
 from tfraft.adapters.network.request_budget import SMALL_BYTES, Share
 from tfraft.core.requests import Consistency
-from tfraft.node.admission.tail import SLICE_S
+from tfraft.node.admission.tail import WRITE_SLICE_S
 from tfraft.resp.blocking_command import BlockingCommand
 from tfraft.resp.dispatch import dispatch
 from tfraft.resp.fast_path import dispatch_single_request
@@ -106,7 +106,7 @@ class Connection(asyncio.Protocol):
             del self._server.clients[self._client.connection_id]
             self._client.close()
             self._note_left()
-            self._replies.has_given_up = self._waited_s >= SLICE_S
+            self._replies.has_given_up = self._waited_s >= WRITE_SLICE_S
             self._server.blocked_clients.reports.on_disconnected(self._client)
             self._client.transaction = None
             self._client.unwatch()
@@ -176,7 +176,7 @@ class Connection(asyncio.Protocol):
     def _give_up_if_in_storm(self, client: ClientState) -> None:
         """Take the end of the client's input for a timeout, if many other clients leave in the same way."""
         queue = self._replies
-        if self._waited_s < SLICE_S or not (queue.open_writes or queue.open_reads):
+        if self._waited_s < WRITE_SLICE_S or not (queue.open_writes or queue.open_reads):
             return
         departures = self._server.departures
         command_count = queue.pending + len(client.unprocessed)

@@ -21,7 +21,7 @@ from typing import Final, TypeVar
 
 from tfraft.core.requests import Answer, AnswerStatus, Caller
 from tfraft.errors import Cause
-from tfraft.node.admission.tail import SLICE_S
+from tfraft.node.admission.tail import WRITE_SLICE_S
 
 GIVEN_UP: Final = Answer(
     AnswerStatus.OVERLOADED,
@@ -106,7 +106,7 @@ def _places_of(slow: list[Caller], served: Collection[object]) -> dict[Caller | 
             places[caller] = _Rank.CLOSED, 0.0
         elif caller in served:
             places[caller] = _Rank.SERVED, 0.0
-        elif caller.last_received_s < given_up_from - SLICE_S:  # Sockets are read only between slices.
+        elif caller.last_received_s < given_up_from - WRITE_SLICE_S:  # Sockets are read only between slices.
             places[caller] = _Rank.PATIENT, 0.0
         else:
             places[caller] = _Rank.RECENT, -caller.last_received_s

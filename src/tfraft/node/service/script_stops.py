@@ -7,7 +7,7 @@ from typing import Final
 
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.core.requests import ClientRequest
-from tfraft.node.admission.tail import SLICE_S
+from tfraft.node.admission.tail import WRITE_SLICE_S
 from tfraft.objects.runner import MethodRunner
 from tfraft.store import replies
 from tfraft.store.envelope import CommandEnvelope
@@ -36,7 +36,7 @@ class SharedTime:
     arrival: tuple[int, float] = (0, 0.0)
     """The client that sent the writes, and when they arrived."""
     may_cut: bool = False
-    """Whether the servers can continue a batch that was cut short after `SLICE_S`."""
+    """Whether the servers can continue a batch that was cut short after `WRITE_SLICE_S`."""
     finished_s: float = 0.0
     """The time of the scripts that have finished."""
     stopped_s: float = 0.0
@@ -46,7 +46,7 @@ class SharedTime:
     @property
     def is_slice_over(self) -> bool:
         """Whether the rest of a batch of Redis clients should be left for later."""
-        return self.may_cut and self.finished_s > SLICE_S
+        return self.may_cut and self.finished_s > WRITE_SLICE_S
 
 
 class SessionSlices:
