@@ -17,10 +17,10 @@ from markdown_it import MarkdownIt
 from tfraft.lessons.runs import trace_of_bug
 from tfraft.testing.museum.exhibit import Chapter, Exhibit
 from tfraft.testing.museum.registry import CHAPTERS, EXHIBITS
+from tfraft.testing.museum.titles import title_of
 from tfraft.trace.sections import citation
 from website.frame import framed
 from website.museum.first_bugs import FIRST_BUGS
-from website.museum.titles import title_of
 
 HERE: Final = Path(__file__).parent
 MAX_RECORDED_BYTES: Final = 100_000

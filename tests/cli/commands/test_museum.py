@@ -10,6 +10,7 @@ from tfraft.cli.exit_codes import ExitCode
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.script import BugScript, script
 from tfraft.testing.museum.scripted_cluster import ScriptedCluster
+from tfraft.testing.museum.titles import TITLES
 
 BUG = "any-log-is-good-enough"
 
@@ -28,6 +29,24 @@ def test_museum_lists_all_bugs(capsys: pytest.CaptureFixture[str]) -> None:
     output = capsys.readouterr().out
     assert output.startswith("Elections\n")
     assert [name for name in EXHIBITS if f"  {name} " not in output] == []
+
+
+def test_each_title_belongs_to_a_bug():
+    assert TITLES.keys() <= EXHIBITS.keys()
+
+
+def test_list_has_the_title_below_a_name_that_is_hard_to_read(capsys):
+    assert museum("list") == 0
+    lines = capsys.readouterr().out.splitlines()
+    position = lines.index("      A promoted learner refuses to vote")
+    assert lines[position - 1].startswith("  only-who-knows-of-its-vote-votes ")
+
+
+def test_json_has_a_title_for_each_bug(capsys):
+    assert museum("list", "--json") == 0
+    bugs = json.loads(capsys.readouterr().out)["value"]
+    assert bugs["only-who-knows-of-its-vote-votes"]["title"] == "A promoted learner refuses to vote"
+    assert bugs["a-pre-vote-goes-to-any-log"]["title"] == "A pre-vote goes to any log"
 
 
 def test_museum_shows_a_bug_with_lesson_and_source_for_any_spelling_of_its_name(

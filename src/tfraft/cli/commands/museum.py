@@ -1,4 +1,4 @@
-"""The command `museum`: shows bugs of real systems, adds them to our code, and has the simulator find them.
+"""The command `museum`: shows known bugs of Raft, adds them to our code, and has the simulator find them.
 
 An *exhibit* is one such bug. Its *script* is a fixed sequence of faults that always shows the bug. A *story* is the
 list of events in a run that shows the bug.
@@ -22,6 +22,7 @@ from tfraft.terminal.streams import print_to_stderr
 from tfraft.testing.museum.bug_search import ExhibitResult, Known, known, look_for, story_by_script, story_by_seeds
 from tfraft.testing.museum.exhibit import Exhibit
 from tfraft.testing.museum.registry import CHAPTERS, EXHIBITS, exhibit_named
+from tfraft.testing.museum.titles import TITLES, title_of
 from tfraft.testing.simulator.campaign import forked_workers
 from tfraft.testing.simulator.trace import Trace
 
@@ -31,7 +32,7 @@ Examples:
   tf-raft museum
       the bugs, by chapter
   tf-raft museum show any-log-is-good-enough
-      the explanation, and the system that had it
+      the explanation, and where the bug comes from
   tf-raft museum run any-log-is-good-enough
       find it with random seeds, and print the shortest run
   tf-raft museum run any-log-is-good-enough --script
@@ -99,10 +100,17 @@ def command(
 
 
 def show_all(*, as_json: bool) -> ExitCode:
-    """All exhibits by chapter, each with the number of seeds that it took to find."""
+    """All exhibits by chapter, each with the number of seeds that it took to find.
+
+    A title gets a line of its own, so that the list fits 80 columns. It is left out if it only repeats the name."""
     lines = []
     for chapter in CHAPTERS:
-        lines += [chapter.title, *(f"  {name:62} {seeds_text(known().get(name))}" for name in chapter.exhibits), ""]
+        lines.append(chapter.title)
+        for name in chapter.exhibits:
+            lines.append(f"  {name:62} {seeds_text(known().get(name))}")
+            if name in TITLES:
+                lines.append(f"      {TITLES[name]}")
+        lines.append("")
     lines.append(
         f"{len(EXHIBITS)} bugs. `tf-raft museum show NAME` describes one, `tf-raft museum run NAME` reproduces it."
     )
@@ -111,11 +119,12 @@ def show_all(*, as_json: bool) -> ExitCode:
 
 
 def show(exhibit: Exhibit, *, as_json: bool) -> ExitCode:
-    """The explanation of one bug, and the system that had it."""
+    """The explanation of one bug, and its source."""
     result = known().get(exhibit.name)
     lines = [
         exhibit.name,
         *wrap(exhibit.lesson, WIDTH, initial_indent="  ", subsequent_indent="  "),
+        f"  Title:    {title_of(exhibit.name)}",
         f"  Section:  {exhibit.section} of the dissertation",
         f"  Source:   {exhibit.source}",
         f"  Found:    {seeds_text(result)}",
@@ -233,7 +242,7 @@ def document_of(exhibit: Exhibit) -> dict[str, Any]:
     """The same as `show`, as JSON."""
     about = {"name": exhibit.name, "section": exhibit.section, "source": exhibit.source, "lesson": exhibit.lesson}
     result = known().get(exhibit.name)
-    return {**about, "known": None if result is None else document_of_known(result)}
+    return {**about, "title": title_of(exhibit.name), "known": None if result is None else document_of_known(result)}
 
 
 def document_of_known(result: Known) -> dict[str, Any]:

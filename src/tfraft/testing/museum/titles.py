@@ -1,4 +1,4 @@
-"""The headings of the bugs. Names are part of addresses and commands, so they cannot change."""
+"""Titles for the bugs whose names are hard to read. Names are part of addresses and commands, so they cannot change."""
 
 from typing import Final
 
@@ -50,5 +50,5 @@ TITLES: Final = {
 
 
 def title_of(name: str) -> str:
-    """The heading of a bug; by default its name as a sentence."""
+    """The title of a bug; by default its name as a sentence."""
     return TITLES.get(name) or name.replace("pre-", "pre_").replace("-", " ").replace("_", "-").capitalize()
