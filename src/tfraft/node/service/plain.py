@@ -1,6 +1,6 @@
 """The interface between a node and what it replicates: the points at which `RaftNode` calls its service.
 
-For most state machines, the service has nothing to do. The key-value store has a subclass (see `store_service.py`).
+`Service` itself only admits writes and opens sessions. The key-value store has a subclass (see `store_service.py`).
 """
 
 from collections.abc import Iterable
