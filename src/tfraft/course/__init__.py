@@ -4,6 +4,7 @@ server      a server, its log, and the messages between servers
 student_api a server as the student sees it: the argument `me` of all functions
 source      the text of the student's file, and what its lines do
 student     loads that file, calls its functions, and records which lines ran
+own_modules gives each server its own copy of the student's modules
 world       a cluster that performs one action at a time
 guarantees  what is checked in this cluster after every call, whichever function ran
 liveness    the check that this cluster does not get stuck

@@ -11,6 +11,7 @@ forks           new clusters from an earlier state, each with its own page
 app             all of it as one ASGI application, with the event stream and the health checks
 responses, problems
                 JSON, downloads and errors as HTTP responses
+large_responses bounds the memory for replies that may be large
 page_files      the files of the page, which are in `static/`
 http_listener   the port; `http_server` is loaded on the first connection
 page_server     the complete dashboard as a context manager

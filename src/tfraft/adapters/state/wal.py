@@ -12,6 +12,7 @@ deleted.
     wal_writer                  appending and trimming
     wal_end                     the position where the log ended at the last clean shutdown
     wal_repair                  setting a damaged log aside
+    wal_truncation              cutting a damaged log at its first damage
     wal_check                   checking a log offline
     worker                      the thread that writes
 

@@ -14,6 +14,7 @@
     linearization       an order that explains the replies
     counterexample, explanation
                         a few operations that contradict each other, and the replies that would have been possible
+    delta_debugging     reduces a failing input to a small one that still fails
     operation_text, timeline
                         shows operations as text and as a drawing
 
