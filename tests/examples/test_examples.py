@@ -21,6 +21,7 @@ PRINTED = {
     ],
     "client_async.py": ["apples: b'1'", "pears: b'4'", "colours: [b'green', b'red']"],
     "durable_account.py": ["durable_account.py serve n1"],
+    "election_times.py": ["WAN, one server failed: ", "WAN, two servers failed: "],
     "first_program.py": ["b'hello world'"],
     "safe_retries.py": ["jobs: 1000", "orders: 1", "orders: 1"],
     "client_sync.py": [
