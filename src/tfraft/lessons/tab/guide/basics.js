@@ -299,6 +299,11 @@ So it saves three things to disk before it sends a reply that depends on them: i
   },
   {
     summary: "Timing decides who leads, but never what is committed.",
+    further: {
+      text: "How much randomness is enough? The notebook `examples/elections.ipynb` measures thousands of elections.",
+      label: "See its results",
+      page: "docs/benchmarks.html#elections",
+    },
     prepare: (lab) => lab.execute("SET a 1"),
     steps: [
       {

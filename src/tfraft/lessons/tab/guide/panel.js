@@ -20,6 +20,7 @@ import { restart } from "./lab.js";
 import { LessonView } from "./lesson_view.js";
 import { ServerDataView } from "./server_data.js";
 import { isSolved, markSolved } from "./solved.js";
+import { formatted } from "./steps.js";
 
 const LESSONS = [...BASICS, ...EXTENSIONS];
 /** From website/excerpts.py; `code` is HTML. @type {{title: string, sections: string, code: string}[]} */
@@ -33,6 +34,14 @@ const siteLinks = () => /** @type {HTMLAnchorElement[]} */ ([...byId("site").chi
 
 /** An element with HTML that our build has written. @param {string} html */
 const withHtml = (html) => Object.assign(make("div", { class: "text" }), { innerHTML: html });
+
+/** The tip at the end of a lesson, if any. Only the website has a manual. @param {import("./steps.js").Lesson} lesson */
+function furtherReading({ further }) {
+  if (!further) return "";
+  const manual = addressOf("Manual");
+  const link = manual && make("a", { href: new URL(`../${further.page}`, manual).href }, further.label);
+  return make("p", { class: "hint" }, ...formatted(further.text), " ", link);
+}
 
 /** A part of the page, like those in view/. */
 class Guide {
@@ -100,7 +109,8 @@ class Guide {
     const next = LESSONS[number]
       ? `lesson ${number + 1}, “${TUTORIAL[number].title}”`
       : "the course, in which you write Raft";
-    const ending = make("div", {}, excerpt, make("p", { class: "hint" }, `Next: ${next}.`));
+    const tip = furtherReading(LESSONS[number - 1]);
+    const ending = make("div", {}, excerpt, tip, make("p", { class: "hint" }, `Next: ${next}.`));
     const onwards = LESSONS[number]
       ? { label: "Next lesson", address: `#lesson=${number + 1}` }
       : { label: "Write your own Raft", address: addressOf("Course") };

@@ -28,6 +28,7 @@ import { make } from "../../view/dom.js";
  * @property {string} summary  For the list of lessons.
  * @property {boolean} [isBasic]  Whether its cluster runs Raft as in the paper, see `basic_raft.py`.
  * @property {number} [nodes]  Three by default.
+ * @property {{text: string, label: string, page: string}} [further]  A tip below the last step, with a page of the manual.
  * @property {(lab: Lab) => Promise<void>} [prepare]  Runs while the reader reads the first step.
  * @property {[Step, ...(Step | ((now: Cluster) => Step))[]]} steps  A function gets the state at the start of its step.
  */
