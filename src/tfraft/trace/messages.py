@@ -1,19 +1,20 @@
 """The representation of messages in a trace: their fields without the data, and an id."""
 
 from dataclasses import fields
-from typing import Any, Final, get_args
+from typing import Any, Final
 from zlib import crc32
 
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import Entries
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, Message
+from tfraft.port_checks import MESSAGE_FIELDS
 from tfraft.trace.step import TracedMessage
 
 _OMITTED: Final = {"term", "data", "candidate_address", "leader_address"}
 _FIELDS: Final = {
     kind: [(field.name, field.default) for field in fields(kind) if field.name not in _OMITTED]
-    for kind in get_args(Message)
+    for kind in MESSAGE_FIELDS
 }
 """The fields to show for each type of message, with their defaults. Fields with the default value are omitted."""
 
@@ -49,5 +50,7 @@ def _plain(value: object) -> Any:
             return {"count": len(value), "terms": sorted(set(value.terms)), "bytes": sum(map(len, value.data))}
         case Snapshot(base, size_bytes):
             return {"last_index": base.index, "last_term": base.term, "bytes": size_bytes}
+        case bytes():
+            return {"bytes": len(value)}
         case _:
             return value

@@ -2,18 +2,19 @@
 
 The fields of nested records are included in place, with a path such as `snapshot.base.index`. A *number* is a field of
 fixed size. A *text* is a field of variable size: a string, bytes or a configuration. `messages.py` shows the resulting
-format.
+format, and `port_checks.py` refuses fields of other types.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from operator import attrgetter, call, itemgetter
 from struct import Struct
-from typing import Any, Final, NamedTuple, get_type_hints
+from typing import Any, Final, NamedTuple
 
 from tfraft.adapters.network.wire.entries import MalformedMessage, columns, unpack_configuration, unpack_entries
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries
 from tfraft.core.messages import Message
+from tfraft.port_checks import MESSAGE_FIELDS
 
 _NUMBERS: Final[dict[type, str]] = {int: "Q", bool: "B", float: "d"}
 """The types of fixed size, and their `struct` formats."""
@@ -23,7 +24,7 @@ class MessageLayout:
     """The layout of one message type. Messages start with `first_byte`; `make` takes the fields in order."""
 
     def __init__(self, first_byte: int, record: type[Message], make: Callable[..., Message]) -> None:
-        fields = dict(_fields_of(record))
+        fields = MESSAGE_FIELDS[record]
         numbers = [path for path, form in fields.items() if form in _NUMBERS]
         texts = [path for path, form in fields.items() if form in _TEXTS]
         entries = [path for path, form in fields.items() if form is Entries]
@@ -76,15 +77,6 @@ class MessageLayout:
         elif len(data) != end:
             raise MalformedMessage(f"{len(data) - end} bytes after the end of the message")
         return self._make(*self._in_order(values))
-
-
-def _fields_of(record: type, prefix: str = "") -> Iterator[tuple[str, type]]:
-    """The paths and types of the fields of `record`, including those of nested records."""
-    for name, form in get_type_hints(record).items():
-        if form in _NUMBERS or form in _TEXTS or form is Entries:
-            yield prefix + name, form
-        else:
-            yield from _fields_of(form, f"{prefix}{name}.")
 
 
 class _TextCodec(NamedTuple):
