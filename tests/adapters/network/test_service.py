@@ -70,7 +70,7 @@ SNAPSHOT_PIECE = pb.InstallSnapshot(
 
 @pytest.mark.parametrize("record", UNARY, ids=lambda record: record.__name__)
 def test_protobuf_message_has_all_fields_of_its_record(record: type[Message]) -> None:
-    """A new field of a record is lost during the transport unless it is added to the message."""
+    """Add a new field of a record to raft.proto, too, and run `make proto`."""
     written = {field.name for field in getattr(pb, record.__name__).DESCRIPTOR.fields}
     told_by_data = {"size_bytes"} if record is InstallSnapshot else set()
     assert written | told_by_data == {field.name for field in fields(record)}

@@ -1,7 +1,11 @@
 """Converts messages between servers to and from raft.proto. No I/O here.
 
+Fields are copied by name, so a new field of a record needs only a field of the same name in raft.proto.
 Messages that no server sends raise `MalformedMessage`, as in the binary format (see `wire.checked`).
 """
+
+from dataclasses import fields
+from typing import Any, TypeVar
 
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.entries import unpack_configuration, unpack_entries
@@ -13,6 +17,7 @@ from tfraft.core.messages import (
     AppendEntriesReply,
     InstallSnapshot,
     InstallSnapshotReply,
+    Message,
     PreVote,
     PreVoteReply,
     RequestVote,
@@ -20,83 +25,38 @@ from tfraft.core.messages import (
     TimeoutNow,
 )
 
+M = TypeVar("M", bound=Message)
+
 
 def read_request_vote(message: pb.RequestVote) -> RequestVote:
     """Decode a RequestVote."""
-    return RequestVote(
-        term=message.term,
-        candidate_id=message.candidate_id,
-        last_log_index=message.last_log_index,
-        last_log_term=message.last_log_term,
-        candidate_address=message.candidate_address,
-        leadership_transfer=message.leadership_transfer,
-    )
+    return _read(RequestVote, message)
 
 
 def write_request_vote_reply(reply: RequestVoteReply) -> pb.RequestVoteReply:
     """Encode a vote, granted or not."""
-    return pb.RequestVoteReply(
-        term=reply.term,
-        vote_granted=reply.vote_granted,
-        server_id=reply.server_id,
-        incarnation=reply.incarnation,
-    )
+    return pb.RequestVoteReply(**_values_of(reply))
 
 
 def read_pre_vote(message: pb.PreVote) -> PreVote:
     """Decode a PreVote."""
-    return PreVote(
-        term=message.term,
-        candidate_id=message.candidate_id,
-        last_log_index=message.last_log_index,
-        last_log_term=message.last_log_term,
-        candidate_address=message.candidate_address,
-    )
+    return _read(PreVote, message)
 
 
 def write_pre_vote_reply(reply: PreVoteReply) -> pb.PreVoteReply:
     """Encode the reply to a PreVote."""
-    return pb.PreVoteReply(
-        term=reply.term,
-        vote_granted=reply.vote_granted,
-        server_id=reply.server_id,
-        pre_vote_term=reply.pre_vote_term,
-        incarnation=reply.incarnation,
-    )
+    return pb.PreVoteReply(**_values_of(reply))
 
 
 def read_append_entries(message: pb.AppendEntries) -> AppendEntries:
     """Decode an AppendEntries. Raises `MalformedMessage`."""
-    return checked(
-        AppendEntries(
-            term=message.term,
-            leader_id=message.leader_id,
-            prev_log_index=message.prev_log_index,
-            prev_log_term=message.prev_log_term,
-            entries=unpack_entries(message.entries) if message.entries else NO_ENTRIES,
-            leader_commit=message.leader_commit,
-            read_round=message.read_round,
-            leader_address=message.leader_address,
-            sent_at=message.sent_at,
-        )
-    )
+    entries = unpack_entries(message.entries) if message.entries else NO_ENTRIES
+    return checked(_read(AppendEntries, message, entries=entries))
 
 
 def write_append_entries_reply(reply: AppendEntriesReply) -> pb.AppendEntriesReply:
     """Encode a follower's reply."""
-    return pb.AppendEntriesReply(
-        term=reply.term,
-        success=reply.success,
-        server_id=reply.server_id,
-        match_index=reply.match_index,
-        prev_log_index=reply.prev_log_index,
-        conflict_index=reply.conflict_index,
-        conflict_term=reply.conflict_term,
-        read_round=reply.read_round,
-        sent_at=reply.sent_at,
-        incarnation=reply.incarnation,
-        priority=reply.priority,
-    )
+    return pb.AppendEntriesReply(**_values_of(reply))
 
 
 def read_snapshot(message: pb.Snapshot) -> Snapshot:
@@ -121,27 +81,28 @@ def write_snapshot(snapshot: Snapshot) -> pb.Snapshot:
 
 def read_install_snapshot(message: pb.InstallSnapshot) -> InstallSnapshot:
     """Decode a piece of a snapshot. Raises `MalformedMessage`."""
-    return InstallSnapshot(
-        term=message.term,
-        leader_id=message.leader_id,
-        snapshot=read_snapshot(message.snapshot),
-        offset=message.offset,
-        size_bytes=len(message.data),
-        data=message.data,
-        leader_address=message.leader_address,
-    )
+    return _read(InstallSnapshot, message, snapshot=read_snapshot(message.snapshot), size_bytes=len(message.data))
 
 
 def write_install_snapshot_reply(reply: InstallSnapshotReply | AppendEntriesReply) -> pb.InstallSnapshotResult:
     """Encode a follower's reply to a piece: the position it wants next, or that the snapshot is installed."""
     if isinstance(reply, AppendEntriesReply):
         return pb.InstallSnapshotResult(installed=write_append_entries_reply(reply))
-    wanted = pb.InstallSnapshotReply(
-        term=reply.term, server_id=reply.server_id, last_index=reply.last_index, offset=reply.offset
-    )
+    wanted = pb.InstallSnapshotReply(**_values_of(reply))
     return pb.InstallSnapshotResult(wanted=wanted)
 
 
 def read_timeout_now(message: pb.TimeoutNow) -> TimeoutNow:
     """Decode a TimeoutNow."""
-    return TimeoutNow(term=message.term, leader_id=message.leader_id)
+    return _read(TimeoutNow, message)
+
+
+def _read(record: type[M], message: object, **converted: object) -> M:
+    """A `record` with the fields of the protobuf `message`, except for those in `converted`."""
+    copied = {field.name: getattr(message, field.name) for field in fields(record) if field.name not in converted}
+    values: dict[str, Any] = copied | converted
+    return record(**values)
+
+
+def _values_of(reply: Message) -> dict[str, Any]:
+    return {field.name: getattr(reply, field.name) for field in fields(reply)}
