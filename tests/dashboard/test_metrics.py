@@ -1,7 +1,9 @@
 """Metrics for Prometheus: each has a description, and the files in deploy/ use only existing ones."""
 
+import ast
 import asyncio
 import re
+from dataclasses import replace
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
@@ -9,13 +11,15 @@ from prometheus_client.parser import text_string_to_metric_families
 from tests.dashboard.browser import Browser
 from tests.dashboard.test_api import CALM
 from tests.support.cluster_lab import QuickCluster, leader_of, run, until
-from tests.support.project import ROOT
+from tests.support.project import ROOT, from_root, source_files, syntax_tree
 from tests.support.recorder import run_virtually
 from tfraft.core.requests import TransferLeadership
 from tfraft.dashboard.app import why_not_ready
-from tfraft.dashboard.metrics import METRICS, PREFIX, by_name, family_of
+from tfraft.dashboard.metrics import METRICS, PREFIX, UNDECLARED, by_name, exposition, family_of
 from tfraft.dashboard.page_server import Dashboard
 from website.monitoring import ALERTS, FILES, PANELS
+
+ADVICE = "declare it in METRICS of src/tfraft/dashboard/metrics.py"
 
 
 def test_metrics_include_all_nodes_even_stopped_ones() -> None:
@@ -37,6 +41,7 @@ def test_metrics_include_all_nodes_even_stopped_ones() -> None:
             assert f'tfraft_up{{node="{leader}"}} 0.0' in (await browser.get("/metrics")).body.decode()
             assert (await browser.get("/livez")).body == b"ok\n"
         families = {family.name: family for family in text_string_to_metric_families(text)}
+        assert [name for name, family in families.items() if family.documentation == UNDECLARED] == [], ADVICE
         ours = {name.removesuffix("_total") for name in METRICS}
         rare = {"slow_command_seconds", "resp_errors", "resp_commands", "messages_dropped"}
         rare |= {"object_calls", "object_schema", "state_uncompared_seconds", "certificate_expiry_timestamp_seconds"}
@@ -50,6 +55,43 @@ def test_metrics_include_all_nodes_even_stopped_ones() -> None:
         assert min(one.value for one in families["tfraft_wal_segments"].samples) >= 1
 
     run(story())
+
+
+@pytest.mark.parametrize(
+    ("name", "served"), [("steps_total", "steps_total"), ("term_count", "term_count"), ("log-steps", "log_steps")]
+)
+def test_undeclared_metric_is_served_without_a_type_beside_the_others(name, served):
+    async def story():
+        async with QuickCluster(1) as cluster:
+            return await cluster.status("n1")
+
+    status = run_virtually(story())
+    before = exposition({"n1": status}, "1").decode().splitlines()
+    after = exposition({"n1": replace(status, metrics=[*status.metrics, (name, {}, 3)])}, "1").decode().splitlines()
+    assert [line for line in after if PREFIX in line] == [
+        *(line for line in before if PREFIX in line),
+        f"# HELP tfraft_{served} {UNDECLARED}",
+        f"# TYPE tfraft_{served} untyped",
+        f'tfraft_{served}{{node="n1"}} 3.0',
+    ]
+
+
+def sample_names(tree):
+    """The literal names in `(name, {labels}, value)` and in `histogram.samples(name)`."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.Tuple([ast.Constant(str(name)), ast.Dict() | ast.Name("labels"), _]):
+                yield name
+            case ast.Call(ast.Attribute(attr="samples"), [ast.Constant(str(name))]):
+                yield name
+
+
+def test_each_metric_in_the_source_is_declared():
+    """This also finds the metrics that appear only after rare events."""
+    paths = [path for path in source_files() if re.search(rb"\[Sample\]", path.read_bytes())]
+    found = {name: from_root(path) for path in paths for name in sample_names(syntax_tree(path))}
+    assert {"resp_errors_total", "commit_duration_seconds"} <= found.keys()
+    assert {name: path for name, path in found.items() if family_of(name) not in METRICS} == {}, ADVICE
 
 
 def test_metric_names_follow_the_conventions_of_prometheus() -> None:

@@ -3,8 +3,11 @@
 This table is the only place where metrics are described: /metrics, and the alert rules and the Grafana dashboard in
 deploy/, are generated from it. Names and units follow the conventions of Prometheus. Labels never contain keys or other
 values chosen by clients.
+
+A sample that is missing from the table is served without a type, so that it cannot make all other metrics fail.
 """
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
@@ -19,6 +22,7 @@ from tfraft.node.reporting.status import NodeStatus, ObjectCondition
 
 PREFIX: Final = "tfraft_"
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
+UNDECLARED: Final = "Not declared in METRICS of tfraft/dashboard/metrics.py."
 
 METRICS: Final[Mapping[str, tuple[str, str]]] = {
     "build_info": ("gauge", "1, with the version of tf-raft."),
@@ -135,17 +139,28 @@ class _Nodes(Collector):
             samples: list[Sample] = [("up", {}, status is not None)]
             samples += samples_of(status) if status else [info]
             for name, labels, value in samples:
-                families[family_of(name)].add_sample(PREFIX + name, {"node": node, **labels}, value)
+                _add_sample(families, name, {"node": node, **labels}, value)
         for name, labels, value in self._problems:
-            families[name].add_sample(PREFIX + name, labels, value)
+            _add_sample(families, name, labels, value)
         yield from (family for family in families.values() if family.samples)
+
+
+def _add_sample(families: dict[str, Metric], name: str, labels: dict[str, str], value: float) -> None:
+    """Add a sample to its metric in `families`, or to a new one if it is not declared."""
+    family = family_of(name)
+    if family not in METRICS:
+        name = re.sub(r"[^a-zA-Z0-9_]", "_", name)  # Older versions of prometheus_client refuse other characters.
+        family = name
+        families.setdefault(family, Metric(PREFIX + name, UNDECLARED, "untyped"))
+    families[family].add_sample(PREFIX + name, labels, value)
 
 
 def family_of(name: str) -> str:
     """The metric that a sample belongs to: a histogram has several samples with different suffixes."""
     for ending in ("_bucket", "_sum", "_count"):
-        if name.removesuffix(ending) in METRICS:
-            return name.removesuffix(ending)
+        family = name.removesuffix(ending)
+        if family in METRICS and METRICS[family][0] == "histogram":
+            return family
     return name
 
 
