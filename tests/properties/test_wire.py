@@ -2,6 +2,7 @@
 
 import struct
 import tracemalloc
+from dataclasses import astuple, fields, replace
 from typing import Any, get_args
 
 import pytest
@@ -9,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.systems import TAKES_SECONDS
+from tests.upgrade.releases import has_changed_format
 from tfraft.adapters.network.wire import entries as wire_entries
 from tfraft.adapters.network.wire.entries import unpack_configuration
 from tfraft.adapters.network.wire.messages import (
@@ -33,8 +35,6 @@ from tfraft.core.messages import (
     PreVoteReply,
     ReadIndex,
     ReadIndexReply,
-    Reply,
-    Request,
     RequestVote,
     RequestVoteReply,
     TimeoutNow,
@@ -44,8 +44,6 @@ pytestmark = TAKES_SECONDS
 
 numbers = st.integers(0, 2**64 - 1)
 times = st.floats(allow_nan=False, allow_infinity=False).map(lambda time_s: time_s + 0.0)
-server_ids = st.text(max_size=40)
-addresses = st.text(max_size=40)
 members = st.dictionaries(st.text(max_size=5), st.text(max_size=5), max_size=4)
 configurations = st.builds(Configuration.of, members, members, members, st.sets(st.text(max_size=5), max_size=3))
 bases = st.builds(Base, numbers, numbers, configurations, numbers)
@@ -65,40 +63,26 @@ def runs_of_entries(draw: st.DrawFn) -> Entries:
     return Entries.from_rows(draw(entries(term)) for term in sorted(draw(st.lists(numbers, max_size=20))))
 
 
-@st.composite
-def pieces(draw: st.DrawFn) -> InstallSnapshot:
-    data = draw(st.binary(max_size=50))
-    places = draw(numbers), draw(server_ids), draw(snapshots), draw(numbers)
-    return InstallSnapshot(*places, len(data), data, draw(addresses))
-
-
-MESSAGES: dict[type[Message], st.SearchStrategy[Any]] = {
-    RequestVote: st.builds(RequestVote, numbers, server_ids, numbers, numbers, addresses, st.booleans()),
-    RequestVoteReply: st.builds(RequestVoteReply, numbers, server_ids, st.booleans(), numbers),
-    PreVote: st.builds(PreVote, numbers, server_ids, numbers, numbers, addresses),
-    PreVoteReply: st.builds(PreVoteReply, numbers, server_ids, st.booleans(), numbers, numbers),
-    TimeoutNow: st.builds(TimeoutNow, numbers, server_ids),
-    AppendEntries: st.builds(
-        AppendEntries,
-        numbers,
-        server_ids,
-        numbers,
-        numbers,
-        runs_of_entries(),
-        numbers,
-        numbers,
-        addresses,
-        times,
-    ),
-    AppendEntriesReply: st.builds(
-        AppendEntriesReply, numbers, server_ids, st.booleans(), *[numbers] * 5, times, numbers, numbers
-    ),
-    InstallSnapshot: pieces(),
-    InstallSnapshotReply: st.builds(InstallSnapshotReply, numbers, server_ids, numbers, numbers),
-    ReadIndex: st.builds(ReadIndex, numbers, server_ids, numbers),
-    ReadIndexReply: st.builds(ReadIndexReply, numbers, server_ids, numbers, numbers),
-    Busy: st.builds(Busy, numbers, server_ids, times),
+VALUES = {
+    int: numbers,
+    float: times,
+    bool: st.booleans(),
+    str: st.text(max_size=40),
+    bytes: st.binary(max_size=50),
+    Entries: runs_of_entries(),
+    Snapshot: snapshots,
 }
+
+
+def messages_of(kind: type[Message]) -> st.SearchStrategy[Any]:
+    """Messages of this kind, with a random value in each field."""
+    built: st.SearchStrategy[Any] = st.builds(kind, *(VALUES[field.type] for field in fields(kind)))
+    if kind is InstallSnapshot:
+        return built.map(lambda piece: replace(piece, size_bytes=len(piece.data)))
+    return built
+
+
+MESSAGES = {kind: messages_of(kind) for kind in get_args(Message)}
 messages: st.SearchStrategy[Message] = st.one_of(*MESSAGES.values())
 each_kind = pytest.mark.parametrize("kind", MESSAGES, ids=lambda kind: kind.__name__)
 
@@ -129,15 +113,13 @@ def assert_refused_or_canonical(data: bytes) -> None:
     assert encode(message) == data
 
 
-def test_these_tests_cover_every_kind_of_message() -> None:
-    assert set(MESSAGES) == {*get_args(Request), *get_args(Reply)}
-
-
 @each_kind
 @given(data=st.data())
 def test_a_message_survives_encoding_and_decoding(kind: type[Message], data: st.DataObject) -> None:
     message = data.draw(MESSAGES[kind])
-    assert decode(encode(message)) == message
+    decoded = decode(encode(message))
+    assert decoded == message
+    assert astuple(decoded) == astuple(message)  # This includes fields with `compare=False`.
 
 
 @each_kind
@@ -250,6 +232,8 @@ PIECE = InstallSnapshot(
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_the_error_contains_expected_and_received_values(data: bytes, text: str) -> None:
+    if has_changed_format(data):
+        pytest.skip("these bytes are in the released format of one of the CHANGED_MESSAGES")
     with pytest.raises(MalformedMessage, match=text):
         decode(data)
 
@@ -383,7 +367,10 @@ def test_the_encoding_of_messages_is_stable() -> None:
     }
     assert {type(message) for message in formats} == set(MESSAGES)
     for message, data in formats.items():
-        assert encode(message) == data
+        if has_changed_format(data):
+            assert encode(message) != data, "remove this message from CHANGED_MESSAGES"
+        else:
+            assert encode(message) == data, 'older servers cannot read this; see "Changing Raft" in CONTRIBUTING.md'
 
 
 def test_a_big_endian_machine_writes_the_same_bytes(monkeypatch: pytest.MonkeyPatch) -> None:

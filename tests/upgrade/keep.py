@@ -16,7 +16,7 @@ from hypothesis.errors import NonInteractiveExampleWarning
 
 from tests.properties.test_wire import MESSAGES
 from tests.support.server_processes import Site, eventually
-from tests.upgrade.releases import HERE
+from tests.upgrade.releases import CHANGED_MESSAGES, HERE
 from tfraft.adapters.network.wire import messages as wire
 
 BEFORE: Final = (
@@ -29,6 +29,7 @@ AFTER: Final = "SET string w\nDEL hash\nLPOP list\nEVAL \"return redis.call('ZIN
 
 def keep(archive: Path) -> None:
     """Create `archive` with the files that this version writes."""
+    assert not CHANGED_MESSAGES, "a release must be able to exchange messages with the earlier ones"
     with tempfile.TemporaryDirectory() as directory, Site(Path(directory)) as site:
         server = site.serve("n1", "--bootstrap")
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")

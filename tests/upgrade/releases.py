@@ -9,8 +9,15 @@ from typing import NamedTuple
 import pytest
 
 from tests.support.made_once import made_once
+from tfraft.adapters.network.wire import messages as wire
 
 HERE = Path(__file__).parent
+
+CHANGED_MESSAGES = []
+"""For experiments: the names of the messages that deliberately differ from the released format.
+
+The tests of their released bytes, and those that run earlier releases, are then skipped. `keep.py` refuses to record a
+release while this list has a name."""
 
 
 class Release(NamedTuple):
@@ -23,6 +30,8 @@ class Release(NamedTuple):
 
     def source(self, tmp_path_factory):
         """The path to import this release from. All tests share it, so that Python compiles it only once."""
+        if CHANGED_MESSAGES:
+            pytest.skip("earlier releases cannot read the CHANGED_MESSAGES of tests/upgrade/releases.py")
         return made_once(tmp_path_factory, f"release-{self}", self._extract_source) / "src"
 
     def _extract_source(self, directory):
@@ -47,6 +56,12 @@ RELEASES = (
 def last_release_before(cluster_version):
     """The newest release that does not support this cluster version."""
     return [release for release in RELEASES if release.cluster_version < cluster_version][-1]
+
+
+def has_changed_format(data):
+    """Whether these bytes start like one of `CHANGED_MESSAGES`."""
+    kinds = [kind for kind, (record, _) in wire._KINDS.items() if record.__name__ in CHANGED_MESSAGES]
+    return any(data[:1] == bytes([wire._first_byte(kind)]) for kind in kinds)
 
 
 def extract(file, directory):

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.server_processes import Site, eventually
-from tests.upgrade.releases import HERE, RELEASES, extract
+from tests.upgrade.releases import HERE, RELEASES, extract, has_changed_format
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.trace.step import read_header
 
@@ -74,4 +74,6 @@ def test_trace_of_an_earlier_version_can_be_read(kept):
 
 def test_messages_of_an_earlier_version_can_be_decoded(kept: Path) -> None:
     for line in (kept / "messages").read_text().split():
-        wire.decode(bytes.fromhex(line))
+        data = bytes.fromhex(line)
+        if not has_changed_format(data):
+            wire.decode(data)
