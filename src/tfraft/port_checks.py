@@ -1,19 +1,11 @@
 """Checks that an object from a user has the methods of a port, before a node relies on them.
 
 A *port* is one of the interfaces in `ports.py`, such as `StateMachine`.
-
-Importing this module, as every node does, also checks that all networks can carry the fields of the messages. So a
-field of another type is an error at once, also in a cluster in memory, which does not encode its messages.
 """
 
 import inspect
-from collections.abc import Iterator, Mapping
-from typing import Final, get_args, get_type_hints
+from collections.abc import Mapping
 
-from tfraft.core.base import Base, Snapshot
-from tfraft.core.configuration import Configuration
-from tfraft.core.entry import Entries
-from tfraft.core.messages import Message
 from tfraft.errors import SettingError
 
 Methods = Mapping[str, tuple[str, ...]]
@@ -69,36 +61,3 @@ def check_peers(argument: str, peers: object) -> None:
     if fault := call_fault(peers, ("server_id", "address")):
         hint = ": write network.connect" if hasattr(peers, "connect") else ": pass the result of peer_factory"
         raise SettingError(f"{argument} {fault}{hint}")
-
-
-# --- The fields of messages ---
-
-_PLAIN_TYPES: Final = (int, float, bool, str, bytes)
-_SPECIAL_FIELDS: Final = {
-    "AppendEntries.entries": Entries,
-    "InstallSnapshot.snapshot": Snapshot,
-    "Snapshot.base": Base,
-    "Base.configuration": Configuration,
-}
-"""The only fields of other types. Each has its own code in `adapters/network/wire/`."""
-
-
-def _fields_of(record: type, prefix: str = "") -> Iterator[tuple[str, type]]:
-    """The paths and types of the fields of `record`, including those of nested records. Raises `TypeError`."""
-    for name, form in get_type_hints(record).items():
-        field = f"{record.__name__}.{name}"
-        if form not in _PLAIN_TYPES and form is not _SPECIAL_FIELDS.get(field):
-            shown = form.__name__ if isinstance(form, type) else form
-            raise TypeError(
-                f"{field} has the type {shown}, but a field of a message must be int (0 to 2**64 - 1), float, bool, "
-                'str or bytes. Use 0 or "" instead of None, and encode other values as bytes. See "Changing Raft" in '
-                "CONTRIBUTING.md."
-            )
-        if form in (Snapshot, Base):
-            yield from _fields_of(form, f"{prefix}{name}.")
-        else:
-            yield prefix + name, form
-
-
-MESSAGE_FIELDS: Final = {kind: dict(_fields_of(kind)) for kind in get_args(Message)}
-"""For each kind of message, the types of its fields by their paths, such as `snapshot.base.index`."""

@@ -7,8 +7,8 @@ from zlib import crc32
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import Entries
+from tfraft.core.message_fields import MESSAGE_FIELDS
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, Message
-from tfraft.port_checks import MESSAGE_FIELDS
 from tfraft.trace.step import TracedMessage
 
 _OMITTED: Final = {"term", "data", "candidate_address", "leader_address"}

@@ -70,10 +70,10 @@ SNAPSHOT_PIECE = pb.InstallSnapshot(
 
 @pytest.mark.parametrize("record", UNARY, ids=lambda record: record.__name__)
 def test_protobuf_message_has_all_fields_of_its_record(record: type[Message]) -> None:
-    """Add a new field of a record to raft.proto, too, and run `make proto`."""
     written = {field.name for field in getattr(pb, record.__name__).DESCRIPTOR.fields}
     told_by_data = {"size_bytes"} if record is InstallSnapshot else set()
-    assert written | told_by_data == {field.name for field in fields(record)}
+    wanted = {field.name for field in fields(record)}
+    assert written | told_by_data == wanted, "add the field to raft.proto, and run `make proto`"
 
 
 def test_request_vote_is_answered_in_the_same_call() -> None:

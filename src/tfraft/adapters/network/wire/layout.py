@@ -2,7 +2,7 @@
 
 The fields of nested records are included in place, with a path such as `snapshot.base.index`. A *number* is a field of
 fixed size. A *text* is a field of variable size: a string, bytes or a configuration. `messages.py` shows the resulting
-format, and `port_checks.py` refuses fields of other types.
+format, and `core/message_fields.py` refuses fields of other types.
 """
 
 from collections.abc import Callable
@@ -13,8 +13,8 @@ from typing import Any, Final, NamedTuple
 from tfraft.adapters.network.wire.entries import MalformedMessage, columns, unpack_configuration, unpack_entries
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries
+from tfraft.core.message_fields import MESSAGE_FIELDS, check_values
 from tfraft.core.messages import Message
-from tfraft.port_checks import MESSAGE_FIELDS
 
 _NUMBERS: Final[dict[type, str]] = {int: "Q", bool: "B", float: "d"}
 """The types of fixed size, and their `struct` formats."""
@@ -47,9 +47,13 @@ class MessageLayout:
     def write(self, message: Message) -> bytes:
         """Encode `message`."""
         values = self._get_values(message)
-        # Each encoder is called with its value. Every message passes here, and `map` avoids a loop in Python.
-        texts = list(map(call, self._text_encoders, values[self._first_text :]))
-        header = self._header.pack(self._first_byte, *values[: self._first_text], *map(len, texts))
+        try:
+            # Each encoder is called with its value. Every message passes here, and `map` avoids a loop in Python.
+            texts = list(map(call, self._text_encoders, values[self._first_text :]))
+            header = self._header.pack(self._first_byte, *values[: self._first_text], *map(len, texts))
+        except Exception:
+            check_values(message)  # Its error names the field.
+            raise
         entries = columns(self._get_entries(message)) if self._get_entries else ()
         return b"".join((header, *texts, *entries))
 
