@@ -19,16 +19,24 @@ BASIC_FILES = [
     "tests/paper/test_3_6_safety.py",
     "tests/paper/test_3_8_persisted_state.py",
 ]
-NEED_EXTENSIONS = {"test_a_server_without_a_configuration_never_starts_an_election"}
-"""This test concerns membership changes. Its failure also shows that the hooks are off."""
+NEEDS_EXTENSIONS = "test_a_server_without_a_configuration_never_starts_an_election"
+"""The only test in these files that concerns an extension, membership changes."""
+
+
+def run_without_extensions():
+    """What pytest prints for these files without the extensions."""
+    command = [sys.executable, "-m", "pytest", "-p", "tests.paper.without_extensions", "-p", "no:cacheprovider"]
+    command += ["-q", "--tb=no", "-rf", *BASIC_FILES]
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout
 
 
 @pytest.mark.ci
-def test_basic_rules_pass_their_tests_without_the_extensions():
-    command = [sys.executable, "-m", "pytest", "-p", "tests.paper.without_extensions", "-p", "no:cacheprovider"]
-    result = subprocess.run([*command, "-rf", *BASIC_FILES], cwd=ROOT, capture_output=True, text=True, check=False)
-    failed = set(re.findall(r"^FAILED \S+::(\w+)", result.stdout, re.MULTILINE))
-    assert failed == NEED_EXTENSIONS, result.stdout
+def test_only_the_test_of_an_extension_fails_without_the_extensions():
+    report = run_without_extensions()
+    assert re.findall(r"Exit: (.*?) !", report) == []
+    failed = set(re.findall(r"^FAILED \S+::(\w+)", report, re.MULTILINE))
+    assert NEEDS_EXTENSIONS in failed, "the extensions are still on"
+    assert sorted(failed - {NEEDS_EXTENSIONS}) == [], "run these tests by themselves first; do they need an extension?"
 
 
 @pytest.mark.parametrize("module", [eligibility, extensions])
