@@ -14,11 +14,13 @@ from asyncio.selector_events import BaseSelectorEventLoop
 from collections import Counter
 from collections.abc import Generator
 from itertools import count
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+import tfraft
 from tests.support.programs import require
 from tests.support.systems import IS_WINE
 from tfraft.clusters.local import ports, redis_ports
@@ -104,6 +106,8 @@ QUICK = "not campaign and not slow and not process and not ci"
 
 def pytest_configure(config: pytest.Config) -> None:
     """Run only the quick tests unless the command names a path or has its own `-m`."""
+    if "site-packages" in Path(tfraft.__file__).parts:
+        raise pytest.UsageError("These tests would ignore src/, and test an installed copy. Run: pip install -e .")
     config.addinivalue_line("markers", "program(*names): needs these programs; see tests/support/programs.py")
     # Not in pyproject.toml, which also applies to a user's own tests in this folder, without the plugin.
     if config.option.timeout is None:
