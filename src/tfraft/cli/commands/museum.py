@@ -111,6 +111,7 @@ def show_all(*, as_json: bool) -> ExitCode:
             if name in TITLES:
                 lines.append(f"      {TITLES[name]}")
         lines.append("")
+    lines.append("The right column says what finds a bug: a seed of the simulator, or a script.")
     lines.append(
         f"{len(EXHIBITS)} bugs. `tf-raft museum show NAME` describes one, `tf-raft museum run NAME` reproduces it."
     )
