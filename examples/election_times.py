@@ -66,8 +66,9 @@ class Setup:
     """To change a rule, pass a subclass."""
 
     def __post_init__(self) -> None:
+        all_links: list[Link] = list(permutations(SERVERS, 2))
         for link in [*self.cut_links, *self.link_latency_ms]:
-            if link not in permutations(SERVERS, 2):
+            if link not in all_links:
                 raise ValueError(f"a link is a pair of the servers s0 to s4, as in [('s1', 's2')], not {link!r}")
         for server in self.clock_speeds:
             if server not in SERVERS:
