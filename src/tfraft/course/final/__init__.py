@@ -2,6 +2,7 @@
 
 program     a Python file as the program of a server: `me`, and what a call has done
 command     the same for a process that reads and writes JSON lines, in any language
+log_decoder decodes only the new entries of the log that such a process shows
 error_output
             finds the cause in the output of a failed build or a crashed process
 languages   the languages that have a starter; `builds` and `run_compiler` compile a node in one of them

@@ -93,7 +93,7 @@ def shown_log(entries: Any, commit_index: Any, snapshot_index: Any = 0) -> Shown
 
 
 def _terms_of_alike(entries: Sequence[Any]) -> list[int] | None:
-    """The terms, if all entries have one type and are valid. This shortcut saves a fifth of the time of a long log."""
+    """The terms, if all entries have one type and are valid. This is a shortcut for long logs."""
     if len(set(map(type, entries))) != 1:
         return None
     term_of: Callable[[Any], Any]
