@@ -129,6 +129,12 @@ class StoreGateway:
 
     answered_index = durable_index = 0
 
+    has_unapplied_writes = False
+
+    def after_applying(self, index, on_end):
+        """The store has applied all writes that are answered."""
+        asyncio.get_running_loop().call_soon(on_end, True)
+
     def has_on_disk(self, index: int) -> bool:
         return self.durable_index >= index
 

@@ -126,6 +126,51 @@ def test_noloop_hides_only_the_own_changes_of_a_client(mode):
     run(main())
 
 
+OWN_WRITES = [
+    ("DEL k", b":1\r\n" + invalid("k")),
+    ("BLPOP k 0", b"*2\r\n$1\r\nk\r\n$1\r\na\r\n" + invalid("k")),
+    ("SESSION RUN 1 LPOP k", bulk(b"a") + invalid("k")),
+    ("EXEC", b"*1\r\n:1\r\n" + invalid("k")),
+    ("FLUSHDB", b"+OK\r\n" + ALL_KEYS),
+]
+
+
+@pytest.mark.parametrize("is_at_leader", [False, True])
+def test_invalidation_of_an_own_write_arrives_together_with_its_reply(is_at_leader):
+    async def main():
+        async with scene(calm=True) as one:
+            server_id = leader_of(one.cluster)[0] if is_at_leader else None
+            for write, expected in OWN_WRITES:
+                client = await one.client("RPUSH k a\nSESSION OPEN\nCLIENT TRACKING ON", server_id)
+                await client.replies_to(requests("LLEN k"))
+                if write == "EXEC":
+                    await client.ask(requests("MULTI\nDEL k"), b"+OK\r\n+QUEUED\r\n")
+                client.send(requests(write))
+                assert await client.reader.read(1000) == expected
+
+    run(main())
+
+
+def test_invalidation_of_an_answered_write_of_another_client_precedes_the_next_reply():
+    async def main():
+        async with scene(calm=True) as one:
+            client, other = await one.client("CLIENT TRACKING ON\nGET k"), await one.client()
+            await other.replies_to(requests("SET k 1"))
+            assert await client.replies_to(b"") == invalid("k")
+
+    run(main())
+
+
+def test_write_that_was_answered_before_tracking_began_invalidates_nothing():
+    async def main():
+        async with scene(calm=True) as one:
+            client = await one.client("SET k 1")
+            await client.ask(requests("CLIENT TRACKING ON BCAST"), b"+OK\r\n")
+            assert await one.messages(client) == b""
+
+    run(main())
+
+
 def test_noloop_does_not_hide_what_a_waiting_client_takes():
     async def main():
         async with scene() as one:

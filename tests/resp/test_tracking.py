@@ -91,6 +91,16 @@ def test_own_changes_are_reported_after_their_replies():
     run(main)
 
 
+def test_write_that_this_server_does_not_apply_in_time_invalidates_all_keys():
+    async def main():
+        async with lab() as one:
+            reader = await tracking(one)
+            one.gateway.after_applying = lambda index, on_end: asyncio.get_running_loop().call_soon(on_end, False)
+            await reader.ask(requests("SET k 1"), b"+OK\r\n" + ALL_KEYS)
+
+    run(main)
+
+
 def test_keys_that_a_transaction_reads_are_tracked():
     async def main():
         async with lab() as one:
@@ -254,6 +264,26 @@ def test_client_list_shows_tracking():
             info = await reader.replies_to(request("CLIENT", "INFO"))
             assert b" flags=tB " in info
             assert b" redir=0 " in info
+
+    run(main)
+
+
+@needs_new_redis_py
+def test_the_cache_of_redis_py_sees_its_own_writes_at_each_node():
+    redis = pytest.importorskip("redis")
+    from redis.cache import CacheConfig
+
+    def use(port):
+        with redis.Redis(port=port, protocol=3, cache_config=CacheConfig()) as client:
+            for number in range(10):
+                client.get("k")
+                client.set("k", number)
+                assert client.get("k") == b"%d" % number
+
+    async def main():
+        async with MemoryCluster(3, redis_port=0) as cluster:
+            for member in cluster.members:
+                await asyncio.to_thread(use, int(member.redis.rpartition(":")[2]))
 
     run(main)
 

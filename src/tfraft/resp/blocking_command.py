@@ -13,6 +13,7 @@ sending its command again (see `store/compat/wait_queues.py`).
 """
 
 import asyncio
+from functools import partial
 from typing import Final, Protocol
 
 from tfraft.core.requests import Answer, AnswerStatus
@@ -179,6 +180,13 @@ class BlockingCommand:
             self._deliver(reply, has_waited=True)
 
     def _on_answer(self, answer: Answer) -> None:
+        after_invalidations = self._client.replies.after_invalidations
+        if after_invalidations is None or answer.status is not AnswerStatus.OK or answer.response == replies.NIL:
+            self._handle_answer(answer)
+        else:
+            after_invalidations(answer.index, partial(self._handle_answer, answer))
+
+    def _handle_answer(self, answer: Answer) -> None:
         self._is_in_flight = False
         status = answer.status
         reply = answer.response

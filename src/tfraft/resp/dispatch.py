@@ -39,6 +39,8 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     """Execute the command `args`. Returns False, without any effect, if it has to wait, for example for open reads.
 
     Later requests of the client are in `client.unprocessed`, and may be executed together with this one."""
+    if client.tracking is not None and not client.has_caught_up():
+        return False
     try:
         admitted = admit(client, args)
     except RefusedRequest as refused:

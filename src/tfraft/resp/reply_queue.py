@@ -23,6 +23,7 @@ this read and all later ones are repeated through the log, which keeps their ord
 from collections import deque
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from itertools import dropwhile
 from time import perf_counter
 from typing import Final
@@ -75,6 +76,7 @@ class ReplyQueue(Caller):
     __slots__ = (
         "_write",
         "_write_window",
+        "after_invalidations",
         "disconnects_on_outage",
         "dropped",
         "extra_writes_in_runs",
@@ -116,6 +118,10 @@ class ReplyQueue(Caller):
         """Postpones a read if there is no memory for a reply of this size (see `adapters/network/reply_budget.py`).
 
         Returns whether the read was postponed."""
+        self.after_invalidations: Callable[[int, Callable[[], None]], None] | None = None
+        """For a client with tracking: calls a function when the invalidations of an answered write are in `slots`.
+
+        The number is `Answer.index`."""
         self.dropped: set[ReplySlot] = set()
         """The first slot that was dropped, and those behind it."""
         self.waiting: ReplySlot | None = None
@@ -379,12 +385,18 @@ class ReplySlot:
         queue.open_writes -= 1
         if queue.is_window_used or len(answer.response) > _SMALL_REPLY_BYTES:
             queue.adjust_write_window(len(answer.response), 1)
-        if answer.status is _OK:
-            queue.has_failed_write = False
+        queue.has_failed_write = answer.status is not _OK
+        if queue.has_failed_write:
+            self.fill(reply_to_write(answer))
+        elif queue.after_invalidations is None:
             self.fill(answer.response)
         else:
-            queue.has_failed_write = True
-            self.fill(reply_to_write(answer))
+            queue.unsent_bytes += len(answer.response)
+            queue.after_invalidations(answer.index, partial(self._fill_with_held, answer.response))
+
+    def _fill_with_held(self, reply: bytes) -> None:
+        self._queue.unsent_bytes -= len(reply)
+        self.fill(reply)
 
     def on_logged_read(self, answer: Answer) -> None:
         """Handle the answer to a read that went through the log and was counted as an open write."""

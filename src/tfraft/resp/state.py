@@ -288,6 +288,8 @@ class ClientState:
     """The state of one connection. `abort` closes it at once; `close` does so after all pending replies are sent."""
 
     __slots__ = (
+        "_has_caught_up",
+        "_is_catching_up",
         "abort",
         "authentication",
         "blocking",
@@ -346,6 +348,8 @@ class ClientState:
         """The latest SESSION RUN, until another request finds that no write is open."""
         self.delay: Delay | None = None
         """The timer of `has_waited`, while it runs."""
+        self._is_catching_up = False
+        self._has_caught_up = False
         self.subscriptions = Subscriptions(server.subscribers, self)
         self.tracking: Tracking | None = None
         """The options of CLIENT TRACKING while it is on."""
@@ -439,6 +443,24 @@ class ClientState:
         self.delay.cancel()
         self.delay = None
         return True
+
+    def has_caught_up(self) -> bool:
+        """Whether this server has applied the writes that it had answered at the first call (see `tracking.py`).
+
+        `replies.on_change` is called when it has, or has given up. A pipeline waits only before its first request."""
+        gateway = self.server.gateway
+        if self._has_caught_up:
+            self._has_caught_up = False
+            return True
+        if not self._is_catching_up and not self.replies.slots and gateway.has_unapplied_writes:
+            self._is_catching_up = True
+            gateway.after_applying(gateway.answered_index, self._on_caught_up)
+        return not self._is_catching_up
+
+    def _on_caught_up(self, is_applied: bool) -> None:
+        self._is_catching_up = False
+        self._has_caught_up = True
+        self.replies.on_change()
 
     def record_command(self, command: str, monitored_args: list[bytes] | None) -> None:
         """Count `command`, which is executed now, or later with the queued transaction.

@@ -8,6 +8,11 @@ A message never overtakes an older value. The leader may answer a read with a va
 key counts as read when the request is dispatched, and a message is sent after the replies to all requests that were
 received before it.
 
+A client's cache must not outlive the client's own write. So the reply to a write is held until this server has applied
+it, and the messages follow that reply in the same write to the socket. If that takes too long, the reply is sent with a
+message for all keys. Likewise, its requests wait until this server has applied the writes that it has answered to other
+clients: their messages then precede the next reply, and do not invalidate a value that was read after them.
+
 The keys that a script has read, and the author of a change for NOLOOP, come through the log. For that, the server sends
 a *mark* before the command: a TF.CLIENT that names the client (see `store/commands/feed.py`). So a script of a client
 with tracking is always sent as a write.
@@ -15,8 +20,9 @@ with tracking is always sent as a write.
 A server that has lost the leader does not notice changes, so it then invalidates all keys.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 from typing import Final, NamedTuple, Protocol
 
@@ -125,6 +131,7 @@ class TrackedKeys:
         if not self.clients:
             self._gateway.store.feed.listeners.append(self._on_changes)
         client.tracking = tracking
+        client.replies.after_invalidations = partial(self._after_invalidations, client)
         self.clients[client.connection_id] = client
         for prefix in tracking.prefixes:
             self._prefixes.setdefault(prefix, set()).add(client.connection_id)
@@ -134,6 +141,7 @@ class TrackedKeys:
         """End tracking for a client."""
         self._remove_prefixes(client)
         client.tracking = None
+        client.replies.after_invalidations = None
         del self.clients[client.connection_id]
         if not self.clients:
             self._gateway.store.feed.listeners.remove(self._on_changes)
@@ -193,6 +201,15 @@ class TrackedKeys:
         """The numbers of tracked keys, of their readers, and of prefixes."""
         readers = sum(map(len, self._readers.values()))
         return TrackingSizes(keys=len(self._readers), readers=readers, prefixes=len(self._prefixes))
+
+    def _after_invalidations(self, client: TrackingClient, index: int, then: Callable[[], None]) -> None:
+        def on_end(is_applied: bool) -> None:
+            if not is_applied:
+                self._invalidate([client.connection_id], replies.NIL)
+            then()
+
+        # The answer to a part of a batch has no index of its own.
+        self._gateway.after_applying(index or self._gateway.answered_index, on_end)
 
     def _on_changes(self, records: ChangeRecords) -> None:
         """Send the messages for the changed keys: one for each key or, with BCAST, one for each prefix."""

@@ -3,7 +3,7 @@
 `Service` itself only admits writes and opens sessions. The key-value store has a subclass (see `store_service.py`).
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from tfraft.core.entry import Entries, EntryKind
 from tfraft.core.requests import ClientQuery
@@ -20,6 +20,8 @@ class Service:
 
     def __init__(self, node: NodeParts) -> None:
         self.node = node
+        self.after_applying: Callable[[], None] | None = None
+        """Called in each turn, after `after_effects`."""
         self.admission: Admission = PlainAdmission(node)
         self.slow_log = DurationLog()
         self.slow_reads = ReadHolder()

@@ -65,11 +65,17 @@ def getredir(client: ClientState, args: list[bytes]) -> bytes:
     return replies.integer(-1 if client.tracking is None else client.tracking.redirect)
 
 
+def _may_start_tracking(client: ClientState, args: list[bytes]) -> bool:
+    """A client gets no messages about writes that were answered before its tracking began."""
+    return client.tracking is not None or client.has_caught_up()
+
+
 @command(
     "CLIENT TRACKING (ON | OFF) [REDIRECT id] [PREFIX prefix …] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
     arity=-3,
     flags="noscript loading stale",
     rank=Rank.READ,
+    is_due=_may_start_tracking,
 )
 def tracking(client: ClientState, args: list[bytes]) -> bytes:
     """Get a message when a key that was read changes, for client-side caching."""

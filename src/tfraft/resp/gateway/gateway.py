@@ -27,6 +27,7 @@ from tfraft.node.service.slow_log import SlowLog
 from tfraft.node.service.store_service import StoreService
 from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.ports import OnAnswer, PeerFactory
+from tfraft.resp.gateway.applied_waits import AppliedWaits, OnApplied
 from tfraft.resp.gateway.deadlines import RequestTimeouts
 from tfraft.resp.gateway.leader_queue import LeaderQueue
 from tfraft.resp.gateway.peer_connections import PeerConnections
@@ -116,6 +117,13 @@ class Gateway(Protocol):
     def answered_index(self) -> int:
         """A committed index that includes the answered writes of this node's clients."""
 
+    @property
+    def has_unapplied_writes(self) -> bool:
+        """Whether this node has answered writes that it has not applied yet."""
+
+    def after_applying(self, index: int, on_end: OnApplied) -> None:
+        """Call `on_end` when this node has applied the committed `index` (see `applied_waits.py`)."""
+
     def has_on_disk(self, index: int) -> bool:
         """Whether this node has saved the log up to the committed `index`."""
 
@@ -204,6 +212,9 @@ class NodeGateway:
         self.read = self._read_batcher.read
         """See `Gateway`."""
         self._local_reads = LeaderQueue(node, self._peers, loop, timeouts, local_only=True)
+        self._applied_waits = AppliedWaits(node, loop)
+        self.after_applying = self._applied_waits.add
+        """See `Gateway`."""
         self._peer_queries = PeerQueries(node.raft.state, self._peers, loop)
         self.upgrade = None if service.version.is_newest else UpgradeInProgress(service.version)
         """See `Gateway`."""
@@ -249,6 +260,11 @@ class NodeGateway:
     def answered_index(self) -> int:
         """See `Gateway`."""
         return max(self._batcher.answered_index, self._node.raft.state.commit_index)
+
+    @property
+    def has_unapplied_writes(self) -> bool:
+        """See `Gateway`."""
+        return self._batcher.answered_index > self._node.raft.state.last_applied
 
     def has_on_disk(self, index: int) -> bool:
         """See `Gateway`. An uncommitted entry at `index` may be a different one, from another leader."""
@@ -330,6 +346,7 @@ class NodeGateway:
         self._service.late_deliveries.request = self._node.request
         self._batcher.flush()
         self._read_batcher.abort()
+        self._applied_waits.abort()
         for queue in (self._writes, self._reads, self._postponed, self._local_reads):
             self._cancelled_tasks += queue.close()
 

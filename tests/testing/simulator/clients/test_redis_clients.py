@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from tfraft.resp.gateway import write_batcher
+from tfraft.resp.gateway.applied_waits import AppliedWaits
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store import transactions
 from tfraft.store.commands import transactions as transaction_commands
@@ -57,6 +58,10 @@ def retried_write_with_a_new_sequence_number():
     return Patch(WriteSession, "request_for", request_with_new_number)
 
 
+def reply_before_its_invalidation():
+    return Patch(AppliedWaits, "add", lambda self, index, on_end: self._loop.call_soon(on_end, True))
+
+
 @pytest.mark.parametrize("seed", range(4))
 def test_replies_to_redis_clients_are_linearizable(seed):
     assert run_plan(plan_of(seed), Trace()).violation is None
@@ -68,6 +73,7 @@ def test_replies_to_redis_clients_are_linearizable(seed):
         ignored_watched_keys,
         reversed_write_batches,
         retried_write_with_a_new_sequence_number,
+        reply_before_its_invalidation,
     ],
 )
 def test_replies_to_redis_clients_reveal_a_bug(bug):

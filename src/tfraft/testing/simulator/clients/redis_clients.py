@@ -93,6 +93,8 @@ class RedisClient:
     excuses: Excuses
     plan: Plan
     """These three must be set before the first request."""
+    greeting: tuple[Words, ...] = ((b"HELLO", b"3"),)
+    """The first requests on each connection."""
     has_no_timeout = False
     """Whether the client has no timeout: it waits for a reply until it notices that its server has ended."""
 
@@ -180,7 +182,7 @@ class RedisClient:
         if self._protocol is None:
             self._pause(RETRY_PAUSE_S)
         else:
-            self._send([(b"HELLO", b"3")], lambda _: self._think())
+            self._send(list(self.greeting), lambda _: self._think())
 
     def _open_connection(self, host: SimulatedHost) -> None:
         server = self._redis_server_of(host)
