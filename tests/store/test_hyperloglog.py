@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.store.test_work import calls_of
 from tfraft.store import codec, replies
 from tfraft.store.types.hyperloglog import MAX_SPARSE_BYTES, estimate, registers_of, value_of, with_elements
 
@@ -117,3 +118,8 @@ def test_the_highest_numbers_have_the_estimates_of_redis(registers, estimated):
 def test_elements_of_eight_bytes_have_the_hash_of_redis(apply):
     apply(b"PFADD", b"h", b"12345678", b"abcdefgh")
     assert apply(b"GET", b"h") == replies.bulk(HEADER + b"Ef\x80c\xea\x88V\xab")
+
+
+def test_merging_large_values_does_not_encode_all_registers_in_the_sparse_format(apply):
+    apply(b"PFADD", b"h", *elements(10_000))
+    assert calls_of(lambda: apply(b"PFMERGE", b"total", b"h")) < 5 * MAX_SPARSE_BYTES

@@ -13,6 +13,7 @@ Registers are processed as 16,384 bytes, or as one large integer made of them: a
 
 import re
 from collections.abc import Iterable
+from itertools import islice
 from math import inf, sqrt
 from struct import iter_unpack
 from typing import Final
@@ -60,7 +61,8 @@ def registers_of(value: bytes) -> bytes | None:
 def value_of(registers: bytes, is_dense: bool) -> bytes:
     """A value with these registers, in the sparse format if possible and `is_dense` is false."""
     if not is_dense and not registers.translate(None, _SPARSE_NUMBERS):
-        sparse = b"".join(map(_encode_run, _RUN.finditer(registers)))
+        runs = islice(_RUN.finditer(registers), MAX_SPARSE_BYTES + 1)  # Each takes at least one byte.
+        sparse = b"".join(map(_encode_run, runs))
         if len(sparse) <= MAX_SPARSE_BYTES:
             return _HEADER % _SPARSE + sparse
     return _HEADER % _DENSE + _packed(registers)
