@@ -29,14 +29,14 @@ def test_writing_a_field_changes_only_its_bits(
     data: bytes, offset: int, width: int, is_signed: bool, number: int
 ) -> None:
     """The expected value is computed with a string of the digits 0 and 1."""
-    padded = bytearray(data.ljust((offset + width + 7) // 8, b"\0"))
+    padded = data.ljust((offset + width + 7) // 8, b"\0")
     field = Field(offset, width, is_signed)
     digits = "".join(f"{byte:08b}" for byte in padded)
     fitted = field.fitted(number, b"WRAP")
     assert fitted is not None
     assert (fitted - number) % (1 << width) == 0
 
-    field.write(padded, fitted)
+    padded = field.written(padded, fitted)
 
     assert field.read(padded) == fitted
     written = f"{fitted % (1 << width):0{width}b}"

@@ -60,6 +60,7 @@ from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.effects import ScriptEffects
 from tfraft.store.scripting.runner import ScriptResult, ScriptStopped
 from tfraft.store.state.database import Database
+from tfraft.store.types.long_string import whole
 
 T = TypeVar("T")
 
@@ -274,7 +275,7 @@ class MethodCall:
         arguments, extras = checked_arguments(method, self.args, self.runner.needs, self.database)
         has_idempotency_key = len(self.args) > 5
         marker = self._once_marker_key if has_idempotency_key and method.writes else b""
-        outcome = self.database.get(marker) if marker else None
+        outcome = whole(self.database.get(marker)) if marker else None
         if isinstance(outcome, bytes):
             result = earlier_result(method, self.args[5], outcome, self.args[3])
         else:

@@ -17,6 +17,7 @@ from tfraft.store.state.buckets import BUCKETS, Bucket
 from tfraft.store.state.database import Database, Shared
 from tfraft.store.state.deadlines import Deadlines
 from tfraft.store.state.keyspace import Keyspace
+from tfraft.store.types.long_string import StringValue
 from tfraft.store.types.overlay import overlay_of
 from tfraft.store.types.values import Value
 
@@ -89,7 +90,7 @@ class DraftDatabase(Database):
     def take(self, key: bytes, event: bytes = b"") -> Value | None:
         value = Database.take(self, key, event)  # First, since most keys that job queues delete do not exist.
         if value is not None and value is not self._frozen[crc32(key) % BUCKETS].values.get(key):
-            self.shared.held_bytes -= MEMBER_BYTES + len(value) * (1 if type(value) is bytes else MEMBER_BYTES)
+            self.shared.held_bytes -= _memory_for(value)
         return value
 
     def note(self, key: bytes, event: bytes) -> None:
@@ -105,9 +106,13 @@ class DraftDatabase(Database):
         before = self._buckets[bucket_index].values.get(key)
         if before is value:
             return
-        self.shared.held_bytes += MEMBER_BYTES + len(value) * (1 if type(value) is bytes else MEMBER_BYTES)
+        self.shared.held_bytes += _memory_for(value)
         if before is not None and before is not self._frozen[bucket_index].values.get(key):
-            self.shared.held_bytes -= MEMBER_BYTES + len(before) * (1 if type(before) is bytes else MEMBER_BYTES)
+            self.shared.held_bytes -= _memory_for(before)
+
+
+def _memory_for(value: Value) -> int:
+    return MEMBER_BYTES + len(value) * (1 if isinstance(value, StringValue) else MEMBER_BYTES)
 
 
 def draft_of(real: Shared, time_ms: int) -> Shared:

@@ -20,6 +20,7 @@ from tfraft.store.rdb.blocks import read_intset, read_listpack, read_ziplist
 from tfraft.store.rdb.checksum import checksum
 from tfraft.store.types.expiring_hash import DeadlinesByField, ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.long_string import LongString
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.stream_value import StreamValue
 from tfraft.store.types.values import MAX_VALUE_BYTES, HashValue, SetValue, Value
@@ -44,8 +45,8 @@ def dump(value: Value, *, is_complete: bool) -> bytes | None:
 
     Unless `is_complete`, the deadlines of fields are left out, too, and a stream gives None."""
     match value:
-        case bytes():
-            content = b"\0" + string(value)
+        case bytes() | LongString():
+            content = b"\0" + string(bytes(value))
         case ListValue():
             content = b"\1" + strings(len(value), value.items)
         case SetValue():

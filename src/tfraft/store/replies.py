@@ -10,6 +10,7 @@ from itertools import islice
 from tfraft.errors import TfRaftError
 from tfraft.record import record
 from tfraft.store.numbers import format_double
+from tfraft.store.types.long_string import StringValue
 
 OK = b"+OK\r\n"
 NIL = b"_\r\n"
@@ -55,9 +56,9 @@ def boolean(truth: bool) -> bytes:
     return TRUE if truth else FALSE
 
 
-def bulk(value: bytes) -> bytes:
+def bulk(value: StringValue) -> bytes:
     """A string of any bytes."""
-    return b"$%d\r\n%b\r\n" % (len(value), value)
+    return b"$%d\r\n%b\r\n" % (len(value), value)  # type: ignore[str-format]  # %b calls `__bytes__`.
 
 
 def bulk_or_nil(value: bytes | None) -> bytes:
@@ -90,16 +91,17 @@ def joined_bulks(values: Iterable[bytes]) -> bytes:
     return b"".join([b"$%d\r\n%b\r\n" % (len(value), value) for value in values])
 
 
-def strings(values: Sequence[bytes | None]) -> bytes:
+def strings(values: Sequence[StringValue | None]) -> bytes:
     """An array of strings, with nil for None; an error if they are too large together."""
-    size_bytes = sum(map(len, filter(None, values)))
+    present: Iterable[StringValue] = filter(None, values)
+    size_bytes = sum(map(len, present))
     if size_bytes > MAX_TOGETHER_BYTES:
         return TOO_LARGE
     if size_bytes < LARGE_BYTES:
         return array([NIL if value is None else bulk(value) for value in values])
     parts = [b"*%d\r\n" % len(values)]  # Copy each value only once, unlike `bulk` and `array`.
     for value in values:
-        parts += (NIL,) if value is None else (b"$%d\r\n" % len(value), value, b"\r\n")
+        parts += (NIL,) if value is None else (b"$%d\r\n" % len(value), bytes(value), b"\r\n")
     return b"".join(parts)
 
 

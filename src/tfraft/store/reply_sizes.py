@@ -18,6 +18,7 @@ from tfraft.store.numbers import parse_integer
 from tfraft.store.selection import IN
 from tfraft.store.state.database import Database
 from tfraft.store.transactions import commands_in
+from tfraft.store.types.long_string import StringValue
 from tfraft.store.types.values import Value
 
 ANY_NUMBER: Final = 1 << 30
@@ -154,6 +155,6 @@ def sizes_of_keys(database: Database, transaction: bytes) -> Iterator[int]:
 
 
 def _size_of(value: Value | None) -> int:
-    if value is None or isinstance(value, bytes):
+    if value is None or isinstance(value, StringValue):
         return len(value or b"")
     return ANY_NUMBER if len(value) > _MEASURED_MEMBERS else value_bytes(value, 0)

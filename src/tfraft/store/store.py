@@ -48,6 +48,7 @@ from tfraft.store.state.changes import ChangeFeed, OnChange
 from tfraft.store.state.database import Database
 from tfraft.store.state.waiters import WaitListener
 from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.long_string import StringValue
 from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
 
 _ASK_FOR_IDLE_TIME: Final = [
@@ -236,7 +237,7 @@ class Store:
         database = self._shared.databases.get(number)
         if database is None:
             return 0
-        return sum(len(value) for value in map(database.get, keys) if type(value) is bytes)
+        return sum(len(value) for value in map(database.get, keys) if isinstance(value, StringValue))
 
     def item_bytes(self, number: int, key: bytes) -> int:
         """The length of the string at this key; for a list, that of its first or last item, whichever is longer.
@@ -246,7 +247,7 @@ class Store:
         value = None if database is None else database.get(key)
         if type(value) is ListValue:
             return max(len(value.items[0]), len(value.items[len(value) - 1]))
-        return len(value) if type(value) is bytes else 0
+        return len(value) if isinstance(value, StringValue) else 0
 
     def script_counts(self) -> tuple[int, int, int]:
         """The numbers of stored scripts, libraries and functions."""

@@ -18,6 +18,7 @@ from tfraft.store import replies
 from tfraft.store.glob import read_glob
 from tfraft.store.state.changes import FLUSHED, NOTE, ChangeFeed, ChangeRecord
 from tfraft.store.state.database import Database
+from tfraft.store.types.long_string import whole
 from tfraft.store.types.values import MAX_KEY_BYTES, type_name
 
 SEARCHED_AT_ONCE: Final = 5_000
@@ -159,5 +160,5 @@ def page_of_contents(database: Database, pattern: KeyPattern, start: int) -> tup
 
 
 def _current(database: Database, key: bytes) -> bytes:
-    value = database.get(key)
+    value = whole(database.get(key))
     return _row(database.revision, b"changed", key, type_name(value), value if isinstance(value, bytes) else None)

@@ -13,11 +13,12 @@ from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations, KeyPositions, options_since
-from tfraft.store.commands.strings import string_at
+from tfraft.store.commands.strings import stored_string_at, string_at
 from tfraft.store.compat import redis70
 from tfraft.store.failures import BadSyntax, CommandFailed, NotAnInteger
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
+from tfraft.store.types.long_string import StringValue, overwritten
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 command = Declarations("string", categories="@bitmap")
@@ -50,29 +51,28 @@ def setbit(database: Database, args: list[bytes]) -> bytes:
     offset = _parse_offset(args[2])
     if args[3] not in (b"0", b"1"):
         raise CommandFailed(b"ERR bit is not an integer or out of range")
-    value = string_at(database, args[1]) or b""
+    value = stored_string_at(database, args[1]) or b""
     byte_index = offset // 8
     mask = 0x80 >> (offset % 8)
-    changed = bytearray(value.ljust(byte_index + 1, b"\0"))
-    before = bool(changed[byte_index] & mask)
-    if args[3] == b"1":
-        changed[byte_index] |= mask
-    else:
-        changed[byte_index] &= ~mask
-    if changed != value:
-        database.put_back(args[1], bytes(changed), b"setbit")
-    return replies.integer(before)
+    before = _byte_at(value, byte_index)
+    after = before | mask if args[3] == b"1" else before & ~mask
+    if after != before or byte_index >= len(value):
+        database.put_back(args[1], overwritten(value, byte_index, after.to_bytes()), b"setbit")
+    return replies.integer(bool(before & mask))
+
+
+def _byte_at(value: StringValue, index: int) -> int:
+    """A byte of the string; 0 after its end."""
+    return int.from_bytes(value[index : index + 1])
 
 
 @command("GETBIT key offset", since=1, arity=3, flags="readonly fast", example="seen 7")
 def getbit(database: Database, args: list[bytes]) -> bytes:
     """Return a bit of a string."""
     offset = _parse_offset(args[2])
-    value = string_at(database, args[1]) or b""
+    value = stored_string_at(database, args[1]) or b""
     byte_index, bit = divmod(offset, 8)
-    if byte_index >= len(value):
-        return replies.integer(0)
-    return replies.integer((value[byte_index] >> (7 - bit)) & 1)
+    return replies.integer((_byte_at(value, byte_index) >> (7 - bit)) & 1)
 
 
 @command("BITCOUNT key [start end [BYTE | BIT]]", since=1, arity=-2, flags="readonly", example="seen")
@@ -80,7 +80,7 @@ def bitcount(database: Database, args: list[bytes]) -> bytes:
     """Return the number of bits that are 1 in a string."""
     start, last, unit = _parse_range(args[2:])
     is_old = redis70.applies(database)  # Invalid arguments were ignored if nothing could be counted.
-    if is_old and not string_at(database, args[1]):
+    if is_old and not stored_string_at(database, args[1]):
         return replies.integer(0)
     if len(args) not in (2, 4, 5):
         raise BadSyntax
@@ -89,7 +89,7 @@ def bitcount(database: Database, args: list[bytes]) -> bytes:
     is_empty = last < start < 0  # Without this check, clamping could turn such a range into the first byte.
     if unit is None and not (is_old and is_empty):
         raise BadSyntax
-    value = string_at(database, args[1])
+    value = stored_string_at(database, args[1])
     if unit is None or is_empty or not value:
         return replies.integer(0)
     bits, _ = _bits_between(value, *_bounds(value, start, last, unit))
@@ -105,7 +105,7 @@ def bitpos(database: Database, args: list[bytes]) -> bytes:
     if bit not in (0, 1):
         raise CommandFailed(b"ERR The bit argument must be 1 or 0.")
     if_missing = replies.integer(-1 if bit else 0)  # A missing key counts as all zeros.
-    if redis70.applies(database) and string_at(database, args[1]) is None:
+    if redis70.applies(database) and stored_string_at(database, args[1]) is None:
         return if_missing
     start, last, unit = _parse_range(args[3:])
     if start is None:
@@ -114,7 +114,7 @@ def bitpos(database: Database, args: list[bytes]) -> bytes:
         raise BadSyntax
     if last is None:
         raise NotAnInteger
-    value = string_at(database, args[1])
+    value = stored_string_at(database, args[1])
     if value is None:
         return if_missing
     first_bit, last_bit = _bounds(value, start, last, unit)
@@ -135,7 +135,7 @@ def _parse_range(words: list[bytes]) -> tuple[int | None, int | None, int | None
     return start, last, unit
 
 
-def _bounds(value: bytes, start: int, last: int, unit: int) -> tuple[int, int]:
+def _bounds(value: StringValue, start: int, last: int, unit: int) -> tuple[int, int]:
     """The first and the last bit of a range. Negative positions count from the end."""
     length = 8 * len(value) // unit
     if start < 0:
@@ -146,7 +146,7 @@ def _bounds(value: bytes, start: int, last: int, unit: int) -> tuple[int, int]:
     return start * unit, (last + 1) * unit - 1
 
 
-def _bits_between(value: bytes, start: int, last: int) -> tuple[int, int]:
+def _bits_between(value: StringValue, start: int, last: int) -> tuple[int, int]:
     """The bits of a range as an integer, and their number."""
     width = max(last + 1 - start, 0)
     first_byte = start // 8
@@ -176,7 +176,8 @@ def bitop(database: Database, args: list[bytes]) -> bytes:
         raise CommandFailed(b"ERR BITOP %b must be called with at least two source keys." % operation)
     if operation == b"NOT" and len(sources) > 1:
         raise CommandFailed(b"ERR BITOP NOT must be called with a single source key.")
-    values = [string_at(database, source) or b"" for source in sources]
+    by_key = {source: string_at(database, source) or b"" for source in dict.fromkeys(sources)}  # One copy per key.
+    values = [by_key[source] for source in sources]
     length = max(map(len, values))
     if not length:
         database.remove(destination)
@@ -235,7 +236,7 @@ class Field:
     width: int
     is_signed: bool
 
-    def read(self, data: bytes | bytearray) -> int:
+    def read(self, data: StringValue) -> int:
         """The value of the field. Bits after the end of `data` are 0."""
         first, end = self._bytes()
         padded = data[first:end].ljust(end - first, b"\0")
@@ -244,12 +245,12 @@ class Field:
         is_negative = self.is_signed and number >> (self.width - 1) == 1
         return number - (1 << self.width) if is_negative else number
 
-    def write(self, data: bytearray, number: int) -> None:
-        """Set the field to the lowest bits of `number`. `data` must be long enough."""
+    def written(self, data: StringValue, number: int) -> StringValue:
+        """`data`, which must be long enough, with the lowest bits of `number` in the field."""
         first, end = self._bytes()
         shift = 8 * end - self.offset - self.width
         others = int.from_bytes(data[first:end], "big") & ~(self._mask << shift)
-        data[first:end] = (others | (number & self._mask) << shift).to_bytes(end - first, "big")
+        return overwritten(data, first, (others | (number & self._mask) << shift).to_bytes(end - first, "big"))
 
     def fitted(self, number: int, overflow: Overflow) -> int | None:
         """The value to write for `number`: adjusted if it does not fit, or None if the operation must fail."""
@@ -303,17 +304,20 @@ def _only_gets(args: list[bytes]) -> bool:
 def bitfield(database: Database, args: list[bytes]) -> bytes:
     """Read, set and increment integers in the bits of a string, of types such as u8 or i16."""
     operations = _parse_operations(args)
-    value = string_at(database, args[1]) or b""
+    value = stored_string_at(database, args[1]) or b""
     writes = [operation.field for operation in operations if operation.name != b"GET"]
     if not writes:
         return replies.integers(operation.field.read(value) for operation in operations)
     end = max((field.offset + field.width + 7) // 8 for field in writes)
-    data = bytearray(value.ljust(end, b"\0"))
-    results = [_execute(operation, data) for operation in operations]
-    if data != value:
+    data = overwritten(value, end - 1, b"\0") if end > len(value) else value
+    results = []
+    for operation in operations:
+        result, data = _execute(operation, data)
+        results.append(result)
+    if end > len(value) or any(field.read(data) != field.read(value) for field in writes):
         outcomes = zip(operations, results, strict=True)
         has_written = any(operation.name != b"GET" and result is not None for operation, result in outcomes)
-        database.put_back(args[1], bytes(data), b"setbit" if has_written else b"")
+        database.put_back(args[1], data, b"setbit" if has_written else b"")
     return replies.array([replies.NIL if number is None else replies.integer(number) for number in results])
 
 
@@ -325,22 +329,22 @@ def bitfield_ro(database: Database, args: list[bytes]) -> bytes:
     return bitfield(database, args)
 
 
-def _execute(operation: _Operation, data: bytearray) -> int | None:
-    """Execute an operation and return its result; None if the number did not fit, and nothing was written."""
+def _execute(operation: _Operation, data: StringValue) -> tuple[int | None, StringValue]:
+    """The result of an operation, and the string after it. The result is None if the number did not fit."""
     field = operation.field
     number = operation.number
     before = field.read(data)
     if operation.name == b"GET":
-        return before
+        return before, data
     if operation.name == b"INCRBY":
         number += before
     elif not field.is_signed:
         number %= 1 << 64  # As in Redis. Negative numbers are therefore too large.
     fitted = field.fitted(number, operation.overflow)
-    if fitted is None:
-        return None
-    field.write(data, fitted)
-    return before if operation.name == b"SET" else fitted
+    if fitted is None or fitted == before:
+        return fitted, data
+    result = before if operation.name == b"SET" else fitted
+    return result, field.written(data, fitted)
 
 
 def _parse_operations(args: list[bytes]) -> list[_Operation]:

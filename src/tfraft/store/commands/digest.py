@@ -18,6 +18,7 @@ from tfraft.store.numbers import shortest_double
 from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.stream_ids import format_id
 from tfraft.store.types.stream_value import StreamValue
@@ -70,7 +71,7 @@ def _check_size(size: int) -> None:
 
 def _size(value: Value | None) -> int:
     """The number of members; 1 for a key that has none."""
-    return 1 if value is None or isinstance(value, bytes) else len(value)
+    return 1 if value is None or isinstance(value, StringValue) else len(value)
 
 
 def _with_value(database: Database, key: bytes, value: Value | None, number: int) -> int:
@@ -78,8 +79,8 @@ def _with_value(database: Database, key: bytes, value: Value | None, number: int
     match value:
         case None:
             return number
-        case bytes():
-            number = _mixed(_mixed(number, _STRING), value)
+        case bytes() | LongString():
+            number = _mixed(_mixed(number, _STRING), bytes(value))
         case SetValue():
             number = reduce(xor, map(_hash, value), _mixed(number, _SET))
         case HashValue():

@@ -14,7 +14,8 @@ from tfraft.store.selection import parse_database
 from tfraft.store.state.buckets import BUCKETS
 from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
-from tfraft.store.types.values import type_name
+from tfraft.store.types.long_string import LongString
+from tfraft.store.types.values import Value, type_name
 from tfraft.version import COMPLETE_DUMPS_SINCE
 
 command = Declarations("key")
@@ -148,7 +149,11 @@ def copy(database: Database, args: list[bytes]) -> bytes:
         database.shared.is_extended = True
     # Really copy the bytes. A shared string would not count against the memory limit, although a snapshot loads it once
     # for each key.
-    copied = bytes(memoryview(value)) if isinstance(value, bytes) else value.copy()
+    copied: Value
+    if isinstance(value, bytes):
+        copied = bytes(memoryview(value))
+    else:
+        copied = bytes(value) if isinstance(value, LongString) else value.copy()
     target.put_existing(destination, copied, database.deadline_of(source), b"copy_to")
     return replies.integer(1)
 
@@ -200,7 +205,7 @@ def restore(database: Database, args: list[bytes]) -> bytes:
         if not isinstance(value, bytes | dict):
             database.shared.is_extended = True
         database.put_existing(key, value, time_ms or None, b"restore")
-    elif isinstance(value, bytes | dict):
+    elif isinstance(value, bytes | LongString | dict):
         database.put(key, value, time_ms or None, b"restore")
     else:
         database.shared.deliveries.forget_key((database.number, key))

@@ -17,6 +17,7 @@ from tfraft.store.state.database import Database
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.values import HashValue, SetValue, Value
 
 command = Declarations("key")
@@ -61,6 +62,8 @@ def _encoding_of(value: Value) -> bytes:
             if parse_integer(value) is not None:
                 return b"int"
             return b"embstr" if len(value) <= _MAX_EMBEDDED_BYTES else b"raw"
+        case LongString():
+            return b"raw"
         case HashValue():
             is_small = len(value) <= _MAX_COMPACT_MEMBERS and all(
                 len(word) <= _MAX_LISTPACK_MEMBER_BYTES for field in value.items() for word in field
@@ -141,7 +144,7 @@ def memory_usage(database: Database, args: list[bytes]) -> bytes:
 
 def value_bytes(value: Value, samples: int) -> int:
     """The approximate size of a value, from this many of its members; 0 means all."""
-    if isinstance(value, bytes):
+    if isinstance(value, StringValue):
         return len(value)
     sizes = value.sizes() if isinstance(value, ChunkedValue) else map(_member_bytes, value.items())
     sampled_sizes = list(islice(sizes, samples or None))

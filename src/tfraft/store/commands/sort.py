@@ -4,6 +4,7 @@ With BY and GET, other keys contain the weights and the results. Sorting a milli
 during which a server does nothing else.
 """
 
+from functools import cache
 from itertools import islice, pairwise
 from typing import Final
 
@@ -15,6 +16,7 @@ from tfraft.store.failures import BadSyntax, WrongType
 from tfraft.store.interruptible import interruptible
 from tfraft.store.state.database import Database
 from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import HashValue, SetValue, Value
 
@@ -100,11 +102,11 @@ def _sort(database: Database, args: list[bytes], may_store: bool) -> bytes:
     elif options.destination is not None or is_twin(args):
         members.sort(reverse=options.is_descending)  # As in Redis, whose sets have no order of their own.
     members = members[start:end]
-    results: list[bytes | None] = list(members)
+    results: list[StringValue | None] = list(members)
     if options.patterns:
         results = [_look_up(database, pattern, member) for member in members for pattern in options.patterns]
     if options.destination is not None:
-        return _store(database, options.destination, [result or b"" for result in results])
+        return _store(database, options.destination, [result or b"" for result in _as_bytes(results)])
     return replies.strings(results) if options.patterns else replies.bulks(members)
 
 
@@ -162,7 +164,7 @@ def _members_of(value: Value | None) -> list[bytes]:
             raise WrongType
 
 
-def _look_up(database: Database, pattern: bytes, member: bytes) -> bytes | None:
+def _look_up(database: Database, pattern: bytes, member: bytes) -> StringValue | None:
     """The string at the key that results from replacing * in the pattern with the member, or the field after `->`."""
     if pattern == b"#":
         return member
@@ -173,13 +175,19 @@ def _look_up(database: Database, pattern: bytes, member: bytes) -> bytes | None:
     value = database.get(before + member + (rest if field else after))
     if field:
         return value.get(field) if isinstance(value, HashValue) else None
-    return value if isinstance(value, bytes) else None
+    return value if isinstance(value, StringValue) else None
+
+
+def _as_bytes(values: list[StringValue | None]) -> list[bytes | None]:
+    """Copies each `LongString` only once, however many members lead to it."""
+    joined = cache(bytes)
+    return [joined(value) if isinstance(value, LongString) else value for value in values]
 
 
 def _sorted(database: Database, members: list[bytes], options: _Options) -> list[bytes]:
     weights: list[bytes | None] = list(members)
     if options.by is not None:
-        weights = [_look_up(database, options.by, member) for member in members]
+        weights = _as_bytes([_look_up(database, options.by, member) for member in members])
     if options.is_alpha:
         found = sorted(zip(weights, members, strict=True), key=_alphabetical, reverse=options.is_descending)
         return [member for _, member in found]

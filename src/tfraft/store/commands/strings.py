@@ -19,6 +19,7 @@ from tfraft.store.command import ALL_KEYS, Declarations, KeyPositions, options_s
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongArity, WrongType
 from tfraft.store.numbers import MAX_INTEGER, MIN_INTEGER, LongDouble, format_float, is_infinite, parse_integer
 from tfraft.store.state.database import Database
+from tfraft.store.types.long_string import LongString, StringValue, overwritten, whole
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 command = Declarations("string")
@@ -47,8 +48,13 @@ _KEY_VALUE_PAIRS: Final = KeyPositions(first=1, last=-1, step=2)
 
 def string_at(database: Database, key: bytes) -> bytes | None:
     """The string at `key`; None if the key does not exist."""
+    return whole(stored_string_at(database, key))
+
+
+def stored_string_at(database: Database, key: bytes) -> StringValue | None:
+    """Like `string_at`, for commands that use only a part of the string: a `LongString` is not copied."""
     value = database.get(key)
-    if value is not None and not isinstance(value, bytes):
+    if value is not None and not isinstance(value, StringValue):
         raise WrongType
     return value
 
@@ -123,9 +129,8 @@ def set_(database: Database, args: list[bytes]) -> bytes:
     deadline_ms = _deadline_in(options, database, args)
     old_value = database.get(key)
     if not isinstance(old_value, bytes | None):
-        if options.keys() & _OPTIONS_THAT_READ:
-            raise WrongType
-        old_value = b""  # For NX and XX, it only matters that the key exists.
+        # For NX and XX, it only matters that the key exists.
+        old_value = string_at(database, key) if options.keys() & _OPTIONS_THAT_READ else b""
     is_allowed = _conditions_hold(options, old_value)
     if is_allowed:
         if b"KEEPTTL" in options:
@@ -143,9 +148,11 @@ def get(database: Database, args: list[bytes]) -> bytes:
     value = database.get(args[1])
     if type(value) is bytes:  # Calling `string_at` and `replies.bulk` would double the time.
         return b"$%d\r\n%b\r\n" % (len(value), value)
-    if value is not None:
+    if value is None:
+        return replies.NIL
+    if not isinstance(value, LongString):
         raise WrongType
-    return replies.NIL
+    return b"".join((b"$%d\r\n" % len(value), *value.chunks, b"\r\n"))
 
 
 @command("SETNX key value", since=1, arity=3, flags="write denyoom fast", access="OW insert", example="code 1234")
@@ -241,7 +248,7 @@ def getex(database: Database, args: list[bytes]) -> bytes:
 def mget(database: Database, args: list[bytes]) -> bytes:
     """Return several strings, with nil for keys that do not exist."""
     values = map(database.get, islice(args, 1, None))
-    return replies.strings([value if isinstance(value, bytes) else None for value in values])
+    return replies.strings([value if isinstance(value, StringValue) else None for value in values])
 
 
 @command(
@@ -433,16 +440,16 @@ def _double(number: int) -> bytes:
 @command("APPEND key value", since=1, arity=3, flags="write denyoom fast", access="RW insert", example="greeting !")
 def append(database: Database, args: list[bytes]) -> bytes:
     """Append to a string. Returns its new length."""
-    value = string_at(database, args[1]) or b""
+    value = stored_string_at(database, args[1]) or b""
     _check_length(len(value) + len(args[2]))
-    database.put_back(args[1], value + args[2], b"append")
+    database.put_back(args[1], overwritten(value, len(value), args[2]), b"append")
     return replies.integer(len(value) + len(args[2]))
 
 
 @command("STRLEN key", since=1, arity=2, flags="readonly fast", access="RO", example="greeting")
 def strlen(database: Database, args: list[bytes]) -> bytes:
     """Return the length of a string in bytes."""
-    return replies.integer(len(string_at(database, args[1]) or b""))
+    return replies.integer(len(stored_string_at(database, args[1]) or b""))
 
 
 @command(
@@ -461,10 +468,10 @@ def setrange(database: Database, args: list[bytes]) -> bytes:
     part = args[3]
     if offset < 0:
         raise CommandFailed(b"ERR offset is out of range")
-    value = string_at(database, args[1]) or b""
+    value = stored_string_at(database, args[1]) or b""
     if part:
         _check_length(offset + len(part))
-        value = value[:offset].ljust(offset, b"\0") + part + value[offset + len(part) :]
+        value = overwritten(value, offset, part)
         database.put_back(args[1], value, b"setrange")
     return replies.integer(len(value))
 
@@ -479,7 +486,7 @@ def getrange(database: Database, args: list[bytes]) -> bytes:
     """Return a part of a string. Negative offsets count from the end."""
     start = to_integer(args[2])
     last = to_integer(args[3])
-    value = string_at(database, args[1]) or b""
+    value = stored_string_at(database, args[1]) or b""
     if last < start < 0:
         return replies.bulk(b"")  # Otherwise, clamping could turn this empty range into the first byte.
     if start < 0:

@@ -19,6 +19,7 @@ from tfraft.store.command import Declarations
 from tfraft.store.failures import CommandFailed, WrongType
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
+from tfraft.store.types.long_string import StringValue, whole
 
 command = Declarations("key")
 
@@ -35,7 +36,7 @@ def tf_lock(database: Database, args: list[bytes]) -> bytes:
     keys = args[3 : 3 + count]
     token, *times = args[3 + count :]
     duration_ms = to_integer(times[0]) if times else 0
-    if any(not isinstance(database.get(key) or b"", bytes) for key in keys):
+    if any(not isinstance(database.get(key) or b"", StringValue) for key in keys):
         raise WrongType
     return replies.integer(_OPERATIONS[name](database, keys, token, duration_ms))
 
@@ -49,7 +50,7 @@ def _acquire(database: Database, keys: Sequence[bytes], token: bytes, duration_m
 
 
 def _renew(database: Database, keys: Sequence[bytes], token: bytes, duration_ms: int) -> int:
-    if any(database.get(key) != token for key in keys):
+    if any(whole(database.get(key)) != token for key in keys):
         return 0
     if duration_ms > 0:
         for key in keys:
@@ -70,7 +71,7 @@ def _prolong(database: Database, keys: Sequence[bytes], token: bytes, duration_m
 def _release(database: Database, keys: Sequence[bytes], token: bytes, duration_ms: int) -> int:
     released = 0
     for key in keys:
-        if database.get(key) == token:
+        if whole(database.get(key)) == token:
             database.remove(key)
             released += 1
     return released

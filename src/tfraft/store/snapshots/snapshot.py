@@ -35,6 +35,7 @@ from tfraft.store.state.libraries import Script, decode_library, encode_library
 from tfraft.store.state.waiters import Waiter
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import DeadlinesByField, ExpiringHashValue
+from tfraft.store.types.long_string import LongString
 from tfraft.store.types.moments import Moment
 from tfraft.store.types.values import CHUNKED_TYPES, HashValue, SetValue, Value
 
@@ -131,6 +132,8 @@ def rows_of(frozen: Frozen) -> Iterator[tuple[int, Row]]:
         for key, value in bucket.values.items():
             if isinstance(value, bytes):
                 yield len(key) + len(value), (key, value, deadline_of(key))
+            elif isinstance(value, LongString):
+                yield len(key) + len(value), (key, bytes(value), deadline_of(key))
             elif isinstance(value, ChunkedValue):
                 for part in value.parts():
                     yield len(key) + len(part), (key, Ext(value.code, part), deadline_of(key))
@@ -241,8 +244,8 @@ def _add_members(
 def in_order(value: Value) -> object:
     """The value with sorted members, in a form that is different for each type."""
     match value:
-        case bytes():
-            return value
+        case bytes() | LongString():
+            return bytes(value)
         case ExpiringHashValue() if len(value.deadlines):
             return sorted(value.items()), list(value.deadlines.order)
         case HashValue():

@@ -34,6 +34,7 @@ from typing import Any, Final, TypeAlias
 import msgspec
 
 from tfraft.store import codec
+from tfraft.store.types.long_string import StringValue, whole
 
 NOTE: Final = False
 FLUSHED: Final = b"flushdb"
@@ -121,7 +122,7 @@ class ChangeFeed:
         """The packed records before `_fields`, each part with the `changes` of its last one. No group is split."""
         self._packed_early: list[Any] = []
         """The fields of records that are in a part already, but not yet published."""
-        self._large: dict[int, bytes] = {}
+        self._large: dict[int, StringValue] = {}
         """The large strings, by consecutive numbers from `_oldest_large` on."""
         self._oldest_large = 0
         self._large_bytes = 0
@@ -149,7 +150,7 @@ class ChangeFeed:
 
         self.record = append_and_notify
 
-    def hold(self, value: bytes) -> int:
+    def hold(self, value: StringValue) -> int:
         """Keep a large string, and return its number. The oldest ones are released to stay within the memory limit."""
         while self._large and self._large_bytes + len(value) > self._limit_bytes:
             self._large_bytes -= len(self._large.pop(self._oldest_large))
@@ -161,7 +162,7 @@ class ChangeFeed:
 
     def large_string(self, number: int) -> bytes | None:
         """The string for which `hold` has returned this number; None if it has been released."""
-        return self._large.get(number)
+        return whole(self._large.get(number))
 
     def replaced(self, revision: int, changes: int) -> None:
         """Record that any key may have changed. The history ends if the first database has a new revision."""

@@ -37,6 +37,7 @@ from tfraft.store.state.waiters import Waiters, WaitListener
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.field_deadlines import FieldDeadlines
+from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.stream_value import StreamValue, awaited_in
 from tfraft.store.types.untracking import untracked
 from tfraft.store.types.values import HashValue, SetValue, Value
@@ -268,8 +269,10 @@ class Database(Keyspace):
         if self.shared.old_queues.queues:
             self.shared.wait_listener.on_called(None)  # Clients that wait for entries of a consumer group get an error.
 
-    def _free_value(self, key: bytes, value: HashValue | SetValue | ChunkedValue) -> None:
+    def _free_value(self, key: bytes, value: HashValue | SetValue | ChunkedValue | LongString) -> None:
         """Free the memory of a value that was replaced or removed. A million members at once would take 50 ms."""
+        if isinstance(value, LongString):
+            return
         if len(value) > FREED_AT_ONCE and self._frozen[crc32(key) & BUCKET_MASK].values.get(key) is not value:
             self.free(value.dissolve() if isinstance(value, ChunkedValue) else free_members(value))
 
@@ -283,8 +286,10 @@ class Database(Keyspace):
     def _record(self, key: bytes, value: Value | None, event: bytes) -> None:
         shared = self.shared
         feed = shared.feed
-        if isinstance(value, bytes):
-            content: NewContent = value if len(value) < LARGE_BYTES else feed.hold(value)
+        if isinstance(value, bytes) and len(value) < LARGE_BYTES:
+            content: NewContent = value
+        elif isinstance(value, StringValue):
+            content = feed.hold(value)
         else:
             content = None if value is None else value.type_name.decode()
         feed.record((shared.first.changes, feed.group, self.number, key, content, event))

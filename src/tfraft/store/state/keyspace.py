@@ -30,6 +30,7 @@ from tfraft.store.state.deadlines import Deadlines, is_current
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.field_deadlines import FieldDeadlines
+from tfraft.store.types.long_string import StringValue
 from tfraft.store.types.moments import Moments
 from tfraft.store.types.values import Value
 
@@ -107,7 +108,7 @@ class Keyspace:
         if names is not None and isinstance(value, dict):
             value.will_change(names)
         is_in_snapshot = self._frozen[bucket_index].values.get(key) is value
-        if not is_in_snapshot or value is None or isinstance(value, bytes):
+        if not is_in_snapshot or value is None or isinstance(value, StringValue):
             return value
         if isinstance(value, ChunkedValue):
             return self._writable_bucket(bucket_index).put(key, value.successor())

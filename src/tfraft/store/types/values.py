@@ -1,8 +1,8 @@
 """The types of values: STRING, HASH, SET, LIST, ZSET and STREAM.
 
-Keys, fields and values are `bytes` with any content; keys are case-sensitive, and empty values are allowed. Hashes and
-sets are dicts, so that their members have the same order on every server, whatever Python's hash seed. No value with
-members is empty, except a stream: removing the last member removes the key.
+Keys, fields and values are `bytes` with any content; keys are case-sensitive, and empty values are allowed. A STRING
+may also be a `LongString`. Hashes and sets are dicts, so that their members have the same order on every server,
+whatever Python's hash seed. No value with members is empty, except a stream: removing the last member removes the key.
 """
 
 from collections.abc import Collection, Mapping
@@ -12,6 +12,7 @@ from typing import ClassVar, Final, Self, TypeVar, assert_never, cast
 from tfraft.store.types import member_index
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.list_value import ListValue
+from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.member_index import MemberIndex
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.stream_value import StreamValue
@@ -86,7 +87,6 @@ class SetValue(NamedMembers[None]):
         return SetValue(self).with_index_of(self)
 
 
-StringValue = bytes
 Value = StringValue | HashValue | SetValue | ChunkedValue
 
 CHUNKED_TYPES: Final[dict[int, type[ChunkedValue]]] = {
@@ -100,7 +100,7 @@ def type_name(value: Value | None) -> bytes:
     match value:
         case None:
             return b"none"
-        case bytes():
+        case bytes() | LongString():
             return b"string"
         case HashValue() | SetValue() | ChunkedValue():
             return value.type_name
