@@ -5,6 +5,7 @@ import sys
 
 from bench import (
     client,
+    complexity,
     failover,
     memory,
     moving,
@@ -34,6 +35,7 @@ MEASUREMENTS = {
     "watching": lambda: watching.main(5, 2.0),
     "memory": lambda: memory.main(100_000),
     "size": lambda: size.main(1_000_000),
+    "complexity": lambda: complexity.main([]),
     "moving": lambda: moving.main(1_000_000),
 }
 
