@@ -4,17 +4,19 @@ import dataclasses
 from collections.abc import MutableSequence, MutableSet
 from datetime import datetime
 from decimal import Decimal
-from typing import Any
+from typing import Any, TypedDict
 from uuid import uuid4
 
 import msgspec
 import pydantic
 import pytest
 
-from tests.objects.hosts import Hosts
+from tests.objects.hosts import LIMITS, Hosts
 from tfraft import CommandError, Replicated, command
+from tfraft.cli.output.class_report import advice_for, report_lines
 from tfraft.doctor.class_check import DeployVerdict
 from tfraft.doctor.value_changes import RESET
+from tfraft.objects.definition import type_of
 
 DICTS = dict[str, dict[str, Any]]
 ATTRIBUTES = {"tag": (str, ""), "plan": (str, "free"), "price": (int, 0)}
@@ -211,3 +213,111 @@ def test_conversion_is_safe_if_all_old_values_are_found(old_type, old, new_type,
 def test_invalid_question_gets_an_error(question):
     with pytest.raises(CommandError):
         running({"name": str}, {"name": "a"}).execute([b"EVALMETHOD_RO", b"Club", b"$describe", b"?" + question])
+
+
+def converting(name, annotation, convert):
+    def migrate(self, old):
+        setattr(self, name, convert(old.take(name, annotation)))
+
+    return club({name: annotation}, 2, migrate=migrate)
+
+
+@pytest.mark.parametrize(
+    ("cls", "amount", "factor"),
+    [
+        (int, 900, 0),
+        (float, -1e20, 0.0),
+        (Decimal, Decimal("900.50"), 0),
+        (Decimal, Decimal("0.00000009"), 0),
+        (str, "900", None),
+    ],
+)
+def test_number_that_a_migration_turns_into_zero_is_reset(cls, amount, factor):
+    zero = "0" if factor is None else amount * factor
+    hosts = running({"balances": dict[str, cls]}, {"balances": {"ada": amount}})
+    check = hosts.check_class(converting("balances", dict[str, cls], lambda old: {"ada": zero}))
+    assert report(check) == (DeployVerdict.DROPS, {"balances": (RESET, 1)})
+
+
+@pytest.mark.parametrize("euros", [5, 9])
+def test_balance_that_becomes_zero_is_reset_even_if_another_one_gets_its_amount(euros):
+    account = dataclasses.make_dataclass("Account", [("currency", str), ("balance", int)])
+
+    def to_cents(accounts):
+        for one in accounts.values():
+            one.balance *= {"EUR": 100}.get(one.currency, 0)
+        return accounts
+
+    accounts = {"ada": account("EUR", euros), "bob": account("CHF", 900)}
+    hosts = running({"accounts": dict[str, account]}, {"accounts": accounts})
+    check = hosts.check_class(converting("accounts", dict[str, account], to_cents))
+    outcomes = [(change.outcome, change.count) for change in check.changes]
+    assert (check.verdict, outcomes) == (DeployVerdict.DROPS, [("changed", 1), (RESET, 1)])
+
+
+def test_advice_for_a_zero_does_not_blame_a_default():
+    cls = converting("sizes", list[int], lambda old: [0])
+    check = running({"sizes": list[int]}, {"sizes": [5]}).check_class(cls)
+    assert (check.verdict, "default" in " ".join(advice_for(type_of(cls), check, []))) == (DeployVerdict.DROPS, False)
+
+
+def test_zero_that_only_changes_its_position_is_no_loss():
+    check = running({"sizes": list[int]}, {"sizes": [5, 0]}).check_class(converting("sizes", list[int], sorted))
+    assert report(check) == (DeployVerdict.SAFE, {"sizes": ("changed", 2)})
+
+
+@pytest.mark.parametrize("knows_running_class", [True, False])
+def test_last_line_leaves_changed_values_to_the_user(knows_running_class):
+    check = running({"sizes": list[int]}, {"sizes": [5, 0]}).check_class(converting("sizes", list[int], sorted))
+    *_, last = report_lines(dataclasses.replace(check, knows_running_class=knows_running_class), LIMITS)
+    assert ("you must judge" in last, "safe" in last) == (True, False)
+
+
+class WithNote(TypedDict):
+    balance: int
+    note: str
+
+
+class WithoutNote(TypedDict):
+    balance: int
+
+
+NOTED = {"ada": {"balance": 3, "note": "new"}, "bob": {"balance": 20, "note": "late"}}
+
+
+def without_note(names, balance=None):
+    def migrate(self, old):
+        accounts = old.take("accounts", DICTS)
+        self.accounts = {name: {"balance": accounts[name]["balance"] if balance is None else balance} for name in names}
+
+    return club({"accounts": dict[str, WithoutNote]}, 2, migrate=migrate)
+
+
+@pytest.mark.parametrize(
+    ("cls", "verdict", "dropped"),
+    [
+        (club({"accounts": dict[str, WithoutNote]}), DeployVerdict.SAFE, ("accounts.note",)),
+        (without_note(["ada", "bob"]), DeployVerdict.SAFE, ("accounts.note",)),
+        (without_note(["ada"]), DeployVerdict.DROPS, ("accounts", "accounts.note")),
+        (without_note([]), DeployVerdict.DROPS, ("accounts",)),
+        (without_note(["ada", "bob"], balance=0), DeployVerdict.DROPS, ("accounts.balance", "accounts.note")),
+    ],
+)
+def test_allowed_loss_of_a_key_of_a_typed_dict_excuses_nothing_else(cls, verdict, dropped):
+    check = running({"accounts": dict[str, WithNote]}, {"accounts": NOTED}).check_class(cls, ["accounts.note"])
+    assert (check.verdict, check.fields[0].dropped) == (verdict, dropped)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "value"),
+    [
+        (WithNote, WithoutNote, NOTED["ada"]),
+        (list[WithNote], list[WithoutNote], [NOTED["ada"]]),
+        (tuple[int, WithNote], tuple[int, WithoutNote], (1, NOTED["ada"])),
+        (dict[str, WithNote], dict[str, WithoutNote], {"balance": NOTED["ada"]}),
+        (dict[str, dict[str, WithNote]], dict[str, dict[str, WithoutNote]], {"bank": NOTED}),
+    ],
+)
+def test_key_of_a_typed_dict_is_named_like_an_attribute_at_any_depth(old, new, value):
+    check = running({"accounts": old}, {"accounts": value}).check_class(club({"accounts": new}))
+    assert check.fields[0].dropped == ("accounts.note",)

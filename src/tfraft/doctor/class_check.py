@@ -20,7 +20,7 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.doctor.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
-from tfraft.doctor.object_values import Describe, parts_of_field
+from tfraft.doctor.object_values import Describe, parts_of_field, with_typed_dicts
 from tfraft.doctor.value_changes import LOSSES, Parts, ValueChange, changes_between
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, ObjectType, ReplicatedBase
@@ -154,7 +154,8 @@ def _check(
     fields = _check_fields(declared, database, sizes_before, served)
     if all(field_check.verdict is not DeployVerdict.NEEDS_MIGRATION for field_check in fields):
         after = _parts(declared, database, new_fields, lambda name, values: describe(new_fields[name], values))
-        check = replace(check, changes=changes_between(before, after))
+        paths = shapes_in(shapes).declared | declared.shape
+        check = replace(check, changes=changes_between(with_typed_dicts(before, paths), with_typed_dicts(after, paths)))
     fields = [_with_losses(declared, field_check, check.changes, allowed) for field_check in fields]
     check = replace(check, fields=fields, verdict=worst_of([field_check.verdict for field_check in fields]))
     if declared.schema == 1 and _has_migrate(declared):

@@ -1,6 +1,8 @@
 """Reads all values in the copy of an object, with the help of a class in this process or on a server."""
 
-from collections.abc import Callable, Iterator
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 from zlib import crc32
 
@@ -48,6 +50,32 @@ def parts_of_field(database: DatabaseView, owner: str, name: str, describe: Desc
             batch = {}
             size_bytes = 0
     yield from describe(name, batch)
+
+
+def with_typed_dicts(parts: dict[Place, Part], shape_paths: Iterable[str]) -> dict[Place, Part]:
+    """The same parts, with each TypedDict as a record, so that the loss of its key is not named like that of an entry.
+
+    Servers describe it as a mapping. It is recognized by its keys: the shapes have all of them as attributes."""
+    paths = {re.sub(r"\|\w+|\[\d+]|[:=].*", "", path) for path in shape_paths}
+    keys = defaultdict(list)
+    for place in parts:
+        keys[place[:-1]].append(place[-1])
+    found: dict[Place, Part] = {}
+    for place, part in parts.items():
+        path = part.path
+        kind = part.kind
+        text = part.text
+        if (outer := parts.get(place[:-1])) is not None:
+            has_become_attribute = found[outer.place].kind != outer.kind
+            suffix = f".{place[-1]}" if has_become_attribute else part.path.removeprefix(outer.path)
+            path = found[outer.place].path + suffix
+        has_entries = outer is None and f"{path}[key]" in paths
+        names = keys[place] if kind == "mapping" and not has_entries else []
+        if names and all(f"{path}.{name}" in paths for name in names):
+            kind = "record"
+            text = "dict"
+        found[place] = Part(place, path, kind, text, part.may_be_default)
+    return found
 
 
 def _packed_values(database: DatabaseView, owner: str, suffix: str) -> Iterator[tuple[str, bytes]]:

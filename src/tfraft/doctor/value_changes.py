@@ -1,7 +1,7 @@
 """Compares the values of an object before and after a deploy (see `objects/deploys/value_parts.py`).
 
-A value that keeps its place may change, but it is lost if it becomes a default. The other values are compared by
-*columns*, which have the values of one attribute in all records. A column whose places are gone has *moved* if a new
+A value that keeps its place may change, but it is lost if it becomes zero or a default. The other values are compared
+by *columns*, which have the values of one attribute in all records. A column whose places are gone has *moved* if a new
 column has exactly the same words, and is otherwise lost. A column may also be split in two, or be joined with another.
 """
 
@@ -18,6 +18,8 @@ from tfraft.record import record
 RESET: Final = "reset to a default"
 LOSSES: Final = ("lost", RESET)
 _CONTAINERS: Final = ("record", "mapping", "collection")
+_NUMBER: Final = re.compile(r"-?\d+(\.\d+)?([eE][-+]\d+)?")
+_ZERO: Final = re.compile(r"-?0(\.0+)?(E[-+]\d+)?")
 
 Parts = dict[Place, Part]
 Columns = dict[str, list[Part]]
@@ -56,13 +58,20 @@ def _changes_in_place(before: Parts, after: Parts) -> Iterator[Finding]:
     pairs = [(old, after[place]) for place, old in before.items() if place in after]
     pairs = [(old, new) for old, new in pairs if (old.kind, old.text) != (new.kind, new.text)]
     # A value that has only changed its position, as in a sorted list, has not vanished.
-    vanished = Counter((new.path, old.text) for old, new in pairs) - Counter((new.path, new.text) for _, new in pairs)
+    surplus = Counter((new.path, new.text) for _, new in pairs)
+    surplus.subtract((new.path, old.text) for old, new in pairs)
     for old, new in pairs:
         if old.kind in _CONTAINERS or new.kind in _CONTAINERS:  # Their contents are compared, too.
             is_reset = old.may_be_default and new.may_be_default and new.text != "of size 0"
         else:
             is_reset = (new.may_be_default or not _words_of(new)) and _words_of(old) != _words_of(new)
-        yield new.path, RESET if is_reset and vanished[new.path, old.text] else "changed", (old, new)
+        has_vanished = surplus[new.path, old.text] < 0
+        is_zeroed = _becomes_zero(old, new) and surplus[new.path, new.text] > 0
+        yield new.path, RESET if is_zeroed or (is_reset and has_vanished) else "changed", (old, new)
+
+
+def _becomes_zero(old: Part, new: Part) -> bool:
+    return bool(_ZERO.fullmatch(new.text) and _NUMBER.fullmatch(old.text) and not _ZERO.fullmatch(old.text))
 
 
 def _changes_of_place(before: Parts, after: Parts) -> Iterator[Finding]:

@@ -36,12 +36,13 @@ def advice_for(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> I
     name = declared.cls.__name__
     dropped = dropped_paths(check)
     unintended = [path for path in dropped if path not in allowed]
-    reset = {change.path for change in check.changes if change.outcome == RESET}
+    resets = [change for change in check.changes if change.outcome == RESET]
+    reset = {change.path for change in resets}
     if "KeyError" in check.problem:
         yield "A plain dict lacks the attributes that were added after its record was stored: use .get(name, default)."
     if unintended and check.migration:
         yield "migrate() must store every value that it takes, and convert every attribute that was renamed."
-    if reset.intersection(unintended):
+    if any(change.path in unintended and change.example[-1].may_be_default for change in resets):
         yield (
             "A value that was never stored follows its default. If you have changed a default, keep the old one, "
             "or raise the schema and let migrate() store the old value."
@@ -84,10 +85,11 @@ def report_lines(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
         yield check.problem
     for note in check.notes:
         yield f"Note: {note}"
-    if check.verdict is DeployVerdict.SAFE and not check.knows_running_class:
+    if check.verdict is DeployVerdict.SAFE and any(change.outcome != "new" for change in check.changes):
+        defaults = "" if check.knows_running_class else ", and may change defaults"
+        yield f"{check.name} changes the values above{defaults}: you must judge whether that is right."
+    elif check.verdict is DeployVerdict.SAFE and not check.knows_running_class:
         yield f"{check.name} is safe to deploy, unless it changes a default."
-    elif check.verdict is DeployVerdict.SAFE and any(change.outcome != "new" for change in check.changes):
-        yield f"{check.name} is safe to deploy, if you intend the changes above."
     else:
         yield _CONCLUSIONS[check.verdict].format(check.name)
 
