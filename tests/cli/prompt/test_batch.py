@@ -68,6 +68,22 @@ def test_scripts_may_have_crlf_and_no_final_newline(tmp_path: Path) -> None:
     assert run(b"SET a 1\r\nGET a\r\nGET a", tmp_path) == (ExitCode.OK, b"OK\n1\n1\n", "")
 
 
+@pytest.mark.parametrize(
+    "script",
+    [b"# It's a comment\rSET a 1\rGET a\r", b"SET a 1\r\r# comment\rGET a", b"\r # comment\rSET a 1\rGET a\r\n"],
+)
+def test_lines_may_end_with_cr_alone(script: bytes, tmp_path: Path) -> None:
+    assert run(script, tmp_path) == (ExitCode.OK, b"OK\n1\n", "")
+
+
+def test_lines_that_end_with_cr_are_counted(tmp_path: Path) -> None:
+    assert run(b"# one\r\n# two\r\rBAD\r", tmp_path)[2].startswith("error line 4:")
+
+
+def test_cr_within_a_command_that_ends_with_lf_does_not_end_it(tmp_path: Path) -> None:
+    assert run(b'SET a "x\ry"\nSTRLEN a\n', tmp_path) == (ExitCode.OK, b"OK\n3\n", "")
+
+
 def test_an_empty_script_is_a_success(tmp_path: Path) -> None:
     assert run(b"", tmp_path) == (ExitCode.OK, b"", "")
 

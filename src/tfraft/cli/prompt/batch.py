@@ -73,7 +73,9 @@ async def run_batch(session: UserSession, streams: BatchStreams, lines: AsyncIte
 
 
 async def lines(fd: int, max_line_bytes: int = MAX_LINE_BYTES) -> AsyncIterator[str | None]:
-    """The lines read from `fd`, without line ends; None in place of a line that is too long. Reads only on demand."""
+    """The lines read from `fd`, without line ends; None in place of a line that is too long. Reads only on demand.
+
+    A command that ends with LF may contain CR, as in a quoted value. Anywhere else, CR alone ends a line."""
     line = bytearray()
     too_long = False
     at_end = False
@@ -84,15 +86,23 @@ async def lines(fd: int, max_line_bytes: int = MAX_LINE_BYTES) -> AsyncIterator[
         *ends, rest = text.feed(chunk).split(b"\n")
         for end in ends:
             line += end
-            yield None if too_long or len(line) > max_line_bytes else _text(line)
+            if too_long or len(line) > max_line_bytes:
+                yield None
+            else:
+                is_comment = line.lstrip().startswith(b"#")
+                for part in line.splitlines() if is_comment else [line]:
+                    yield _text(part)
             line.clear()
             too_long = False
         line += rest
         if len(line) > max_line_bytes:
             line.clear()
             too_long = True
-    if line or too_long:
-        yield None if too_long else _text(line)
+    if too_long:
+        yield None
+    else:
+        for part in line.splitlines():
+            yield _text(part)
 
 
 def _text(line: bytearray) -> str:
