@@ -11,6 +11,7 @@ import redis.asyncio
 from redis.commands import core
 
 from tests.support.cluster_lab import run
+from tests.support.project import ROOT
 from tfraft import AsyncClient, Client, MemoryCluster
 from tfraft.client.pipeline import AsyncPipeline, BlockingPipeline
 from tfraft.client.request import normalize_names
@@ -317,6 +318,7 @@ OTHER_RESULTS = [
     ("type", ("nil",), "none", b"none"),
     ("bzmpop", (1, 1, ["z"], True), [b"z", [[b"a", 1.0]]], [b"z", [[b"a", b"1"]]]),
     ("zmpop", (1, ["z"], True), [b"z", [[b"a", 1.0]]], [b"z", [[b"a", b"1"]]]),
+    ("zdiff", (["one-member-zset"], True), [(b"a", 1.0)], [b"a", b"1"]),
     ("zrandmember", ("one-member-zset", 1, True), [(b"a", 1.0)], [b"a", b"1"]),
 ]
 
@@ -372,6 +374,12 @@ def test_results_that_differ_from_redis_py_stay_as_documented():
             assert found == OTHER_RESULTS
 
     run(main())
+
+
+def test_manual_lists_each_method_with_other_results():
+    page = (ROOT / "docs/reference/client.md").read_text(encoding="utf-8")
+    differences = page.partition("## Differences from redis-py")[2].partition("\n## ")[0]
+    assert [name for name, *_ in OTHER_RESULTS if f"`{name}`" not in differences] == []
 
 
 def test_each_method_is_compared_with_redis_py():
