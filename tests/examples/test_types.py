@@ -37,6 +37,15 @@ async def strings(decodes: bool) -> str:
     either: str | None = tfraft.connect("host:1", decode_responses=decodes).get("a")
     awaited: tfraft.AsyncClient[str] = await tfraft.aconnect("host:1", decode_responses=True)
     return (await awaited.hgetall("a"))["name"]
+
+async def in_a_test(cluster: tfraft.MemoryCluster, decodes: bool) -> None:
+    text: str | None = await cluster.as_client(decode_responses=True).get("a")
+    raw: bytes | None = await cluster.as_client().get(text or "")
+    not_raw: bytes | None = await cluster.as_client(decode_responses=True).get(raw or "")
+    name_of(cluster.blocking().as_client(decode_responses=decodes))
+    text = cluster.blocking().as_client(decode_responses=True).get("a")
+    text = cluster.blocking().as_client().get("a")
+    await cluster.client.execute(["SET", b"a", 1])
 """
 
 
@@ -54,10 +63,10 @@ def checked(checker, tmp_path):
 
 
 def test_mypy_accepts_the_examples_and_rejects_mistakes(tmp_path):
-    assert checked(["mypy", "--strict"], tmp_path) == [6, 7, 8, 9, 19, 21]
+    assert checked(["mypy", "--strict"], tmp_path) == [6, 7, 8, 9, 19, 21, 29, 32]
 
 
 @needs_program("node")
 def test_pyright_accepts_the_examples_and_rejects_mistakes(tmp_path):
     pytest.importorskip("pyright")
-    assert checked(["pyright", "--pythonpath", sys.executable], tmp_path) == [6, 7, 8, 9, 19, 21]
+    assert checked(["pyright", "--pythonpath", sys.executable], tmp_path) == [6, 7, 8, 9, 19, 21, 29, 32]

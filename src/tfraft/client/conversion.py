@@ -26,7 +26,7 @@ class LostReply(ResultUnknown, CommandError):
 
 def words_of(words: Iterable[Word]) -> list[bytes]:
     """Encode the words. Raises CommandError for other types, such as None, and for bool, which Redis does not have."""
-    return list(map(_bytes_of, words))
+    return [word if type(word) is bytes else _bytes_of(word) for word in words]
 
 
 def pairs_of(pairs: Pairs) -> list[Word]:
@@ -54,7 +54,7 @@ def decoded(value: Any) -> Any:
             return value
 
 
-def _bytes_of(word: Word) -> bytes:
+def _bytes_of(word: Word | bytearray) -> bytes:
     match word:
         case str():
             try:
@@ -71,8 +71,8 @@ def _bytes_of(word: Word) -> bytes:
             return b"%d" % word
         case float():
             return repr(word).encode()
-        case memoryview():
-            return word.tobytes()
+        case memoryview() | bytearray():
+            return bytes(word)
         case _:
             raise CommandError(f"an argument of a command must be {_ALLOWED_TYPES}, not {type(word).__name__}")
 

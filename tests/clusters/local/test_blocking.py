@@ -70,3 +70,11 @@ def test_log_without_bounds_is_the_whole_log(kind):
     with kind(1).blocking() as cluster:
         cluster.set("a", 1)
         assert [entry.index for entry in cluster.log("n1")] == list(range(1, cluster.status("n1").last_index + 1))
+
+
+def test_its_client_can_return_text():
+    with MemoryCluster(1).blocking() as cluster:
+        with cluster.as_client(decode_responses=True) as client:
+            client.set("a", "é")
+            assert client.get("a") == "é"
+        assert cluster.get("a") == "é".encode()

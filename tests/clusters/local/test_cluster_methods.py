@@ -1,5 +1,6 @@
 """Methods of a cluster refuse invalid arguments, and leave the cluster intact when they fail."""
 
+import asyncio
 from collections.abc import Callable, Coroutine
 from pathlib import Path
 from typing import Any
@@ -24,7 +25,7 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.local import managed_cluster
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.requests import AnswerStatus
-from tfraft.errors import CorruptState, SettingError, Unavailable
+from tfraft.errors import CommandError, CorruptState, SettingError, Unavailable
 from tfraft.node.reporting.status import Event, EventKind
 
 pytestmark = TAKES_SECONDS
@@ -242,3 +243,42 @@ def test_cluster_sees_the_transaction_of_its_client_after_that_was_closed():
             assert [key async for key in cluster.scan_iter()] == [b"a"]
 
     run_virtually(story())
+
+
+def test_client_of_a_cluster_can_return_text():
+    async def story():
+        async with MemoryCluster(1) as cluster:
+            await cluster.set("a", "é")
+            assert await cluster.as_client(decode_responses=True).get("a") == "é"
+
+    run_virtually(story())
+
+
+@pytest.mark.parametrize("words", [["SET", "a", "1"], [b"SET", "a", 1], [b"SET", b"a", bytearray(b"1")]])
+def test_execute_accepts_text_and_numbers(words):
+    async def story():
+        async with MemoryCluster(1) as cluster:
+            assert await cluster.client.execute(words) == b"+OK\r\n"
+            assert await cluster.execute(["GET", "a"]) == b"$1\r\n1\r\n"
+
+    run_virtually(story())
+
+
+def test_execute_names_the_type_of_an_invalid_argument():
+    async def story():
+        async with MemoryCluster(1) as cluster:
+            with pytest.raises(CommandError, match="not NoneType"):
+                await cluster.client.execute([b"SET", b"a", None])
+
+    run_virtually(story())
+
+
+def test_blocking_command_given_as_text_waits():
+    async def story():
+        async with MemoryCluster(1) as cluster:
+            popping = asyncio.create_task(cluster.execute(["BLPOP", "jobs", 0]))
+            await cluster.set("earlier", 1)  # The BLPOP has reached the log by now.
+            await cluster.rpush("jobs", "first")
+            assert b"first" in await popping
+
+    run(story())
