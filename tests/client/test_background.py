@@ -11,6 +11,8 @@ from contextlib import closing
 
 import pytest
 
+from tests.support.server_processes import eventually
+from tfraft.adapters.network.lookups import look_up
 from tfraft.adapters.network.sockets import connect_socket
 from tfraft.client.background import BackgroundLoop
 
@@ -78,6 +80,6 @@ def test_with_green_threads_the_loop_does_not_count_as_running_in_calls_that_swi
 def test_no_thread_stays_after_a_lookup():
     pytest.importorskip("uvloop")
     with closing(BackgroundLoop()) as background:
-        before = set(threading.enumerate())
-        assert background.run(lambda: asyncio.get_running_loop().getaddrinfo("localhost", 1))
-        assert set(threading.enumerate()) <= before
+        before = set(sys._current_frames())
+        assert background.run(lambda: look_up("localhost"))
+        eventually(lambda: set(sys._current_frames()) <= before, "the thread to end")

@@ -4,6 +4,7 @@ import asyncio
 from typing import Final
 
 from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.lookups import wait_for_name
 from tfraft.adapters.network.wrong_port import first_answer
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus
@@ -30,6 +31,7 @@ async def _accepts(status: NodeStatus, credentials: Credentials) -> bool:
     """No command is sent, since it would show in the statistics of the server."""
     address = status.redis_address
     tls = credentials.tls_arguments(address) if status.shared_settings.get("resp_tls") == "true" else {}
+    await wait_for_name(address)
     attempt = asyncio.timeout(HANDSHAKE_S)
     try:
         async with attempt:

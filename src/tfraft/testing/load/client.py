@@ -8,6 +8,7 @@ from typing import Final, cast
 import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.record import record
 from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.load.load_counts import LoadCounts
@@ -220,7 +221,9 @@ class LoadClient:
 
         try:
             tls = self._load.credentials.tls_arguments(address)
-            _, connection = await loop.create_connection(make, host_of(address), port_of(address), **tls)
+            sock = await connect_socket(host_of(address), port_of(address), CONNECT_WAIT_S)
+            with handed_to_loop(sock):
+                _, connection = await loop.create_connection(make, sock=sock, **tls)
             await asyncio.shield(connection.handshake_done)
         except BaseException:
             for unfinished in created:

@@ -9,6 +9,8 @@ from typing import Any, Final
 import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.lookups import wait_for_name
+from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.errors import CommandError, Unavailable
 from tfraft.security.tls import handshake_problem
 from tfraft.server.config.addresses import host_of, port_of
@@ -57,11 +59,12 @@ async def connect(address: str, credentials: Credentials = NO_CREDENTIALS) -> As
     """A connection to `address`, logged in with `credentials`, for the duration of the block.
 
     Raises Unavailable if it cannot be established, CommandError if the login fails."""
+    await wait_for_name(address)
     try:
         async with asyncio.timeout(CONNECT_WAIT_S):
-            reader, writer = await asyncio.open_connection(
-                host_of(address), port_of(address), **credentials.tls_arguments(address)
-            )
+            sock = await connect_socket(host_of(address), port_of(address), CONNECT_WAIT_S)
+            with handed_to_loop(sock):
+                reader, writer = await asyncio.open_connection(sock=sock, **credentials.tls_arguments(address))
     except TimeoutError:
         raise Unavailable(f"{address} does not answer") from None
     except ssl.SSLError as error:

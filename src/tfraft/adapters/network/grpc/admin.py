@@ -31,6 +31,7 @@ from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import Context, GrpcChannel, cancelled_from_outside
 from tfraft.adapters.network.grpc.interceptor import GrpcGate
 from tfraft.adapters.network.links import Links
+from tfraft.adapters.network.lookups import wait_for_name
 from tfraft.adapters.network.raft_pb2_grpc import AdminServicer, add_AdminServicer_to_server
 from tfraft.adapters.network.tls_probe import tls_problem
 from tfraft.adapters.network.wire.messages import MalformedMessage
@@ -370,6 +371,7 @@ class AdminClient:
         await self._connection.close()
 
     async def _stub(self, timeout_s: float | None = None) -> "AdminAsyncStub":
+        await wait_for_name(self._address)
         try:
             async with asyncio.timeout(timeout_s):
                 await self._connection.look_up()

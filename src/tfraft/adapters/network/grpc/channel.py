@@ -97,7 +97,8 @@ def channel_to(
         ("grpc.min_reconnect_backoff_ms", connect_timeout_ms),
     )
     if credentials.tls is None:
-        return grpc.aio.insecure_channel(target, options=options)
+        authority = ("grpc.default_authority", address.encode(errors="backslashreplace"))  # A proxy may route by it.
+        return grpc.aio.insecure_channel(target, options=(*options, authority))
     pem = credentials.tls.pem()
     tls_credentials = grpc.ssl_channel_credentials(pem.authority, pem.key, pem.certificate)
     name = ("grpc.ssl_target_name_override", credentials.expected_name(server_id, address))

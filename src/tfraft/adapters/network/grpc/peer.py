@@ -26,6 +26,7 @@ from tfraft.adapters.network.grpc.channel import (
     cancelled_from_outside,
 )
 from tfraft.adapters.network.grpc.refusal_probe import RefusalProbe, was_refused
+from tfraft.adapters.network.lookups import wait_for_name
 from tfraft.adapters.network.outbox import Outbox
 from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.identity import RIVAL_KEY, Claim, Identification
@@ -87,6 +88,7 @@ async def identify(
     metadata = credentials.metadata()
     if rival_at:
         metadata += ((RIVAL_KEY, rival_at.encode()),)
+    await wait_for_name(address)
     connection = GrpcChannel.waiting(address, credentials, timeout_s, server_id)
     try:
         async with asyncio.timeout(timeout_s):

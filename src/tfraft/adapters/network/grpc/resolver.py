@@ -1,26 +1,26 @@
 """Resolves host names for gRPC with the resolver of the system.
 
-gRPC's own resolver uses only DNS and /etc/hosts, and so misses names such as pi1.local (mDNS). Another resolver can be
-selected only with an environment variable, which affects the whole process. Our own processes set it (see
-`system/own_process.py`). In a user's program we look the name up ourselves, and give gRPC the IP addresses.
+gRPC's own resolver uses only DNS and /etc/hosts, and so misses names such as pi1.local (mDNS). It also repeats the
+lookup for each channel, within our timeouts. So we look the name up ourselves, and give gRPC the IP addresses, unless
+the user has selected a resolver with an environment variable.
 """
 
-import asyncio
-import os
-import socket
 from ipaddress import ip_address
 from typing import Any, Final
+
+from tfraft.adapters.network.lookups import look_up
+from tfraft.system.own_process import environment_for_others
 
 LOOKUP_INTERVAL_S: Final = 1.0
 """While a server cannot be reached, its name is looked up this often: it may have a new address after a restart."""
 
 
 def needs_lookup(address: str) -> bool:
-    """Whether `address` has a host name, and no resolver has been chosen for gRPC."""
+    """Whether `address` has a host name, and the user has chosen no resolver for gRPC."""
     try:
         ip_address(_host_of(address))
     except ValueError:
-        return "GRPC_DNS_RESOLVER" not in os.environ
+        return "GRPC_DNS_RESOLVER" not in environment_for_others()
     return False
 
 
@@ -28,7 +28,7 @@ async def system_target(address: str) -> str:
     """A gRPC target with all IP addresses of `host:port`; empty if the name cannot be resolved."""
     port = address.rpartition(":")[2]
     try:
-        found = await asyncio.get_running_loop().getaddrinfo(_host_of(address), None, type=socket.SOCK_STREAM)
+        found = await look_up(_host_of(address))
     except (OSError, ValueError):
         return ""
     # Sorted, because name servers rotate their answers, and each new target replaces a channel.

@@ -14,6 +14,7 @@ from typing import Final, TypeAlias
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.tls_transport import TlsTransport
 from tfraft.adapters.network.futures import settle
+from tfraft.adapters.network.lookups import wait_for_name
 from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.adapters.network.tcp.connection_budget import MAX_PAUSE_S
 from tfraft.adapters.network.tcp.frames import MAX_FRAME_BYTES
@@ -215,6 +216,7 @@ class TcpRequester:
         link = TcpLink(self._claim(), credentials.login, self._loop, self._send_unsent)
         self.was_reached = False
         try:
+            await wait_for_name(self.address)
             async with asyncio.timeout(_CONNECT_TIMEOUT_S) as attempt:
                 host, port = _host_and_port(self.address)
                 tls = credentials.tls_arguments(self.address, self.server_id)

@@ -1,0 +1,69 @@
+"""Looks up host names, also if that is slow: with one silent name server, each lookup takes 5 s.
+
+Our timeouts for connecting are shorter than that. So callers wait for the first answer about a host before they start
+their timeouts (`wait_for_name`). After that, a slow lookup continues in the background, and the previous answer is used
+meanwhile. An outdated address does no harm: the attempt fails, or the server there refuses it.
+"""
+
+import _socket
+import _thread
+import asyncio
+import os
+import socket
+from collections.abc import Sequence
+from concurrent.futures import Future
+from contextlib import suppress
+from typing import Any, Final, TypeAlias
+
+PATIENCE_S: Final = 0.2
+"""How long a caller waits for a new answer if there is a previous one."""
+FIRST_ANSWER_S: Final = 15.0
+"""The longest wait of `wait_for_name`. It allows for two silent name servers."""
+
+Addresses: TypeAlias = Sequence[tuple[int, int, int, str, Any]]
+
+_running: Final[dict[tuple[int, str], Future[Addresses]]] = {}
+"""The latest lookup by process id and host. A lookup of the parent would never end in a forked child."""
+_answered: Final[dict[str, Future[Addresses]]] = {}
+"""The latest lookup of each host that has ended, with addresses or with an error."""
+
+
+async def look_up(host: str) -> Addresses:
+    """The result of `getaddrinfo` for TCP, without a port. Raises OSError, or ValueError for an invalid name."""
+    # Numeric addresses need no lookup, which would take a thread. `_socket` is used because gevent replaces
+    # `socket.getaddrinfo` with a function that always waits for a thread. The event loops of other clients would then
+    # run in the middle of this one.
+    with suppress(socket.gaierror):
+        return _socket.getaddrinfo(host, None, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+    key = os.getpid(), host
+    if key not in _running or _running[key].done():
+        _running[key] = _start_lookup(host)
+    with suppress(TimeoutError):
+        async with asyncio.timeout(PATIENCE_S if host in _answered else None):
+            return await asyncio.wrap_future(_running[key])
+    return _answered[host].result()
+
+
+async def wait_for_name(address: str) -> None:
+    """Wait until the host of `host:port` has been looked up once, with or without success."""
+    host = address.rpartition(":")[0].strip("[]")
+    if host not in _answered:
+        with suppress(OSError, ValueError):  # A timeout is an OSError as well.
+            async with asyncio.timeout(FIRST_ANSWER_S):
+                await look_up(host)
+
+
+def _start_lookup(host: str) -> Future[Addresses]:
+    """The threads of a pool would delay the exit of the process. Those of uvloop also hang or crash forked children."""
+    lookup: Future[Addresses] = Future()
+    lookup.set_running_or_notify_cancel()  # Now no caller can cancel it for the others.
+
+    def run() -> None:
+        try:
+            lookup.set_result(socket.getaddrinfo(host, None, type=socket.SOCK_STREAM))
+        except Exception as error:
+            lookup.set_exception(error)
+
+    lookup.add_done_callback(lambda _: _answered.update({host: lookup}))
+    _thread.start_new_thread(run, ())  # `Thread.start` would let other green threads run in the middle of our loop.
+    return lookup
