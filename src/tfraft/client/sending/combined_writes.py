@@ -20,12 +20,12 @@ from tfraft.client.retry import Result, WriteOutcome, result_or_raise, verdict_o
 from tfraft.client.sending.combining import Batch, Outcomes
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.retry_unknown import Retries
+from tfraft.client.sending.session import NO_EFFECT
 from tfraft.client.sending.session_writes import SessionWrites
 from tfraft.client.sending.write import Write
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import OutcomeUnknown, Refused
 
-NO_EFFECT: Final = encode([b"DBSIZE"])
 _NOT_A_BATCH_PREFIXES: Final = (b":", b"-")
 """A response with one of these first bytes is not a list of replies. ":" starts the reply to `NO_EFFECT`, and "-" the
 error of a custom state machine that lacks TF.EACH."""

@@ -5,6 +5,7 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Hashable
 from typing import Final
 
+from tfraft.client.encoded_command import encode
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.core.requests import ClientRequest
 
@@ -20,6 +21,10 @@ POLLS_AFTER_PAUSE: Final = 8
 
 The loop then detects a connection that was closed while the loop was not running. A write on that connection would have
 to be repeated, with the same risk as described for `IDLE_S`."""
+LEFT_BYTES: Final = 1024
+"""A client that closes may leave this many bytes of responses in a session, rather than spend a log entry on them."""
+NO_EFFECT: Final = encode([b"DBSIZE"])
+"""A harmless command, which a leader accepts even if its memory is full."""
 
 
 class ClientSession:
@@ -39,6 +44,9 @@ class ClientSession:
         # Numbers only grow, so the first key is the lowest. A plain dict takes more and more time to find its first
         # key, because it has to skip the places of deleted ones.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
+        self._stored_bytes = 0
+        """An upper bound for the size of the received responses that the store still keeps."""
+        self._highest_answered = 0
 
     def has_room(self, count: int) -> bool:
         """Whether `count` further requests can be sent without waiting for the lowest unanswered one."""
@@ -64,6 +72,24 @@ class ClientSession:
         """Let the store forget the response to `request`."""
         self._unanswered.pop(request.sequence_num, None)
 
+    def count_response(self, request: ClientRequest, response: bytes) -> None:
+        """Record that the store has executed `request`, and keeps its response."""
+        if request.lowest_unanswered > self._highest_answered:  # It has acknowledged all that were counted.
+            self._stored_bytes = 0
+        if request.sequence_num > self._highest_answered:
+            self._highest_answered = request.sequence_num
+        self._stored_bytes += len(response)
+
+    def last_acknowledgement(self) -> ClientRequest | None:
+        """A request that only lets the store forget the received responses; None if they are small, or must be kept.
+
+        Its sequence number 0 counts as acknowledged, so the session refuses it, and no state machine sees it."""
+        if self.is_retired or self._stored_bytes <= LEFT_BYTES:
+            return None
+        self._stored_bytes = 0
+        self.acknowledged_below = next(iter(self._unanswered), self.next_number)
+        return ClientRequest(NO_EFFECT, self.client_id, 0, self.acknowledged_below)
+
     def reserve(self, request: ClientRequest) -> None:
         """Retire the session, so that the store keeps the response to `request`. Does nothing after `end(request)`."""
         if request.sequence_num in self._unanswered:
@@ -82,6 +108,11 @@ class SessionLanes:
         self._clock = clock
         self._sessions: dict[Hashable, ClientSession] = {}
         self._lock = asyncio.Lock()
+
+    @property
+    def sessions(self) -> list[ClientSession]:
+        """The current session of each lane."""
+        return list(self._sessions.values())
 
     def clear(self) -> None:
         """Use none of the current sessions for new writes."""

@@ -75,6 +75,7 @@ class SessionWrites:
                 raise
             if answer.status is _OK:
                 session.end(request)
+                session.count_response(request, answer.response)
                 return answer.response
             write.take(RequestOutcome(answer, maybe_executed))
         (result,) = await self.results([write], deadline)

@@ -103,6 +103,7 @@ class Write:
         answer = outcome.answer
         self.answer = answer
         if answer.status is AnswerStatus.OK:
+            self.session.count_response(self.request, answer.response)
             self.settle(answer.response)
             return
         is_expired = answer.status is AnswerStatus.SESSION_EXPIRED

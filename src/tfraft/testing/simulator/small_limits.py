@@ -59,7 +59,7 @@ _RUN_LOCK: Final = RLock()
 def limits_of(plan: Plan) -> Iterator[None]:
     """Shrink about half of the limits within the block, if the plan has small ones."""
     draw = RandomStreams(plan.seed).stream("small limits")
-    chosen = []
+    chosen: list[tuple[ModuleType, str, float]] = [(client_session, "LEFT_BYTES", 0)]  # All replies are small here.
     if plan.has_small_limits:
         for module, name, value in SMALL_LIMITS:
             if draw() < _PROBABILITIES.get(module, 0.5):

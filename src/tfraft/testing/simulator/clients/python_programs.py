@@ -39,6 +39,7 @@ SHORT_TIMEOUT_PROBABILITY: Final = 0.4
 CANCEL_PROBABILITY: Final = 0.1
 REPLACE_CLUSTER_PROBABILITY: Final = 0.2
 """The probabilities that a program has a short timeout, that it is cancelled, and that the cluster is replaced."""
+ACKNOWLEDGE_PROBABILITY: Final = 0.2
 INTERRUPTED_AFTER_S: Final = 0.01
 ROUND_TRIP_S: Final = 0.1
 """The time for a request that does not queue."""
@@ -80,6 +81,8 @@ class PythonPrograms(PythonClient):
                 client = self._client.with_timeout(pick(draw, SHORT_TIMEOUTS_S) if has_short_timeout else TIMEOUT_S)
                 program = pick(draw, programs)
                 self._maybe_cancel(self._start(program(client)))
+            if draw() < ACKNOWLEDGE_PROBABILITY:  # As in `close`, but the calls in progress and later ones must work.
+                self._start(self._cluster.acknowledge_responses())
             if may_fail and draw() < REPLACE_CLUSTER_PROBABILITY:
                 self._later(INTERRUPTED_AFTER_S, self._replace_cluster)
 
