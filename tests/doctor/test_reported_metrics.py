@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.node_lab import Lab
+from tfraft.doctor.disks import writes_refused
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine
 from tfraft.server.health.cluster_status import ClusterStatus
@@ -61,3 +62,15 @@ def test_cluster_without_objects_is_reported_once_a_client_calls_one():
 def test_comparison_is_overdue_after_an_hour():
     a, b = ([("state_uncompared_seconds", {}, seconds)] for seconds in (3000, 9 * 3600))
     assert found("comparison-overdue", a=a, b=b) == ["note: The state of b has not been compared for 9 h."]
+
+
+@pytest.mark.parametrize(("mib", "texts"), [(5, []), (175, ["note: Sessions keep 175 MiB of replies on each server."])])
+def test_many_replies_in_sessions_are_reported(mib, texts):
+    assert found("kept-replies", a=[("session_reply_bytes", {}, mib << 20)]) == texts
+
+
+def test_refusal_of_writes_names_the_replies_in_sessions():
+    metrics = [("writes_refused", {"reason": "memory"}, 1), ("session_reply_bytes", {}, 5 << 20)]
+    leader = replace(Lab().node.status(), role="leader", metrics=metrics)
+    (diagnosis,) = writes_refused(Facts(ClusterStatus({}, {leader.server_id: leader})))
+    assert "sessions keep 5 MiB of replies, as for clients that were killed" in diagnosis.why

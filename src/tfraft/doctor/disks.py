@@ -6,7 +6,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
-from tfraft.doctor.facts import Facts
+from tfraft.doctor.facts import Facts, values_of
 from tfraft.doctor.formatting import duration, size
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.server.health.cluster_status import shortages_among
@@ -15,6 +15,13 @@ SLOW_SYNCS: Final = 3
 """Minimum number of slow syncs: a single one may be a coincidence, especially if there were few syncs."""
 ENOUGH_BYTES: Final = 1 << 30
 """A disk with less free space than this is nearly full."""
+MANY_REPLY_BYTES: Final = 32 << 20
+"""Replies in sessions are reported from this size on. A server without memory reports them from `SOME_REPLY_BYTES`."""
+SOME_REPLY_BYTES: Final = 1 << 20
+_FREE_REPLIES: Final = (
+    "Let programs close their clients. The first write after a session has been unused for session_timeout_s frees "
+    "its replies; a DEL is always accepted."
+)
 
 
 def hanging_disk(facts: Facts) -> Iterator[Diagnosis]:
@@ -74,14 +81,39 @@ def writes_refused(facts: Facts) -> Iterator[Diagnosis]:
         return
     for server, missing in shortages_among(facts.cluster.statuses.values(), leader).items():
         setting = "min_free_disk_bytes" if missing == "disk" else "max_memory_bytes"
+        why = f"It has reached the limit of {setting}. On disk, the next snapshot must fit as well."
+        remedy = f"Delete data, give {server} more {missing}, or change {setting}. Reads and deletes still work."
+        reply_bytes = _reply_bytes(facts)
+        if reply_bytes >= SOME_REPLY_BYTES:
+            why += f" Besides the data, sessions keep {size(reply_bytes)} of replies, as for clients that were killed."
+            remedy += f" {_FREE_REPLIES}"
         yield Diagnosis(
             "writes-refused",
             Severity.CRITICAL,
             f"Writes that add data are refused: {server} has no {missing} left.",
-            f"It has reached the limit of {setting}. On disk, the next snapshot must fit as well.",
-            f"Delete data, give {server} more {missing}, or change {setting}. Reads and deletes still work.",
+            why,
+            remedy,
             (server,),
         )
+
+
+def kept_replies(facts: Facts) -> Iterator[Diagnosis]:
+    """Sessions keep many replies that their clients have not confirmed (§6.3)."""
+    reply_bytes = _reply_bytes(facts)
+    if reply_bytes >= MANY_REPLY_BYTES:
+        yield Diagnosis(
+            "kept-replies",
+            Severity.NOTE,
+            f"Sessions keep {size(reply_bytes)} of replies on each server.",
+            "A client confirms its last replies with its next write, or when it is closed. These clients are idle, "
+            "were killed, or have ended without close().",
+            _FREE_REPLIES,
+        )
+
+
+def _reply_bytes(facts: Facts) -> float:
+    latest = facts.cluster.latest
+    return 0 if latest is None else sum(values_of(latest, "session_reply_bytes"))
 
 
 def full_disk(facts: Facts) -> Iterator[Diagnosis]:

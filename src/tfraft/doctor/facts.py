@@ -100,6 +100,11 @@ class Facts:
         return self.reaches(one, other) and self.reaches(other, one)
 
 
+def values_of(status: NodeStatus, metric: str) -> list[float]:
+    """The values of a metric, with any labels; empty if the server's release does not have it."""
+    return [value for name, _, value in status.metrics if name == metric]
+
+
 def tolerated_failures(status: NodeStatus, servers: Collection[ServerId]) -> int:
     """How many of `servers` can fail before the rest is no longer a majority; negative if they are not a majority.
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from tfraft.doctor.diagnosis import Diagnosis, Severity
-from tfraft.doctor.facts import Facts
+from tfraft.doctor.facts import Facts, values_of
 from tfraft.doctor.formatting import duration, join_names
 from tfraft.node.reporting.status import NodeStatus
 
@@ -18,8 +18,8 @@ def overloaded(facts: Facts) -> Iterator[Diagnosis]:
     for server, status in facts.cluster.statuses.items():
         if not is_overloaded(status):
             continue
-        wait_s = max(_values(status, "backlog_seconds"), default=0.0)
-        late_count = int(sum(_values(status, "late_requests_total")))
+        wait_s = max(values_of(status, "backlog_seconds"), default=0.0)
+        late_count = int(sum(values_of(status, "late_requests_total")))
         signs = []
         if wait_s:
             signs.append(f"The oldest request has waited {duration(wait_s)}.")
@@ -39,11 +39,7 @@ def overloaded(facts: Facts) -> Iterator[Diagnosis]:
 
 def is_overloaded(status: NodeStatus) -> bool:
     """Whether the server's metric `overloaded` is set."""
-    return any(_values(status, "overloaded"))
-
-
-def _values(status: NodeStatus, metric: str) -> list[float]:
-    return [value for name, _, value in status.metrics if name == metric]
+    return any(values_of(status, "overloaded"))
 
 
 def slow_commands(facts: Facts) -> Iterator[Diagnosis]:

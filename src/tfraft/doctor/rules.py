@@ -7,7 +7,7 @@ from tfraft.doctor.catching_up import lagging, never_catches_up, no_member, repa
 from tfraft.doctor.connections import cut_off, slow_answers
 from tfraft.doctor.data_directories import damaged_data, data_remarks, removed_server
 from tfraft.doctor.diagnosis import Diagnosis, Severity
-from tfraft.doctor.disks import full_disk, hanging_disk, slow_disk, writes_refused
+from tfraft.doctor.disks import full_disk, hanging_disk, kept_replies, slow_disk, writes_refused
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.leadership import no_leader
 from tfraft.doctor.mismatches import (
@@ -56,6 +56,7 @@ RULES: Final[tuple[Rule, ...]] = (
     clock_behind,
     timeouts_apart,
     slow_commands,
+    kept_replies,
     versions,
     held_back,
     comparison_overdue,
