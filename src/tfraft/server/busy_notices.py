@@ -91,4 +91,5 @@ class NoticeSender:
             await self._connections.pop(peer).close()
         for peer in peers - self._connections.keys():
             self._connections[peer] = self._connect(*peer)
+            self._connections[peer].stays_connected = True
             self._connections[peer].keep_connected()

@@ -480,3 +480,14 @@ def test_parts_of_a_large_request_show_while_they_leave():
             await asyncio.gather(peer.close(), request, relay.stop())
 
     run(story(), None)
+
+
+def test_connection_that_has_only_carried_requests_stops_dialling():
+    async def story():
+        tasks = asyncio.all_tasks()
+        peer = connect("n2", "127.0.0.1:1")
+        await peer.request(ClientQuery(b""), 20)
+        await eventually(lambda: asyncio.all_tasks() == tasks)
+        await peer.close()
+
+    run(story(), None)

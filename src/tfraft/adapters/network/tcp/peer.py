@@ -2,7 +2,8 @@
 
 A background task connects when something is first sent. While the peer is unreachable, it retries with increasing
 pauses, and messages are dropped: Raft repeats them anyway. While the socket's buffer is full, messages wait in an
-`Outbox`.
+`Outbox`. A connection that has only carried requests is opened again by the next request instead: a client would
+otherwise keep dialling servers that have been removed.
 """
 
 import logging
@@ -41,6 +42,8 @@ class TcpPeerConnection(TcpRequester):
         credentials: Credentials = NO_CREDENTIALS,
     ) -> None:
         super().__init__(server_id, address, claim, credentials)
+        self.stays_connected = False
+        """Whether to keep trying while the server is unreachable. The first message sets this."""
         self._outbox = Outbox()
         self._gone_watch = GoneWatch()
         """Detects that the peer's process has ended."""
@@ -49,6 +52,7 @@ class TcpPeerConnection(TcpRequester):
         """Send or queue `message`. It is dropped if the queue is full or the server is unreachable."""
         if self._closed:
             return
+        self.stays_connected = True
         link = self._link
         if link is not None and link.is_writable:
             # This overtakes no queued message: `_on_writable` empties the outbox as soon as the link is writable.
@@ -88,6 +92,9 @@ class TcpPeerConnection(TcpRequester):
             elif not self.refusal and isinstance(self.failure, ConnectionError | Unavailable):
                 self._gone_watch.note_refused()
             await self._pause(backoff.next_s())
+            if not self.stays_connected:
+                self._is_pausing = False
+                return
 
     def _on_link_opened(self) -> None:
         self._gone_watch.note_opened()
