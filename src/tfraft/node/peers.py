@@ -1,33 +1,33 @@
 """The connections from a node to its peers: one to each, at its current address."""
 
+import asyncio
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import NamedTuple, get_args
+from typing import Final, get_args
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Envelope
 from tfraft.core.messages import InstallSnapshot, Message, Reply, address_in, sender_of
+from tfraft.core.state import RaftState
+from tfraft.node.peer_connections import PeerConnections
 from tfraft.node.reporting.counters import HasMetrics, Sample
 from tfraft.node.snapshotting.snapshots import send_piece
 from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore, notify_when_gone
 
 REPLIES = get_args(Reply)
-
-
-class _AddressedConnection(NamedTuple):
-    address: str
-    connection: PeerConnection
+CHECK_INTERVAL_S: Final = 2.0
+"""How often to look for connections to former members and addresses, which would otherwise be dialled for ever."""
 
 
 class Peers:
-    """Sends messages to peers. `address_of` returns the address from the configuration; empty if unknown.
+    """Sends messages to the peers of `raft`.
 
     `on_gone` is called with a server whose process seems to have ended."""
 
     def __init__(
         self,
         connect: PeerFactory,
-        address_of: Callable[[ServerId], str],
+        raft: RaftState,
         snapshots: SnapshotStore | None,
         time: Callable[[], float],
         on_gone: Callable[[ServerId], None],
@@ -35,10 +35,12 @@ class Peers:
         self._on_gone = on_gone
         self._time = time
         self._connect = connect
-        self._address_of = address_of
+        self._raft = raft
         self._snapshots = snapshots
-        self._peers: dict[ServerId, _AddressedConnection] = {}
-        self._replaced_connections: list[PeerConnection] = []
+        self._connections = PeerConnections(self._open_connection)
+        self.watched = [self._connections]
+        """The connections that `watch` closes when they are no longer needed. The Redis port adds its own."""
+        self._watch_task: asyncio.Task[None] | None = None
         self._reported_addresses: dict[ServerId, str] = {}
         self._reply_callbacks: dict[ServerId, OnReply] = {}
         self._received_at: dict[ServerId, float] = {}
@@ -72,22 +74,30 @@ class Peers:
 
     def connection_to(self, server: ServerId) -> PeerConnection:
         """The connection to the address in the configuration, or else to the address that the server has reported."""
-        address = self._address_of(server) or self._reported_addresses.get(server, "")
-        known = self._peers.get(server)
-        if known is not None:
-            if known.address == address:
-                return known.connection
-            self._replaced_connections.append(known.connection)
-        connection = self._connect(server, address)
-        self._peers[server] = _AddressedConnection(address, connection)
-        notify_when_gone(connection, partial(self._report_gone, server, address))
-        return connection
+        return self._connections.connection_to(server, self._address_of(server))
+
+    def is_peer(self, server: ServerId) -> bool:
+        """Whether `server` is a member, is being added or removed, or still sends us messages."""
+        if server in self._raft.configuration.members or server in self._raft.progress:
+            return True
+        return server in self._received_at and self._time() - self._received_at[server] < CHECK_INTERVAL_S
 
     def samples(self) -> Iterator[Sample]:
         """The metrics of the connections."""
-        for _, peer in self._peers.values():
-            if isinstance(peer, HasMetrics):
-                yield from peer.samples()
+        for (server, address), connection in self._connections.by_address.items():
+            if address == self._address_of(server) and isinstance(connection, HasMetrics):
+                yield from connection.samples()
+
+    def start(self) -> None:
+        """Run `watch` in a task, until `close`."""
+        self._watch_task = asyncio.create_task(self.watch(), name=f"connections of {self._raft.server_id}")
+
+    async def watch(self) -> None:
+        """Close the connections to former members and addresses, until cancelled."""
+        while True:
+            await asyncio.sleep(CHECK_INTERVAL_S)
+            for connections in self.watched:
+                await connections.close_unneeded(self._is_needed)
 
     def stop(self) -> None:
         """Send no more messages."""
@@ -95,13 +105,25 @@ class Peers:
 
     async def close(self) -> None:
         """Close all connections."""
-        current = [peer.connection for peer in self._peers.values()]
-        for connection in self._replaced_connections + current:
-            await connection.close()
+        if self._watch_task is not None:
+            self._watch_task.cancel()
+            await asyncio.wait([self._watch_task])
+        await self._connections.close()
+
+    def _address_of(self, server: ServerId) -> str:
+        return self._raft.address_of(server) or self._reported_addresses.get(server, "")
+
+    def _is_needed(self, server: ServerId, address: str) -> bool:
+        return self.is_peer(server) and self._raft.address_of(server) in (address, "")
+
+    def _open_connection(self, server: ServerId, address: str) -> PeerConnection:
+        connection = self._connect(server, address)
+        notify_when_gone(connection, partial(self._report_gone, server, address))
+        return connection
 
     def _report_gone(self, server: ServerId, address: str) -> None:
         # Ignore the old address of a server that has moved.
-        if self._open and self._peers[server].address == address:
+        if self._open and address == self._address_of(server):
             self._on_gone(server)
 
     def _send_one(self, server: ServerId, message: Message) -> None:

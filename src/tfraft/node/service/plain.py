@@ -56,6 +56,7 @@ class Service:
 
     def start(self) -> None:
         """Start the work that needs tasks or threads. Simulations do not call this."""
+        self.node.peers.start()
 
     def end_queries(self) -> None:
         """The node has halted, and answered its own requests: answer the queries that wait."""

@@ -21,6 +21,7 @@ from tfraft.core.requests import (
 from tfraft.core.state import Role
 from tfraft.node.lag import outage_after_s
 from tfraft.node.node import RaftNode
+from tfraft.node.peer_connections import PeerConnections
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.node.service.freeing import LazyFreeing
 from tfraft.node.service.slow_log import SlowLog
@@ -30,7 +31,6 @@ from tfraft.ports import OnAnswer, PeerFactory
 from tfraft.resp.gateway.applied_waits import AppliedWaits, OnApplied
 from tfraft.resp.gateway.deadlines import RequestTimeouts
 from tfraft.resp.gateway.leader_queue import LeaderQueue
-from tfraft.resp.gateway.peer_connections import PeerConnections
 from tfraft.resp.gateway.pubsub_peers import PeerQueries, PeerReply
 from tfraft.resp.gateway.read_batcher import ReadBatcher
 from tfraft.resp.gateway.write_batcher import WriteBatcher
@@ -199,6 +199,7 @@ class NodeGateway:
         self.freeing = service.freeing
         """See `Gateway`."""
         self._peers = PeerConnections(connect)
+        service.node.peers.watched.append(self._peers)
         timeouts = RequestTimeouts(leader_wait_s, answer_wait_s)
         self._postponed = LeaderQueue(node, self._peers, loop, timeouts)
         self._reads = LeaderQueue(node, self._peers, loop, timeouts, batches=READ_BATCHES, postponed=self._postponed)

@@ -37,6 +37,7 @@ from tfraft.core.state import Role
 from tfraft.errors import Cause
 from tfraft.node.admission.turns import GIVEN_UP, next_turns
 from tfraft.node.node import RaftNode
+from tfraft.node.peer_connections import PeerConnections
 from tfraft.node.service.store_service import StoreService
 from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.alarm import Alarm
@@ -44,7 +45,6 @@ from tfraft.resp.gateway.causes import cause_at, shutting_down
 from tfraft.resp.gateway.deadlines import QueueDeadlines, RequestTimeouts
 from tfraft.resp.gateway.forwarding import FORWARDED_CHECK_S, ForwardedBatch, Forwarder
 from tfraft.resp.gateway.local_requests import LocalRequests
-from tfraft.resp.gateway.peer_connections import PeerConnections
 from tfraft.resp.gateway.write_session import PendingRequest, RequestState, WriteSession
 
 Register = Callable[[RegisterClient, OnAnswer], object]

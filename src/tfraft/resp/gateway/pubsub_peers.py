@@ -23,7 +23,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, PubSub
 from tfraft.core.state import RaftState
 from tfraft.errors import CommandError
-from tfraft.resp.gateway.peer_connections import PeerConnections
+from tfraft.node.peer_connections import PeerConnections
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.store import codec
 

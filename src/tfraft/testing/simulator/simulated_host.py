@@ -221,6 +221,8 @@ class SimulatedHost:
         self._after_event(self, "start", ())
         if self._plan.long_command_every_s is not None or self._plan.has_drills or self._plan.overload:
             self.node.busy.start(lambda: self.processor_s)
+        if self._plan.change_every_s is not None:
+            self.begin("peers", self.service.node.peers.watch)
         if self._plan.upgrade_every_s is not None:
             self.begin("version", self.service.version.watch)
         if self._plan.shortage_every_s is not None:

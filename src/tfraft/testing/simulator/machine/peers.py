@@ -34,7 +34,7 @@ Send = Callable[[ServerId, Message], None]
 class Peer:
     """A connection to another node, for messages and questions. Client requests are sent by other means."""
 
-    __slots__ = ("_heard", "_network", "_send", "_source", "_target", "on_gone")
+    __slots__ = ("_heard", "_is_closed", "_network", "_send", "_source", "_target", "on_gone")
 
     def __init__(
         self, network: SimulatedNetwork, source: ServerId, target: ServerId, heard: HeardAnswers, send: Send
@@ -44,6 +44,7 @@ class Peer:
         self._heard = heard
         self._source = source
         self._target = target
+        self._is_closed = False
         self.on_gone: Callable[[], None] = lambda: None
 
     def notify_when_gone(self, on_gone: Callable[[], None]) -> None:
@@ -52,6 +53,7 @@ class Peer:
 
     def send(self, message: Message) -> None:
         """Send `message` over the network."""
+        assert not self._is_closed, "a node does not use a connection that it has closed"
         self._send(self._target, message)
 
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
@@ -61,6 +63,10 @@ class Peer:
         if answer.status is AnswerStatus.OK:
             self._heard[self._target, request] = HeardAnswer(answer.response, asked_at)
         return answer
+
+    async def close(self) -> None:
+        """See `PeerConnection`."""
+        self._is_closed = True
 
 
 async def answer_within(timeout_s: float, send: Callable[[OnAnswer], None]) -> Answer:
