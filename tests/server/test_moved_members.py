@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from tests.support.recorder import DEADLINE_S
+from tests.support.recorder import DEADLINE_S, eventually
 from tests.support.servers import server
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.core.config import RaftConfig
@@ -130,3 +130,40 @@ def test_move_does_not_apply_again_when_a_member_gets_its_earlier_address_back()
     moved_members.record("b", "old:1", "new:1")
     moved_members.keep_only({"b": "new:1"})
     assert moved_members.current_address("b", "old:1") == "old:1"
+
+
+def test_connection_to_the_address_before_a_move_is_closed():
+    async def run():
+        moved_members.wrap(lambda server, address: RecordingConnection(sent, address))("b", "old:1")
+        moved_members.record("b", "old:1", "new:1")
+        raft = server("a", {"a": NOWHERE}, config=QUICK).state
+        looking = asyncio.create_task(track_moved_members(raft, CLUSTER, NOWHERE, [], moved_members))
+        await eventually(lambda: sent)
+        looking.cancel()
+
+    sent, moved_members = [], MovedMembers()
+    asyncio.run(run())
+    assert sent[0] == "closed old:1"
+
+
+def test_address_is_a_former_one_only_while_no_member_has_it():
+    moved_members = MovedMembers()
+    former = []
+    for members in ({"a": "a:1", "b": "b:1"}, {"a": "a:1"}, {"a": "a:1", "c": "b:1"}):
+        moved_members.keep_only(members)
+        former.append(moved_members.former_addresses)
+    assert former == [set(), {"b:1"}, set()]
+
+
+def test_member_is_found_at_its_former_address_while_it_has_not_moved_yet():
+    async def run():
+        async with identifying_servers("b") as (former,):
+            raft = server("a", {"a": NOWHERE, "b": "127.0.0.1:2"}, config=QUICK).state
+            raft.leader_id = "b"
+            moved_members.keep_only({"b": former})
+            looking = asyncio.create_task(track_moved_members(raft, CLUSTER, NOWHERE, [former], moved_members))
+            await eventually(lambda: moved_members.current_address("b", "127.0.0.1:2") == former)
+            looking.cancel()
+
+    moved_members = MovedMembers()
+    asyncio.run(run())

@@ -45,6 +45,9 @@ class MovedMembers:
         self._current_addresses: dict[tuple[ServerId, str], str] = {}
         """The current address of each moved server, by its id and its address in the configuration."""
         self._connections: set[_RedirectedPeer] = set()
+        self._member_addresses: set[str] = set()
+        self.former_addresses: set[str] = set()
+        """The addresses that members have had since our start, but no longer have."""
 
     def current_address(self, server_id: ServerId, address: str) -> str:
         """The current address of this server, which has `address` in the configuration."""
@@ -77,9 +80,16 @@ class MovedMembers:
 
     def keep_only(self, members: Mapping[ServerId, str]) -> None:
         """Forget the moves from addresses that these members no longer have. A server may get such an address again."""
+        self._member_addresses.update(members.values())
+        self.former_addresses = self._member_addresses.difference(members.values())
         for server_id, address in list(self._current_addresses):
             if members.get(server_id) != address:
                 self.record(server_id, address, address)
+
+    async def close_replaced_connections(self) -> None:
+        """Stop dialling the addresses from which connections were redirected."""
+        for connection in list(self._connections):
+            await connection.close_replaced()
 
     def wrap(self, connect: PeerFactory) -> PeerFactory:
         """Wrap `connect`, so that its connections follow servers that move."""
@@ -107,7 +117,7 @@ class _RedirectedPeer:
         self._on_gone: Callable[[], None] | None = None
 
     def redirect_to(self, new_address: str) -> None:
-        """Send to `new_address` from now on. Pending requests still get their answers."""
+        """Send to `new_address` from now on. Pending requests can get their answers until `close_replaced`."""
         connection = self._connect(self.server_id, new_address)
         self._connections.append(connection)
         notify_when_gone(connection, partial(self._report_gone, connection))
@@ -133,9 +143,13 @@ class _RedirectedPeer:
         latest = self._connections[-1]
         return latest.samples() if isinstance(latest, HasMetrics) else ()
 
+    async def close_replaced(self) -> None:
+        while len(self._connections) > 1:
+            await self._connections.pop(0).close()
+
     async def close(self) -> None:
         self._open_peers.discard(self)
-        for connection in self._connections:
+        for connection in list(self._connections):
             await connection.close()
 
 
@@ -151,13 +165,14 @@ async def track_moved_members(
 
     If others are missing or have moved, query `seeds` and the addresses of all members, since these may have been
     swapped. Otherwise, query only the seeds that are not the address of a member, and each only until it has
-    answered."""
+    answered. The former address of a member is queried once: the member may not have moved yet."""
     first_pause_s = SEARCH_AFTER_TIMEOUTS * raft.config.election_timeout_s
     backoff = Backoff(first_pause_s, max(first_pause_s, LONGEST_PAUSE_S))
     answered: set[str] = set()
     is_missing = False
     while True:
         await asyncio.sleep(backoff.next_s())
+        await moved_members.close_replaced_connections()
         members = {server: raft.configuration.address_of(server) for server in raft.configuration.members}
         moved_members.keep_only(members)
         answered -= await _drop_silent_guesses(members, moved_members, credentials)
@@ -176,6 +191,7 @@ async def track_moved_members(
         identified = await _identify_all(queried - {own_address}, credentials)
         if own_address in queried:
             identified[own_address] = cluster_id, raft.server_id
+        answered |= queried & moved_members.former_addresses
         answered = (answered | identified.keys()) - set(members.values())
         for server, address in members.items():
             found = [place for place, identity in identified.items() if identity == (cluster_id, server)]

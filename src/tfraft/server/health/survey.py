@@ -91,6 +91,8 @@ class Survey:
         if new_addresses:
             by_address |= await self._request_statuses(new_addresses, timeout_s)
             self._update_members(by_address)
+        for address in self._admins.keys() - {*self._seeds, *self._member_addresses.values()}:
+            await self._admins.pop(address).close()  # It would keep dialling a server that was removed or moved.
         return ClusterStatus(dict(self._member_addresses), {status.server_id: status for status in by_address.values()})
 
     def is_ours(self, status: NodeStatus) -> bool:
@@ -99,7 +101,7 @@ class Survey:
 
     async def close(self) -> None:
         """Close all connections."""
-        for admin in self._admins.values():
+        for admin in list(self._admins.values()):
             await admin.close()
         self._admins.clear()
 

@@ -11,7 +11,8 @@ first request to it has ended. Servers listen before they ask, so if two start t
 A server that has lost its data and was started with `--bootstrap` has no addresses to query. So when the members of its
 former cluster find it, they send it their addresses.
 
-An address that does not answer is not a rival, since its machine may be gone permanently.
+An address that does not answer is not a rival, since its machine may be gone permanently. Nor do we keep asking at the
+address of a member that has been removed or moved since our start.
 """
 
 import asyncio
@@ -43,7 +44,8 @@ That does not apply to a rival that is left over from before a restore or a reco
 _REMEDY: Final = (
     "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop all servers of "
     "the others, move their data directories away, and start them again, so that they join. One whose id the kept "
-    "cluster has or had needs a new id. If the other cluster is intended, remove its addresses from founders and join."
+    "cluster has or had needs a new id. If the other cluster is intended, remove its addresses from founders and join, "
+    "and restart."
 )
 
 
@@ -150,7 +152,8 @@ class OtherClusterWatch:
 
     async def _keep_asking(self, address: str) -> None:
         while True:
-            answer = await self._ask(address)
+            is_former = address in self._host.moved_members.former_addresses and not self._found.is_foreign(address)
+            answer = None if is_former else await self._ask(address)
             self._found.record(address, answer, asyncio.get_running_loop().time())
             self._log_change()
             configuration = self._node.raft.state.configuration
