@@ -48,7 +48,8 @@ class FactCollector:
         to_retry = [address for address in busy if not replies[address].is_refused]
         replies |= await self._request_all(to_retry, BUSY_ANSWER_S)
         facts = facts_of_replies(replies)
-        return replace(facts, redis_ports=await try_redis_ports(facts.cluster, self._credentials))
+        own = [reply.status.server_id for address, reply in replies.items() if reply.status and address in self._local]
+        return replace(facts, redis_ports=await try_redis_ports(facts.cluster, self._credentials, own))
 
     async def __aenter__(self) -> Self:
         return self

@@ -1,6 +1,7 @@
 """Tries the addresses that servers give to Redis clients."""
 
 import asyncio
+from collections.abc import Collection
 from typing import Final
 
 from tfraft.adapters.network.access.credentials import Credentials
@@ -16,15 +17,20 @@ CONNECT_S: Final = 1.0
 HANDSHAKE_S: Final = 2.0
 
 
-async def try_redis_ports(cluster: ClusterStatus, credentials: Credentials) -> dict[ServerId, bool]:
-    """Whether the address of each server accepts a connection. Leaves out local addresses of other machines."""
+async def try_redis_ports(
+    cluster: ClusterStatus, credentials: Credentials, own: Collection[ServerId] = ()
+) -> dict[ServerId, bool]:
+    """Whether the address of each server accepts a connection. Leaves out local addresses of other machines.
+
+    The `own` servers of this process count as accepting: behind a NAT, only others can reach their addresses."""
     statuses = []
     for server, address in redis_addresses(list(cluster.statuses.values())).items():
         is_nearby = is_loopback(host_of(cluster.addresses.get(server, "")))
-        if is_nearby or not is_loopback(host_of(address)):
+        if server not in own and (is_nearby or not is_loopback(host_of(address))):
             statuses.append(cluster.statuses[server])
     results = await asyncio.gather(*(_accepts(status, credentials) for status in statuses))
-    return {status.server_id: result for status, result in zip(statuses, results, strict=True)}
+    tried = {status.server_id: result for status, result in zip(statuses, results, strict=True)}
+    return tried | dict.fromkeys(own, True)
 
 
 async def _accepts(status: NodeStatus, credentials: Credentials) -> bool:
