@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from tests.support.certificates import DAYS, authority, write
 from tests.support.server_processes import Site, eventually
 from tfraft import EmbeddedNode
 from tfraft.embedded.node_thread import settings_of
@@ -29,6 +30,14 @@ def node_with_the_certificate_of_n1(tmp_path):
 def test_a_server_warns_of_a_certificate_for_another_id(node_with_the_certificate_of_n1, caplog):
     with node_with_the_certificate_of_n1("m1")[0]:
         eventually(lambda: "not valid for the id m1" in caplog.text, "the warning")
+
+
+def test_founder_names_the_advertised_host_that_its_certificate_lacks(tmp_path):
+    write(tmp_path, "n1", authority().server("n1", ["localhost"], DAYS))
+    files = [f"--tls-ca={tmp_path}/n1-ca.crt", f"--tls-cert={tmp_path}/n1.crt", f"--tls-key={tmp_path}/n1.key"]
+    with Site(tmp_path) as site:
+        server = site.serve("n1", "--founders", f"{site.address('n1')},{site.address('n2')}", *files)
+        eventually(lambda: server.says("n1.crt is not valid for the host 127.0.0.1"), "the warning")
 
 
 def test_status_without_a_required_client_certificate_names_the_options(node_with_the_certificate_of_n1, tmp_path):

@@ -177,6 +177,10 @@ class Tls:
             self._trial_result = self._why_refused(self._contexts, self._names[0])
         return self._trial_result
 
+    def why_refused_at(self, host: str) -> str:
+        """Why a client that connects to `host` would refuse our certificate; empty if it would not."""
+        return self._why_refused(self._contexts, host)
+
     def hosts(self) -> list[str]:
         """The names and addresses in our certificate."""
         return names_in(self._contexts.pem.certificate or b"")

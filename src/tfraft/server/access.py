@@ -59,16 +59,24 @@ class Guards:
         if self.servers.users is not None:
             self.servers.users.reload()
 
+    def warn_of_certificate(self, host: str) -> None:
+        """Log why others would refuse the certificate of this server, which advertises `host`."""
+        tls = self.servers.tls
+        if tls is None:
+            return
+        server_id = self.credentials.server_id
+        if reason := tls.why_unusable():
+            logger.warning("%s, so other servers refuse this one   (tf-raft cert %s)", reason, server_id)
+        elif reason := tls.why_refused_at(host):
+            text = "%s, so clients and joining servers refuse this one there   (tf-raft cert %s --host %s)"
+            logger.warning(text, reason, server_id, host)
+
     async def warn(self) -> None:
         """Log warnings about expiring certificates and insecure settings, as long as the server runs."""
         if self.servers.users is not None and self.servers.tls is None:
             logger.warning(
                 "there are users, but no certificates: anyone who can connect to the port for servers can act as "
                 "a server   (--tls-cert, --tls-key, --tls-ca)"
-            )
-        if self.servers.tls is not None and (reason := self.servers.tls.why_unusable()):
-            logger.warning(
-                "%s, so other servers refuse this one   (tf-raft cert %s)", reason, self.credentials.server_id
             )
         while self.servers.tls is not None:
             if warning := self.servers.tls.warning():
