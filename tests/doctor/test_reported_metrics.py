@@ -1,10 +1,11 @@
-"""What the doctor says about certificates, replicated objects and comparisons of states."""
+"""What the doctor concludes from the metrics of the servers."""
 
 from dataclasses import replace
 
 import pytest
 
 from tests.support.node_lab import Lab
+from tfraft.adapters.state import wal
 from tfraft.doctor.disks import writes_refused
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine
@@ -74,3 +75,24 @@ def test_refusal_of_writes_names_the_replies_in_sessions():
     leader = replace(Lab().node.status(), role="leader", metrics=metrics)
     (diagnosis,) = writes_refused(Facts(ClusterStatus({}, {leader.server_id: leader})))
     assert "sessions keep 5 MiB of replies, as for clients that were killed" in diagnosis.why
+
+
+def test_call_of_an_unknown_object_is_reported_only_for_a_while():
+    called = [*classes(), ("object_calls_total", {"object": "", "outcome": "error"}, 1)]
+    ages = [("object_unknown_call_age_seconds", {}, age_s) for age_s in (10, 400)]
+    assert [len(found("objects-missing", a=[*called, age])) for age in ages] == [1, 0]
+
+
+@pytest.mark.parametrize(("fast_syncs", "pause_s", "count"), [(0, 0, 1), (1000, 0, 0), (0, 301, 0)])
+def test_disk_is_reported_until_it_is_no_longer_slow(fast_syncs, pause_s, count, monkeypatch, tmp_path):
+    def take(seconds):
+        clock[0] += seconds
+
+    clock = [0.0]
+    monkeypatch.setattr(wal, "perf_counter", lambda: clock[0])
+    monkeypatch.setattr(wal.LogFiles, "sync_data", lambda files, seconds: take(seconds))
+    files = wal.MeteredFiles()
+    for seconds in [2.0] * 50 + [0.001] * fast_syncs:
+        files.sync_data(seconds)
+    take(pause_s)
+    assert len(found("slow-disk", a=list(files.samples(tmp_path)))) == count

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from tests.support.node_lab import Lab
-from tfraft.doctor.facts import Facts
+from tfraft.doctor.facts import RECENT_S, Facts
 from tfraft.doctor.rules import examine
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.store import codec
@@ -28,3 +28,11 @@ def test_each_slow_command_is_named_with_its_longest_duration():
 
 def test_commands_that_clients_hardly_notice_are_not_reported():
     assert found(node("a", SORT=0.02)) == []
+
+
+def test_note_ends_when_a_command_has_not_been_slow_for_a_while():
+    running = Lab().node
+    slow_log = running.service.slow_log
+    slow_log.add(codec.encode([b"SORT", b"key"]), 2.0)
+    slow_log.commands[0] = replace(slow_log.commands[0], time_s=slow_log.commands[0].time_s - RECENT_S - 1)
+    assert found(running.status()) == []

@@ -90,4 +90,5 @@ def test_metrics_have_the_longest_duration_of_each_command():
     log = SlowLog(lambda: NOW_S)
     for line, duration_s in [("SORT a", 0.5), ("SORT b", 2.0), ("SORT c", 1.0), ("DEL a", 0.25)]:
         log.add(encoded(line), duration_s)
-    assert {labels["command"]: value for _, labels, value in log.samples()} == {"SORT": 2.0, "DEL": 0.25}
+    longest_s = {labels["command"]: value for name, labels, value in log.samples() if name == "slow_command_seconds"}
+    assert longest_s == {"SORT": 2.0, "DEL": 0.25}

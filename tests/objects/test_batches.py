@@ -100,7 +100,8 @@ def contents_of(store):
 
 
 def metrics_of(leader):
-    return [*leader.scripts.methods.samples(), *leader.store.samples()]
+    samples = [*leader.scripts.methods.samples(), *leader.store.samples()]
+    return [(name, labels, value) for name, labels, value in samples if not name.endswith("_age_seconds")]
 
 
 class Twins:

@@ -61,7 +61,9 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
     "backlog_seconds": ("gauge", "How long the oldest write or read has waited for its turn."),
     "late_requests_total": ("counter", "Writes and reads that were refused because they could not begin in time."),
     "slow_command_seconds": ("gauge", "The longest duration of each command in the slow log of the node."),
+    "slow_command_age_seconds": ("gauge", "The time since each of these commands last entered the slow log."),
     "wal_fsync_duration_seconds": ("histogram", "The time to sync a write to the log."),
+    "wal_recent_fsync_seconds": ("gauge", "The 99th percentile of the last 1,000 syncs within 5 minutes, or 0."),
     "wal_bytes_total": ("counter", "Bytes written to the log on disk."),
     "wal_segments": ("gauge", "Number of log files."),
     "wal_size_bytes": ("gauge", "Total size of the log files."),
@@ -94,6 +96,7 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
         "counter",
         "Methods that the node has run, by object and outcome. The object is empty if the node lacks its class.",
     ),
+    "object_unknown_call_age_seconds": ("gauge", "The time since the last call of an object that the node lacks."),
     "state_uncompared_seconds": ("gauge", "How long a comparison of the state with another voter has been due, or 0."),
     "certificate_expiry_timestamp_seconds": (
         "gauge",

@@ -39,12 +39,13 @@ def hanging_disk(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def slow_disk(facts: Facts) -> Iterator[Diagnosis]:
-    """At least 1 % of the syncs of a server take longer than the heartbeat interval."""
+    """At least 1 % of the syncs of a server take longer than the heartbeat interval, and recently still did."""
     for server, status in facts.cluster.statuses.items():
         heartbeat_s = status.heartbeat_interval_s
         timeout_s = status.election_timeout_s
         at_least_s, at_most_s = slowest_syncs_s(status)
-        if not heartbeat_s or at_least_s < heartbeat_s:
+        has_recovered = any(recent_s < heartbeat_s for recent_s in values_of(status, "wal_recent_fsync_seconds"))
+        if not heartbeat_s or at_least_s < heartbeat_s or has_recovered:
             continue
         yield Diagnosis(
             "slow-disk",

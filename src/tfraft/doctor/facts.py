@@ -12,6 +12,8 @@ from tfraft.server.health.cluster_status import ClusterStatus, entries_to_replay
 SILENT_TIMEOUTS: Final = 3
 """Servers that have not been in contact for longer than this many election timeouts are considered unreachable. Even
 without a leader, each voter asks all others for their votes at least every two election timeouts (§9.6)."""
+RECENT_S: Final = 300.0
+"""An event, such as a slow command, is reported for this long."""
 
 
 @record

@@ -5,7 +5,7 @@ from itertools import chain
 from typing import Final
 
 from tfraft.doctor.diagnosis import Diagnosis, Severity
-from tfraft.doctor.facts import Facts
+from tfraft.doctor.facts import RECENT_S, Facts, values_of
 from tfraft.doctor.formatting import duration, join_names, with_verb
 from tfraft.node.clock import RATE_AHEAD
 from tfraft.server.health.divergence import find_divergence
@@ -88,16 +88,17 @@ def comparison_overdue(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def objects_missing(facts: Facts) -> Iterator[Diagnosis]:
-    """A server lacks the class of a replicated object that another one has, or that clients have called."""
+    """A server lacks the class of a replicated object that another one has, or that clients have recently called."""
     schemas: dict[str, dict[str, float]] = {}
     called_without_class: list[str] = []
     for server, status in facts.cluster.statuses.items():
+        is_recent = all(age_s <= RECENT_S for age_s in values_of(status, "object_unknown_call_age_seconds"))
         for metric, labels, value in status.metrics:
             if metric == "object_classes":  # Older releases do not report their classes.
                 schemas.setdefault(server, {})
             elif metric == "object_schema":
                 schemas.setdefault(server, {})[labels["object"]] = value
-            elif metric == "object_calls_total" and not labels["object"] and value:
+            elif metric == "object_calls_total" and not labels["object"] and value and is_recent:
                 called_without_class.append(server)
     remedy = "Start all servers with the same --objects, from the same version of the application."
     # While a deploy must stop or wait, the servers that lack the new class are those that still serve the object.

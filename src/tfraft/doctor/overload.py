@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from tfraft.doctor.diagnosis import Diagnosis, Severity
-from tfraft.doctor.facts import Facts, values_of
+from tfraft.doctor.facts import RECENT_S, Facts, values_of
 from tfraft.doctor.formatting import duration, join_names
 from tfraft.node.reporting.status import NodeStatus
 
@@ -43,12 +43,12 @@ def is_overloaded(status: NodeStatus) -> bool:
 
 
 def slow_commands(facts: Facts) -> Iterator[Diagnosis]:
-    """The slow log of a server has a command for which other clients had to wait noticeably."""
+    """The slow log of a server has a recent command for which other clients had to wait noticeably."""
     found = [
         (duration_s, labels["command"], server)
         for server, status in facts.cluster.statuses.items()
         for metric, labels, duration_s in status.metrics
-        if metric == "slow_command_seconds" and duration_s >= NOTICEABLE_S
+        if metric == "slow_command_seconds" and duration_s >= NOTICEABLE_S and not _is_old(status, labels["command"])
     ]
     longest: dict[str, str] = {}
     for duration_s, name, server in sorted(found, reverse=True):
@@ -60,7 +60,15 @@ def slow_commands(facts: Facts) -> Iterator[Diagnosis]:
             Severity.NOTE,
             "Slow commands have made other clients wait.",
             f"{'; '.join(list(longest.values())[:MAX_NAMED])}. A server executes one command at a time.",
-            f"SLOWLOG GET at {join_names(servers)} shows them, and SLOWLOG RESET clears this note. Read and change "
+            f"SLOWLOG GET at {join_names(servers)} shows them. Read and change "
             "large values in parts, for example with ZSCAN or LIMIT.",
             tuple(servers),
         )
+
+
+def _is_old(status: NodeStatus, command: str) -> bool:
+    """Whether this command has not been slow recently. Older releases do not report that."""
+    for metric, labels, age_s in status.metrics:
+        if metric == "slow_command_age_seconds" and labels["command"] == command:
+            return age_s > RECENT_S
+    return False

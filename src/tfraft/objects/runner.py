@@ -87,6 +87,7 @@ class MethodRunner:
         """The latest migration of each object, until its data are known to be converted."""
         self.needs = Needs(self.types, self.migrations, time.time() if started_s is None else started_s)
         self._calls: Counter[tuple[bytes, str]] = Counter()
+        self._unknown_called_at_s: float | None = None
         self._last_args: list[bytes] = []
         self.within_time_limit: Callable[[Callable[[], Any]], Any] = lambda work: work()
         """Runs code of the user, and returns its result. After the time limit, the code is interrupted with Overdue,
@@ -168,6 +169,8 @@ class MethodRunner:
         if not is_probe and not reply.startswith(_SENT_AGAIN):
             counted_name = object_name if object_name in self.types else b""
             self._calls[counted_name, outcome] += 1
+            if not counted_name:
+                self._unknown_called_at_s = time.monotonic()
         commands = list(map(codec.encode, writes))
         if self._effect_bytes is not None and sum(map(len, commands)) > self._effect_bytes:
             first = 0 if call is None else call.writes_of_migration  # A migration is checked separately.
@@ -194,6 +197,8 @@ class MethodRunner:
             yield "object_schema", {"object": declared.name}, declared.schema
         for (name, outcome), count in self._calls.items():
             yield "object_calls_total", {"object": name.decode(), "outcome": outcome}, count
+        if self._unknown_called_at_s is not None:
+            yield "object_unknown_call_age_seconds", {}, time.monotonic() - self._unknown_called_at_s
 
     def shape_writes(self, declared: ObjectType, database: DatabaseView, *, is_command: bool = False) -> Writes:
         """The command, if needed, that stores the shapes of this class and forgets the attributes that it has removed.

@@ -24,6 +24,7 @@ This file holds the lock, runs the writer on its thread, and refuses all further
 """
 
 import os
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -49,12 +50,18 @@ from tfraft.errors import CorruptState, ForeignData, SettingError, StorageFailed
 from tfraft.node.reporting.counters import Histogram, Sample
 from tfraft.ports import OnSaved
 
+RECENT_SYNCS: Final = 1000
+RECENT_S: Final = 300.0
+"""The latest syncs of this period show how fast the disk is now."""
+
 
 class MeteredFiles(LogFiles):
     """Counts the bytes written to the log, and measures each sync that a save waits for."""
 
     def __init__(self) -> None:
         self._durations = Histogram()
+        self._recent: deque[tuple[float, float]] = deque(maxlen=RECENT_SYNCS)
+        """The end and the duration of the latest syncs."""
         self._bytes = 0
         self.syncs = 0
         """The number of finished syncs of any kind."""
@@ -67,7 +74,9 @@ class MeteredFiles(LogFiles):
     def sync_data(self, file: int) -> None:
         began = perf_counter()
         super().sync_data(file)
-        self._durations.observe(perf_counter() - began)
+        ended = perf_counter()
+        self._durations.observe(ended - began)
+        self._recent.append((ended, ended - began))
         self.syncs += 1
 
     def sync(self, file: int) -> None:
@@ -82,7 +91,14 @@ class MeteredFiles(LogFiles):
         """The metrics, with the free space on the disk of `directory`."""
         yield "wal_bytes_total", {}, self._bytes
         yield from self._durations.samples("wal_fsync_duration_seconds")
+        yield "wal_recent_fsync_seconds", {}, self._recent_percentile_s()
         yield from self._space.result_of(lambda: list(self._space_of(directory)))
+
+    def _recent_percentile_s(self) -> float:
+        since = perf_counter() - RECENT_S
+        # The copy is needed because the thread that syncs may append meanwhile.
+        durations = sorted(duration_s for ended, duration_s in self._recent.copy() if ended > since)
+        return durations[len(durations) * 99 // 100] if durations else 0.0
 
     def _space_of(self, directory: Path) -> Iterator[Sample]:
         with suppress(OSError):  # The directory may have been deleted while the node is running.

@@ -103,11 +103,13 @@ class SlowLog(DurationLog):
             self.add(CommandEnvelope.decode(data).command, duration_s)
 
     def samples(self) -> Iterator[Sample]:
-        """The longest duration of each command in the log."""
+        """The longest duration of each command in the log, and the time since it was last logged."""
         by_duration = sorted(self.commands, key=lambda command: command.duration_s)
         longest_s = {command.name: command.duration_s for command in by_duration}  # The last of each name remains.
         for name, duration_s in longest_s.items():
             yield "slow_command_seconds", {"command": name}, duration_s
+            logged_at_s = next(command.time_s for command in self.commands if command.name == name)
+            yield "slow_command_age_seconds", {"command": name}, self._wall_clock() - logged_at_s
 
 
 def _describe(words: list[bytes], threshold_multiple: float, depth: int = 0) -> tuple[str, list[bytes]]:
