@@ -55,9 +55,8 @@ class Machine:
         self.directory = ServerDirectory.open(path / "data", "n1")
         self.directory.begin("0" * 32, ())
         self.directory.close()
-        self.checks = SetupChecks(
-            self.settings, self.guards, self.directory, self.moved, SimpleNamespace(raft=server("n1", members))
-        )
+        node = SimpleNamespace(raft=server("n1", members), reports=SimpleNamespace(redis_address="10.0.0.1:6379"))
+        self.checks = SetupChecks(self.settings, self.guards, self.directory, self.moved, node)
 
     def kinds(self):
         return [problem.kind for problem in self.checks.problems()]
@@ -282,3 +281,10 @@ def test_reference_lists_the_settings_that_must_be_equal():
     page = (ROOT / "docs/reference/servers.md").read_text()
     paragraph = page.partition("These settings must be equal")[2].partition("\n\n")[0]
     assert re.findall(r"`(\w+)`", paragraph) == [*SHARED_SETTINGS, *SHARED_REDIS_SETTINGS, "tls_ca", "users"]
+
+
+@pytest.mark.parametrize(
+    ("stored", "kinds"), [("10.0.0.1:7001", []), ("n1.example:7001", []), ("10.0.0.7:7001", ["redis-address"])]
+)
+def test_server_that_advertises_its_former_machine_is_reported(tmp_path, stored, kinds):
+    assert Machine(tmp_path, members=MEMBERS | {"n1": stored}, advertise="10.0.0.1:7001").kinds() == kinds

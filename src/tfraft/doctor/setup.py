@@ -6,7 +6,7 @@ from typing import Final
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names
-from tfraft.server.health.client_addresses import wrong_address, wrong_redis_addresses
+from tfraft.server.health.client_addresses import wrong_address
 from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
 
 _CRITICAL = ("two-clusters", "certificate-refused")
@@ -47,7 +47,8 @@ def closed_redis_port(facts: Facts) -> Iterator[Diagnosis]:
     closed = [server for server, accepts in facts.redis_ports.items() if not accepts]
     if 2 * len(closed) >= len(facts.redis_ports):
         return
-    explained = {server for server, _ in wrong_redis_addresses(list(facts.cluster.statuses.values()))}
+    problems = setup_problems(facts.cluster.statuses.values())
+    explained = {found.server_id for found in problems if found.problem.kind == "redis-address"}
     for server in closed:
         if server not in explained:
             address = facts.cluster.statuses[server].redis_address

@@ -14,8 +14,8 @@ from tfraft.server.health.certificate_hosts import CERTIFICATE_HOSTS, covers, ho
 from tfraft.server.health.cluster_status import members_of
 
 _REMEDY: Final = (
-    "Set resp_listen to an address that clients can reach, and resp_advertise if they reach it at another one. Then "
-    "restart the server."
+    "Set resp_listen to an address that clients can reach, and resp_advertise if they reach it at another one. By "
+    "default, they get the host of advertise. Then restart the server."
 )
 
 

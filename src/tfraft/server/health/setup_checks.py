@@ -11,7 +11,7 @@ from tfraft.adapters.state.worker import BoundedCall
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import SetupProblem
 from tfraft.server.access import Guards
-from tfraft.server.config.addresses import host_of, is_loopback
+from tfraft.server.config.addresses import host_of, is_ip_address, is_loopback
 from tfraft.server.config.settings import ServeSettings
 from tfraft.server.health.certificate_hosts import CERTIFICATE_HOSTS
 from tfraft.server.health.client_addresses import wrong_address
@@ -127,6 +127,21 @@ class SetupChecks:
                 f"It runs at {current}, but the cluster has stored {stored}. A restarted server may not find it.",
                 f"If you are moving it, start it at {stored} now. Otherwise run tf-raft update {server} {current}",
             )
+        elif self._advertises_other_machine(stored):
+            cause = f"Its settings have the address {self._settings.address}, but the cluster has stored {stored}."
+            remedy = (
+                f"If it has moved, set advertise to {stored} and restart it. If it has not, run tf-raft update "
+                f"{server} {self._settings.address}"
+            )
+            yield wrong_address(self._node.reports.redis_address, cause, remedy)
+
+    def _advertises_other_machine(self, stored: str) -> bool:
+        """Whether Redis clients get the host of `advertise`, although the cluster has another one for this server.
+
+        Host names are not compared, since a machine may have several."""
+        hosts = {host_of(stored), host_of(self._settings.address)}
+        differ = len(hosts) > 1 and all(is_ip_address(host) and not is_loopback(host) for host in hosts)
+        return differ and host_of(self._node.reports.redis_address) == host_of(self._settings.address)
 
     def _redis_port_problems(self) -> Iterator[SetupProblem]:
         """Comparing the servers does not show that all of them lack `resp_listen`."""
