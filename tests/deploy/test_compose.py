@@ -12,6 +12,7 @@ import pytest
 import yaml
 
 from tests.deploy.containers import Container, Machine, needs_namespaces
+from tests.deploy.findings import wait_until_nothing_is_found
 from tests.deploy.manifests import DEPLOY, Compose, Image
 from tests.docs.blocks import PAGES, the_block
 from tests.support.server_processes import eventually
@@ -68,6 +69,7 @@ def test_three_services_form_a_healthy_cluster_that_works_from_each_of_them(tmp_
         assert machine.start(compose.service("renew")).exit_code() == 0
         assert certificate().stdout != before
         wait_for_a_healthy_status()
+        wait_until_nothing_is_found(partial(nodes[0].run, "tf-raft", "doctor"))
         assert [node.end() for node in nodes] == [0, 0, 0]
 
 
@@ -118,6 +120,7 @@ def test_backup_is_restored_as_documented(tmp_path: Path) -> None:
         assert project.running["n1"].run("tf-raft", "prompt", script="SET a later\n").stdout == "OK\n"
         project.follow(the_block("docs/deploy.md", "tf-raft restore --check").text)
         assert project.running["n3"].run("tf-raft", "prompt", script="GET a\n").stdout == "saved\n"
+        wait_until_nothing_is_found(partial(project.running["n1"].run, "tf-raft", "doctor"))
 
 
 def test_each_server_waits_for_the_only_service_that_builds_its_image():

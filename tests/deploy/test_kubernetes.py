@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from tests.deploy.containers import USER, Container, Machine, needs_namespaces
+from tests.deploy.findings import wait_until_nothing_is_found
 from tests.deploy.manifests import Kubernetes
 from tests.docs.blocks import PAGES, the_block
 from tests.support.server_processes import eventually
@@ -106,6 +107,10 @@ class Pods:
         rows = re.findall(r'"node": "(n\d)"[^}]*"health": "ok', self.tf_raft("tf-raft-1", "status", "--json").stdout)
         return sorted(rows) == sorted(servers)
 
+    def wait_until_all_is_well(self, *servers):
+        eventually(lambda: self.are_healthy(*servers), f"a healthy cluster of {servers}")
+        wait_until_nothing_is_found(lambda: self.tf_raft("tf-raft-1", "doctor"))
+
 
 def prepared(commands: str, directory: Path) -> None:
     """Run the commands of a block in the documentation, except those for Kubernetes."""
@@ -155,7 +160,7 @@ def test_pods_restart_with_their_data_at_new_addresses(pods: Pods) -> None:
         assert pods[name].end() == 0
         pods.start(name)
         eventually(partial(pods.probe, name, "readinessProbe"), f"{name} to be ready")
-    eventually(lambda: pods.are_healthy("n1", "n2", "n3"), "all to be there")
+    pods.wait_until_all_is_well("n1", "n2", "n3")
     assert pods.tf_raft("tf-raft-0", "prompt", script="GET a\n").stdout == "1\n"
 
 
@@ -173,7 +178,7 @@ def test_pod_that_lost_its_volume_is_replaced_as_documented(pods: Pods) -> None:
     servers = pods.kubernetes.servers
     servers["tf-raft-0.toml"] = servers["tf-raft-0.toml"].replace("n1", "n4")
     pods.start("tf-raft-0")
-    eventually(lambda: pods.are_healthy("n2", "n3", "n4"), "n4 to vote")
+    pods.wait_until_all_is_well("n2", "n3", "n4")
 
 
 def test_certificates_are_renewed_as_documented(pods: Pods) -> None:
@@ -205,7 +210,7 @@ def try_to_restart(name: str, pods: Pods) -> bool:
 def test_pods_are_updated_as_documented(pods: Pods) -> None:
     for name in ("tf-raft-2", "tf-raft-1", "tf-raft-0"):
         eventually(partial(try_to_restart, name, pods), f"{name} to be deleted")
-    eventually(lambda: pods.are_healthy("n1", "n2", "n3"), "all to be there")
+    pods.wait_until_all_is_well("n1", "n2", "n3")
 
 
 def test_update_deletes_no_pod_while_another_is_down(pods: Pods) -> None:
@@ -231,5 +236,5 @@ def test_backup_is_restored_as_documented(pods: Pods) -> None:
     follow(BACKUP, pods)
     assert pods.tf_raft("tf-raft-0", "prompt", script="SET a later\n").stdout == "OK\n"
     follow(RESTORE, pods)
-    eventually(lambda: pods.are_healthy("n1", "n2", "n3"), "all to join")
+    pods.wait_until_all_is_well("n1", "n2", "n3")
     assert pods.tf_raft("tf-raft-2", "prompt", script="GET a\n").stdout == "saved\n"

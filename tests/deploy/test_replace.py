@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from tests.deploy.containers import needs_namespaces
+from tests.deploy.findings import wait_until_nothing_is_found
 from tests.docs.blocks import BLOCKS, PAGES, changed, the_block
 from tests.programs.proxy import printed_configuration, serve_line
 from tests.programs.test_as_printed import PASSWORD, PUSH, needs_haproxy, network_in
@@ -67,6 +68,7 @@ class Operator:
         (verdict,) = re.findall("must end with `(.*?)`", PAGES[PAGE])
         eventually(lambda: self._run(CHECK).returncode == 0, "status and doctor to find nothing")
         assert verdict in self.type(CHECK)
+        wait_until_nothing_is_found(lambda: self._run("tf-raft doctor"))
         self.kill("n1")
         self.type("sed -i '/server n2 /d' haproxy.cfg")
         self._restart_proxy()

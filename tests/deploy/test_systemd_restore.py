@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.deploy.containers import USER, Machine, Spec, needs_namespaces
+from tests.deploy.findings import wait_until_nothing_is_found
 from tests.deploy.manifests import DEPLOY
 from tests.deploy.test_kubernetes import PASSWORD, prepared
 from tests.deploy.test_systemd import UNIT
@@ -123,3 +124,4 @@ def test_backup_is_restored_as_documented(units, tmp_path):
     units.type_as_root("\n".join(START_OTHERS))
     units.wait_until_healthy()
     assert units.tf_raft("n3", "prompt", script="GET a\n").stdout == "saved\n"
+    wait_until_nothing_is_found(lambda: units.tf_raft("n1", "doctor"))

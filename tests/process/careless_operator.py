@@ -103,6 +103,7 @@ class Operator(Deployment):
         self.note_state(STEP_S)
         self.stop(name)
         self.hosts[name] = "10.0.0.7"
+        self.founders = list(self.hosts.values())
         self.certify(name)
         self.copy_files(name)
         self.note_state(RESTART_S)

@@ -56,6 +56,7 @@ class Deployment:
         self.trusted.write_bytes(self.authorities[0].pair.certificate)
         self.running = {}
         self.started_with = {}
+        self.used_hosts = set()
         self.logs = []
         self.acknowledged = []
         self.history = AlertHistory(path)
@@ -124,6 +125,7 @@ class Deployment:
         """Start a server, and wait until it listens, waits for its cluster, or has ended."""
         log = self.path / f"{len(self.logs)}.{name}.log"
         self.logs.append(log)
+        self.used_hosts.add(self.hosts[name])
         self.started_with[name] = (self.folder(name) / "settings.toml").read_text()
         command = [sys.executable, "-m", "tfraft", "serve", "--config", "settings.toml"]
         environ = self._environ() | ({"PYTHONPATH": str(self.sources[name])} if name in self.sources else {})

@@ -1,7 +1,7 @@
 """The procedures of the manual on a real deployment (see `deployment.py`).
 
-Done right, a procedure raises no alert, and afterwards each server can be killed. After any one slip, either `doctor`
-and an alert report a problem, or there is none."""
+Done right, a procedure raises no alert and leaves nothing behind, and afterwards each server can be killed. After any
+one slip, either `doctor` and an alert report a problem, or there is none."""
 
 import re
 import shutil
@@ -13,6 +13,7 @@ import pytest
 from tests.deploy.containers import needs_namespaces
 from tests.process.careless_operator import STEP_S, Operator, Slip
 from tests.process.deployment import LASTING_S, PROXY_HOST, install
+from tests.process.leftovers import check_nothing_is_left
 from tests.process.machines import machines
 from tests.programs.test_as_printed import needs_haproxy
 from tests.support import people
@@ -21,7 +22,7 @@ from tests.support.server_processes import eventually
 from tests.upgrade.releases import RELEASES
 
 pytestmark = [pytest.mark.process, pytest.mark.slow, pytest.mark.timeout(900)]
-pytestmark += [needs_namespaces, needs_haproxy, needs_program("promtool")]
+pytestmark += [needs_namespaces, needs_haproxy, needs_program("promtool", "ss")]
 
 
 @pytest.fixture
@@ -44,6 +45,7 @@ def check_the_end(operator):
     eventually(lambda: not operator.alerts_if_this_lasts(), "the metrics to show no problem")
     operator.note_state(LASTING_S)
     assert operator.history.firing() == ""
+    check_nothing_is_left(operator)
     operator.check_promise()
 
 
@@ -153,6 +155,30 @@ def test_server_that_is_moved_with_its_old_certificate_gets_a_leader(operator):
     operator.start("n3")
     eventually(lambda: "n3 follows" in operator.logs[-1].read_text(), "n3 to get a leader")
     wait_for_report(operator, "not valid for 10.0.0.7")
+
+
+def test_server_that_is_moved_with_the_settings_file_of_deploy_is_reported_until_advertise_is_changed(operator):
+    def start_n3(advertised_host):
+        operator.copy_files("n3")
+        settings = operator.folder("n3") / "settings.toml"
+        everywhere = settings.read_text().replace('listen = "10.0.0.7', 'listen = "0.0.0.0')
+        settings.write_text(f'{everywhere}advertise = "{advertised_host}:7001"\n')
+        operator.start("n3")
+
+    operator.type("tf-raft transfer n1 && tf-raft update n3 10.0.0.7:7001")
+    operator.stop("n3")
+    operator.hosts["n3"] = "10.0.0.7"
+    operator.founders = list(operator.hosts.values())
+    operator.certify("n3")
+    operator.reload_proxy()
+    start_n3("10.0.0.3")
+    wait_for_report(operator, "If it has moved, set advertise to 10.0.0.7:7001")
+    operator.stop("n3")
+    start_n3("10.0.0.7")
+    operator.wait_until_all_is_well()
+    operator.type("tf-raft transfer n3")
+    operator.write()
+    check_nothing_is_left(operator)
 
 
 def test_memory_limit_that_stops_all_writes_stops_a_rolling_change(operator):
