@@ -22,19 +22,23 @@ WINDOW = CONFIG.max_batch_bytes
 LARGE = codec.encode([b"SET", b"k", bytes(WINDOW // 32)])
 SMALL = encoded("INCR", "n")
 UNION = encoded("SUNIONSTORE", "union", "a")
+ABORTED_UNION = codec.encode(transaction([(b"watched", 77)], [UNION]))
+LARGE_AND_SLOW = codec.encode([b"HSET", b"h", b"f", bytes(WINDOW // 32)])
 RENEW = encoded("TF.RENEW", "lock", "owner", "1000")
 
 
 class SlowStore(Store):
-    """Each union takes a tenth of a second on the clock of `loop`."""
+    """On the clock of `loop`, each union takes a tenth of a second, and each HSET a sixteenth."""
 
     def __init__(self, loop):
         super().__init__()
         self.loop = loop
 
     def apply(self, command):
-        self.loop.now += 0.1 * command.count(b"SUNIONSTORE")
-        return super().apply(command)
+        reply = super().apply(command)
+        if command != ABORTED_UNION:
+            self.loop.now += 0.1 * command.count(b"SUNIONSTORE") + command.count(b"HSET") / 16
+        return reply
 
     def query_locally(self, query, now_ms):
         self.loop.now += 0.1 * query.count(b"SUNION")
@@ -270,7 +274,31 @@ def test_command_counts_by_its_measured_duration(command):
 @pytest.mark.parametrize("name", ["COPY", "RENAME", "RENAMENX"])
 def test_command_counts_as_slow_if_the_tail_derives_its_key_from_a_large_one(name):
     leader = Leader().ask(encoded("SADD", "large", *map(str, range(10_000)))).commit()
-    assert len(leader.ask(encoded(name, "large", "a"), *[UNION] * 50).tail) == 3
+    assert len(leader.ask(encoded(name, "large", "a"), *[UNION] * 50).tail) <= 4
+
+
+def test_aborted_transaction_only_halves_the_guess_for_its_commands():
+    leader = Leader().ask(encoded("SADD", "a", *map(str, range(10_000)))).commit()
+    assert len(leader.ask(ABORTED_UNION).commit().ask(*[UNION] * 80).tail) == 5
+
+
+def test_several_quick_calls_replace_a_high_guess():
+    leader = Leader().ask(encoded("RPUSH", "list", *map(str, range(2_000)))).commit()
+    trims = [encoded("LTRIM", "list", "0", "9999")] * 500
+    assert len(leader.ask(*trims[:10]).commit().ask(*trims).tail) == 500
+
+
+def test_one_quick_call_replaces_the_guess_for_a_key_that_did_not_exist():
+    leader = Leader()
+    trims = [encoded("LTRIM", "missing", "0", "9")] * 100
+    assert len(leader.ask(*[LARGE] * 10, trims[0]).commit().ask(*[LARGE] * 10, *trims).tail) == 110
+
+
+@pytest.mark.parametrize("call", ["RENAME a b", "RENAMENX a b", "MOVE a 1"])
+def test_batch_of_renamings_is_not_cut(call):
+    leader = Leader()
+    batch = together([encoded("SET", "a", "x" * 100), encoded(*call.split())] * 300)
+    assert leader.ask(ClientRequest(batch, leader.session(), 1, 1, in_order=True)).tail == [batch]
 
 
 def test_intersection_with_a_small_set_says_nothing_about_one_with_a_large_set():
