@@ -109,6 +109,19 @@ def test_window_shrinks_to_what_is_committed_in_half_a_second():
     assert len(Leader().ask(*[LARGE] * 100).commit(after_s=2.0).tail) == 8
 
 
+def test_window_shrinks_to_what_is_applied_in_half_a_second():
+    assert len(Leader().ask(*[LARGE_AND_SLOW] * 100).commit().tail) == 8
+
+
+def test_slow_command_does_not_count_as_a_long_round_trip():
+    assert Leader().with_measured_union().lab.node.service.admission.tail.window.round_trip_s == 0
+
+
+def test_write_is_refused_if_applying_the_tail_would_outlast_its_timeout():
+    leader = Leader().ask(*[LARGE_AND_SLOW] * 32, ClientRequest(SMALL, timeout_s=4.5)).commit()
+    assert leader.answers[-1].cause is Cause.TOO_LATE
+
+
 def test_renewal_just_before_a_slow_commit_does_not_enlarge_the_window():
     leader = Leader().ask(*[LARGE] * 100)
     leader.lab.saved()
@@ -337,8 +350,9 @@ def test_combined_calls_of_a_python_client_are_refused_after_a_slice():
     assert apart(leader.tail[0]) == [UNION] * 3 + [NOT_EXECUTED] * 2
 
 
-def test_followers_learn_of_a_slow_commit_before_the_leader_applies_it():
-    leader = Leader().with_measured_union().ask(*[UNION] * 3)
+@pytest.mark.parametrize("command", [UNION, LARGE], ids=["slow", "large"])
+def test_followers_learn_of_a_slow_commit_before_the_leader_applies_it(command):
+    leader = Leader().with_measured_union().ask(*[command] * 3)
     leader.lab.take_sent()
     leader.lab.commit(leader.raft.log.last_index)
     assert [message.leader_commit for _, message in leader.lab.sent] == [leader.raft.log.last_index] * 2

@@ -76,7 +76,7 @@ class EffectHandler:
                 applied_count = unapplied.first_index - committed.first_index
                 committed = committed.first(applied_count)
                 effects = replace(effects, committed=committed, reads=[])
-            if timed:
+            if timed or tail.sent:
                 self._admission.after_applying()
             if compaction is not None:
                 compaction.applied(committed)
