@@ -6,11 +6,13 @@ import pytest
 
 from tests.support.node_lab import CONFIG, Lab, ManualLoop, heartbeat
 from tests.support.script_lab import encoded
-from tfraft.core.messages import AppendEntriesReply
+from tfraft.core.entry import Entries, Entry, EntryKind
+from tfraft.core.messages import AppendEntries, AppendEntriesReply
 from tfraft.core.requests import AnswerStatus, ClientQuery, ClientRequest, Consistency, RegisterClient
 from tfraft.errors import Cause
 from tfraft.node.admission.window import Window
-from tfraft.node.service.costs import is_quick, slow_calls_in
+from tfraft.node.applying import BREAK_TURNS
+from tfraft.node.service.costs import is_quick, may_take_long, slow_calls_in
 from tfraft.node.service.slicing import NOT_EXECUTED
 from tfraft.store import codec, registry
 from tfraft.store.envelope import CommandEnvelope
@@ -356,6 +358,38 @@ def test_followers_learn_of_a_slow_commit_before_the_leader_applies_it(command):
     leader.lab.take_sent()
     leader.lab.commit(leader.raft.log.last_index)
     assert [message.leader_commit for _, message in leader.lab.sent] == [leader.raft.log.last_index] * 2
+
+
+def follower_with_unions(count):
+    """A follower that has saved this many slow entries."""
+    loop = ManualLoop()
+    lab = Lab(
+        machine=SlowStore(loop), loop=loop, config=replace(CONFIG, election_timeout_s=100.0), work_clock=loop.time
+    )
+    lab.receive(heartbeat())
+    lab.saved()
+    entry = Entry(1, EntryKind.COMMAND, CommandEnvelope(0, UNION).encode())
+    lab.receive(AppendEntries(1, "b", 0, 0, Entries.of(*[entry] * count)))
+    lab.saved()
+    return lab
+
+
+def test_follower_that_is_behind_applies_half_and_then_takes_a_break():
+    lab = follower_with_unions(16)
+    lab.node.receive(AppendEntries(1, "b", 16, 1, leader_commit=16))
+    applied = []
+    for _ in range(BREAK_TURNS + 2):
+        lab.loop.ready.pop(0)()
+        applied.append(lab.node.raft.state.last_applied)
+    assert applied == [8] * (BREAK_TURNS + 1) + [12]
+
+
+def test_follower_that_is_behind_answers_a_stale_read_before_it_has_caught_up():
+    lab = follower_with_unions(16)
+    lab.node.receive(AppendEntries(1, "b", 16, 1, leader_commit=1))
+    lab.node.request(ClientQuery(encoded("GET", "k"), Consistency.STALE, 1000.0), lab.answers.append)
+    lab.receive(AppendEntries(1, "b", 16, 1, leader_commit=16))
+    assert [answer.index for answer in lab.answers] == [8]
 
 
 def test_quick_read_overtakes_slow_ones():
