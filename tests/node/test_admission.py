@@ -405,6 +405,12 @@ def test_filter_for_quick_commands_passes_none_that_needs_a_draft():
     assert [call for call in calls if is_quick(call) and needs_draft(call, has_memory_limit=True)] == []
 
 
+def test_filter_for_calls_with_many_words_passes_no_script_or_slow_call():
+    calls = [codec.encode(name.split() + [b"%d" % word for word in range(20)]) for name in registry.ALL_COMMANDS]
+    slow = [call for call in calls if needs_draft(call, has_memory_limit=False) or slow_calls_in(call)]
+    assert list(filter(may_take_long, calls)) == slow
+
+
 @pytest.mark.parametrize("call", ["SET k v", "get k", "LPOP k", "HSET k f v", "BRPOP k 0", "INCR k", "XADD k * f v"])
 def test_common_command_is_quick(call):
     assert is_quick(together([encoded(*call.split())]))

@@ -19,10 +19,14 @@ from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.objects import ServedObjects
 from tfraft.node.settings import NodeSettings
 from tfraft.resp.gateway.gateway import NodeGateway
+from tfraft.store.store import Store
 from tfraft.version import CLUSTER_VERSION
 
 CONFIG = RaftConfig(election_timeout_s=600, heartbeat_interval_s=0.1)
 SET = [b"SET", b"key", b"value"]
+BULK = [b"HSET", b"bulk load", b"field", bytes(8_000)]
+BULK_S = 0.001
+"""The three nodes share one clock, so together they need 0.4 s for a megabyte."""
 
 
 class Processor:
@@ -49,6 +53,15 @@ class Slow(Replicated):
     def look(self, seconds: float) -> int:
         Processor.use(seconds)
         return self.calls
+
+
+class BulkStore(Store):
+    """Takes `BULK_S` for each `BULK`."""
+
+    def apply(self, command):
+        if count := command.count(BULK[1]):
+            Processor.use(count * BULK_S)
+        return super().apply(command)
 
 
 def work(seconds):
@@ -95,6 +108,7 @@ class Lab:
                 MemoryStateManager(MemoryDisk()),
                 self.network.connect,
                 configuration=VOTERS,
+                machine=BulkStore(),
                 config=CONFIG,
                 settings=NodeSettings(max_cluster_version=version),
                 equipment=Equipment(objects=[Slow]),

@@ -5,9 +5,10 @@ from unittest.mock import patch
 
 import pytest
 
-from tests.support.overload_lab import SET, Processor, duration_of, in_lab, look, number_in, work
+from tests.support.overload_lab import BULK, SET, Processor, duration_of, in_lab, look, number_in, work
 from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import AnswerStatus, Caller, ClientQuery
+from tfraft.resp.gateway.gateway import READ_BATCHES
 from tfraft.store import codec
 
 INCR = [b"INCR", b"counter"]
@@ -168,12 +169,52 @@ def test_a_quick_read_behind_the_slow_reads_of_another_connection_is_not_overtak
     async def scenario(lab):
         gateway = lab.gateway("b")
         other = Connection(gateway).read(*[look(0.21)] * 5)
-        pipeline = Connection(gateway).read([b"GET", b"key"])
+        pipeline = Connection(gateway).read([b"DBSIZE"])
         await asyncio.sleep(0)
-        await pipeline.read(look(0.22)).replies()
+        replies = await pipeline.read([b"EVALMETHOD_RO", b"Missing", b"look", b"{}"]).replies()
         await other.replies()
+        return replies[0]
 
-    assert durations_of_calls(scenario) == [0.21] * 5 + [0.22]
+    assert in_lab(scenario) == b":0\r\n"
+
+
+@pytest.mark.parametrize("count", [1, 3 * READ_BATCHES], ids=["in its batch", "in all batches"])
+def test_a_quick_read_at_a_follower_does_not_wait_for_the_slow_reads_of_others(count):
+    async def scenario(lab):
+        gateway = lab.gateway("b")
+        others = []
+        for _ in range(count):
+            await asyncio.sleep(0.001)
+            others.append(Connection(gateway).read(*[look(0.2)] * 15))
+        waited_s = await duration_of(Connection(gateway).read([b"GET", b"key"]).replies())
+        replies = [reply for other in others for reply in await other.replies()]
+        return waited_s < 1, {type(reply) for reply in replies}
+
+    assert in_lab(scenario) == (True, {bytes})
+
+
+@AT_ANY_SERVER
+@pytest.mark.parametrize("words", [SET, work(0), BULK], ids=["quick", "method", "large"])
+def test_another_connection_waits_only_briefly_behind_a_bulk_load(server, words):
+    async def scenario(lab):
+        gateway = lab.gateway(server)
+        pipelines = [Connection(gateway).write(*[BULK] * 100) for _ in range(20)]
+        await asyncio.sleep(0.01)
+        waited_s = await duration_of(Connection(gateway).write(words).replies())
+        await asyncio.gather(*(pipeline.replies() for pipeline in pipelines))
+        return waited_s
+
+    assert in_lab(scenario) < 2
+
+
+@AT_ANY_SERVER
+def test_connections_that_take_turns_in_a_bulk_load_keep_their_order(server):
+    async def scenario(lab):
+        gateway = lab.gateway(server)
+        pipelines = [Connection(gateway).write(*[BULK, [b"INCR", b"%d" % key]] * 100) for key in range(10)]
+        return [(await pipeline.replies())[1::2] for pipeline in pipelines]
+
+    assert in_lab(scenario) == [[b":%d\r\n" % number for number in range(1, 101)]] * 10
 
 
 def test_reads_that_wait_at_a_follower_do_not_hold_up_those_of_another_connection():

@@ -86,7 +86,7 @@ class Gateway(Protocol):
         executed only the first commands so far, `on_answer` gets their `answers`, and is called again for the rest.
 
         `values` is the number of stored values that the replies can contain (see `store/reply_sizes.py`). `is_read`
-        says that the commands change nothing. While slow commands run, writes keep their order only within one
+        says that the commands change nothing. Under overload, writes keep their order only within one
         `caller`. Those without a caller are never overtaken."""
 
     def write_directly(self, command: bytes, on_answer: OnAnswer) -> None:
