@@ -8,8 +8,10 @@ from tests.resp.resp_lab import Client, Lab, lab, on_both_loops, request, reques
 from tests.support.recorder import eventually
 from tfraft.core.requests import AnswerStatus, PubSub
 from tfraft.resp.gateway.pubsub_peers import add_counts, answer_queries, decode_replies, merge_names
-from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES, RespLimits
+from tfraft.resp.limits import MAX_DELIVERIES, MAX_PATTERNS, MAX_SUBSCRIBED_BYTES, RespLimits
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
+from tfraft.resp.reply_queue import ReplyQueue
+from tfraft.resp.statistics import Statistics
 from tfraft.store import codec
 from tfraft.store.types.values import MAX_KEY_BYTES
 
@@ -208,3 +210,40 @@ async def test_subscriber_is_refused_other_commands_in_the_words_of_redis(line, 
     async with lab() as one:
         client = await listening(one, "SUBSCRIBE c")
         await client.ask(requests(line), start)
+
+
+class IdleSubscriber:
+    """A subscriber without a connection, whose messages stay in its queue."""
+
+    in_resp2 = True
+
+    def __init__(self):
+        self.replies = ReplyQueue(Statistics(), on_change=lambda: None, write=None)
+
+    @property
+    def count(self):
+        return self.replies.unsent_bytes // len(push("message", "a", "x"))
+
+
+@pytest.mark.parametrize(("publishers", "factor"), [(1, 1.1), (4, 2.3)])
+@on_both_loops
+async def test_pipelines_pause_after_many_deliveries(publishers, factor):
+    async with lab() as one:
+        for _ in range(publishers):
+            await (await one.client()).replies_to(b"")
+        subscribers = [IdleSubscriber() for _ in range(500)]
+        for subscriber in subscribers:
+            one.server.subscribers.add(SubscriptionKind.CHANNEL, b"a", subscriber)
+        for connection in one.server.connections:
+            connection.data_received(request("PUBLISH", "a", "x") * 300)
+        assert sum(subscriber.count for subscriber in subscribers) < factor * MAX_DELIVERIES
+        for subscriber in subscribers[1:]:
+            one.server.subscribers.remove(SubscriptionKind.CHANNEL, b"a", subscriber)
+        await eventually(lambda: subscribers[0].count == 300 * publishers and not one.server.subscribers.publishers)
+
+
+def test_short_messages_share_a_slot():
+    queue = IdleSubscriber().replies
+    for message in (b"one", b"two"):
+        queue.push(message)
+    assert [slot.reply for slot in queue.slots] == [b"onetwo"]

@@ -31,6 +31,8 @@ MAX_SUBSCRIBED_BYTES: Final = 16 * 1024 * 1024
 """Maximum size of the names of a client's subscriptions, plus 100 bytes for each."""
 MAX_PATTERNS: Final = 1000
 """Maximum number of a client's pattern subscriptions: each PUBLISH has to check all patterns."""
+MAX_DELIVERIES: Final = 100_000
+"""About this many messages are delivered to subscribers without a pause. That takes a tenth of a second."""
 
 
 @record

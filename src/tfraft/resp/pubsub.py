@@ -5,6 +5,7 @@ in the format of Redis.
 """
 
 import re
+from collections import Counter
 from collections.abc import Collection, Sequence
 from enum import Enum
 from typing import Final, Protocol
@@ -38,7 +39,7 @@ class SubscriptionKind(Enum):
 class Subscribers:
     """The subscribed clients by kind and name, in the order in which they subscribed."""
 
-    __slots__ = ("_clients", "_patterns", "has_monitors")
+    __slots__ = ("_clients", "_patterns", "has_monitors", "publishers")
 
     def __init__(self) -> None:
         self._clients: dict[SubscriptionKind, dict[bytes, dict[Subscriber, None]]] = {
@@ -47,6 +48,8 @@ class Subscribers:
         self._patterns: dict[bytes, Glob] = {}
         self.has_monitors = False
         """Whether there are any monitors. This is checked for every command."""
+        self.publishers: Counter[Subscriber] = Counter()
+        """The clients whose messages are on their way, each with their weight (see `commands/pubsub.py`)."""
 
     def add(self, kind: SubscriptionKind, name: bytes, client: Subscriber) -> None:
         """Subscribe the client to `name`."""

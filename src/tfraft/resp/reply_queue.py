@@ -54,6 +54,8 @@ FIRST_WRITE_WINDOW: Final = 32
 WINDOW_GROWTH: Final = 32
 """A *window* limits the number of open requests. While the window is too small, each reply adds this much to it."""
 _SMALL_REPLY_BYTES: Final = OPEN_BYTES // MAX_OPEN_COMMANDS
+_JOINED_BYTES: Final = 4096
+"""Push messages share a slot up to this size, which makes a burst of short ones three times cheaper."""
 
 NO_REPLY: Final = b"-ERR this request has ended without a reply\r\n"
 """Filling a slot with this very object drops it. The text is never sent."""
@@ -90,7 +92,6 @@ class ReplyQueue(Caller):
         "open_reads",
         "open_writes",
         "pending",
-        "published_bytes",
         "read_index",
         "read_window",
         "slots",
@@ -144,8 +145,6 @@ class ReplyQueue(Caller):
         self.is_window_used = False
         """Whether `_write_window` has delayed a write. It is reset whenever no write is open."""
         self.unsent_bytes = 0
-        self.published_bytes = 0
-        """The size of the messages of this client that are on their way to other nodes."""
         self.largest_bytes = 0
         """The size of the largest reply that has arrived while the unsent output was above its high-water mark."""
 
@@ -203,6 +202,11 @@ class ReplyQueue(Caller):
     def push(self, message: bytes) -> None:
         """Send a push message after the replies to all requests received so far, except one that is `waiting`."""
         slots = self.slots
+        last_reply = slots[-1].reply if slots and self.unsent_bytes < OUTPUT_HIGH_WATER_BYTES else None
+        if last_reply is not None and len(last_reply) + len(message) <= _JOINED_BYTES:
+            slots[-1].reply = last_reply + message
+            self.unsent_bytes += len(message)
+            return
         overtakes = bool(slots) and slots[-1] is self.waiting and not self.dropped
         slot = ReplySlot(self, "", in_resp2=False, is_silent=False)
         if overtakes:

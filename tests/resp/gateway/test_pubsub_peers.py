@@ -5,11 +5,13 @@ from collections.abc import Sequence
 from functools import partial
 
 import msgspec
+import pytest
 
 from tests.resp.gateway_lab import Follower, follower, three_gateways
 from tests.support.recorder import eventually, run_virtually
 from tfraft.core.requests import Answer, AnswerStatus, PubSub
 from tfraft.resp.gateway.pubsub_peers import MAX_WAITING_BYTES, PROBE, PeerReply
+from tfraft.resp.limits import MAX_DELIVERIES, MAX_OPEN_COMMANDS
 from tfraft.store import codec
 
 SILENCE = Answer(AnswerStatus.TIMEOUT)
@@ -134,5 +136,20 @@ def test_a_node_without_redis_clients_has_no_subscribers() -> None:
             replies: list[list[PeerReply]] = []
             nodes.gateways["a"].query_peers(codec.encode([b"NAMES", b""]), replies.append)
             await eventually(lambda: replies == [[[], []]])
+
+    run_virtually(scenario())
+
+
+@pytest.mark.parametrize(("receivers", "count"), [(MAX_DELIVERIES // 10, 10), (0, MAX_OPEN_COMMANDS + 1)])
+def test_batch_of_messages_is_limited_by_the_receivers_and_the_length_of_the_last_one(receivers, count):
+    async def scenario():
+        async with follower() as lab:
+            asked = PeerQueries(lab)
+            first, *others = (codec.encode([b"PUBLISH", b"", b"channel", b"%d" % number]) for number in range(2000))
+            asked.ask(first)
+            await asked.until_received("b", 0, first)
+            asked.ask(*others)
+            lab.answer("b", answer_with([receivers]))
+            await asked.until_received("b", 1, *others[:count])
 
     run_virtually(scenario())

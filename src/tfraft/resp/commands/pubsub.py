@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Final
 
 from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
-from tfraft.resp.gateway.pubsub_peers import PeerReply, add_counts, answer_query, merge_names
-from tfraft.resp.limits import MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
+from tfraft.resp.gateway.pubsub_peers import PeerReply, add_counts, answer_query, deliveries_for, merge_names
+from tfraft.resp.limits import MAX_DELIVERIES, MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
 from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.pubsub import ALL_COMMANDS, SubscriptionKind, push
 from tfraft.resp.reply_queue import OPEN_BYTES
@@ -22,6 +22,9 @@ from tfraft.store.glob import read_glob
 
 command = ConnectionDeclarations("pubsub")
 command.container("PUBSUB", "A container for commands about subscriptions on all servers.")
+
+_DELIVERY_BYTES: Final = OPEN_BYTES // MAX_DELIVERIES
+"""A message weighs its own size, plus this much for each receiver at this node."""
 
 _SUBSCRIPTION_FLAGS: Final = "pubsub noscript loading stale while_subscribed pushes"
 _SUBSCRIPTION_LIMIT_ERROR: Final = b"ERR a client listens to at most %d patterns, and to names of %d bytes together" % (
@@ -81,10 +84,12 @@ def sunsubscribe(client: ClientState, args: list[bytes]) -> bytes:
 
 
 def may_publish(client: ClientState, args: list[bytes]) -> bool:
-    """Whether the client has few enough published bytes in flight to publish more.
+    """Whether the messages that the client has in flight weigh less than its share of `OPEN_BYTES`.
 
-    Without this limit, a pipeline would overflow the queues for the other nodes."""
-    return client.replies.published_bytes < OPEN_BYTES
+    Without this limit, pipelines would overflow the queues for the other nodes, and their deliveries would keep this
+    node from its other work."""
+    publishers = client.server.subscribers.publishers
+    return publishers.get(client, 0) * len(publishers) < OPEN_BYTES
 
 
 @command(
@@ -223,26 +228,32 @@ def _ask_all_servers(
 
     In a transaction, the query is sent too, but the reply uses only the answer of this server."""
     server = client.server
-    queue = client.replies
+    publishers = server.subscribers.publishers
 
-    def send(on_replies: Callable[[list[PeerReply]], None]) -> None:
+    def release(weight: int) -> None:
+        publishers[client] -= weight
+        if not publishers[client]:
+            del publishers[client]
+        if client.unprocessed:
+            client.replies.on_change()
+
+    def send(local_reply: PeerReply, on_replies: Callable[[list[PeerReply]], None]) -> None:
         def on_arrival(peer_replies: list[PeerReply]) -> None:
-            queue.published_bytes -= len(encoded)
+            server.loop.call_soon(release, weight)  # A server without peers must also pause for its other work.
             on_replies(peer_replies)
-            if client.unprocessed:
-                queue.on_change()
 
         encoded = codec.encode(query)
-        queue.published_bytes += len(encoded)
+        weight = len(encoded) + _DELIVERY_BYTES * deliveries_for(encoded, local_reply)
+        publishers[client] += weight
         server.gateway.query_peers(encoded, on_arrival)
 
     def ask(fill: Callable[[bytes], None]) -> None:
         local_reply = answer_query(server.subscribers, query)
-        send(lambda peer_replies: fill(combine([local_reply, *peer_replies])))
+        send(local_reply, lambda peer_replies: fill(combine([local_reply, *peer_replies])))
 
     def at_once() -> bytes:
         local_reply = answer_query(server.subscribers, query)
-        send(lambda peer_replies: None)
+        send(local_reply, lambda peer_replies: None)
         return combine([local_reply])
 
     return DelayedReply(ask, at_once)

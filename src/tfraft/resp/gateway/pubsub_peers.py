@@ -7,8 +7,9 @@
 Each server answers for its own clients, with numbers or names, and the asking server combines the replies.
 
 Each peer gets one batch of queries at a time, while the next one is collected. So queries arrive in order, and the
-higher the latency, the larger the batch. Nothing is sent twice, and the queues are bounded. So a query may be lost,
-just as Redis may lose a published message.
+higher the latency, the larger the batch. A peer does nothing else while it delivers a batch, so the batch is shorter if
+the last one had many receivers. Nothing is sent twice, and the queues are bounded. So a query may be lost, just as
+Redis may lose a published message.
 """
 
 import asyncio
@@ -24,6 +25,7 @@ from tfraft.core.requests import Answer, AnswerStatus, PubSub
 from tfraft.core.state import RaftState
 from tfraft.errors import CommandError
 from tfraft.node.peer_connections import PeerConnections
+from tfraft.resp.limits import MAX_DELIVERIES, MAX_OPEN_COMMANDS
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.store import codec
 
@@ -76,6 +78,11 @@ def add_counts(replies: Iterable[PeerReply]) -> list[int]:
 
 def _numbers_in(reply: PeerReply) -> list[int]:
     return [value for value in reply if isinstance(value, int)]
+
+
+def deliveries_for(query: bytes, reply: PeerReply) -> int:
+    """How many messages the server with this reply has delivered for an encoded query."""
+    return sum(_numbers_in(reply)) if query.startswith(b"PUBLISH", 3) else 0  # The name follows three bytes.
 
 
 def merge_names(replies: Iterable[PeerReply]) -> list[bytes]:
@@ -140,6 +147,7 @@ class PeerQueryQueue:
         self._loop = loop
         self._waiting: list[tuple[bytes, OnPeerReply]] = []
         self._waiting_bytes = 0
+        self._max_batch_count = MAX_OPEN_COMMANDS
         self._warned_at = -inf
         self._task: asyncio.Task[None] | None = None
         self._probe_timer: asyncio.TimerHandle | None = None
@@ -178,10 +186,15 @@ class PeerQueryQueue:
                 peer = self._peers.connection_to(self._server, self._raft.address_of(self._server))
                 answer = await peer.request(request, WAIT_S)
                 self._is_unresponsive = answer.status is not AnswerStatus.OK
-                for (_, on_reply), reply in zip(batch, decode_replies(answer, len(batch)), strict=True):
+                deliveries = 0
+                for (query, on_reply), reply in zip(batch, decode_replies(answer, len(batch)), strict=True):
+                    deliveries += deliveries_for(query, reply)
                     on_reply(reply)
                 if self._is_unresponsive:
                     self._release_callers()
+                else:
+                    fitting_count = len(batch) * MAX_DELIVERIES // max(deliveries, 1)
+                    self._max_batch_count = min(fitting_count, len(batch) + MAX_OPEN_COMMANDS)
         finally:
             self._task = None
         if self._is_unresponsive and self._probe_timer is None:
@@ -206,7 +219,8 @@ class PeerQueryQueue:
         count = 0
         size = 0
         for query, _ in self._waiting:
-            if count > 0 and size + len(query) > BATCH_BYTES:
+            is_full = count >= self._max_batch_count or size + len(query) > BATCH_BYTES
+            if count > 0 and is_full:
                 break
             size += len(query)
             count += 1
