@@ -11,6 +11,7 @@ from tests.support.recorder import eventually
 from tfraft import AsyncClient
 from tfraft.client.conversion import value_of
 from tfraft.client.sending.combining import MAX_BATCH_CALLS
+from tfraft.client.sending.large_writes import LARGE_BYTES
 from tfraft.client.settings import CallSettings
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Cause, CommandError, OutcomeUnknown, Overloaded
@@ -50,6 +51,17 @@ def test_first_call_is_sent_alone_and_the_others_in_batches():
 
     with_client(test, leader)
     assert sizes(leader) == [1, 1, MAX_BATCH_CALLS, 99 - MAX_BATCH_CALLS]
+
+
+def test_batch_ends_once_it_is_large():
+    leader = Leader()
+
+    async def test(cluster):
+        client = await connected(cluster)
+        await at_once(*(client.set("key", bytes(LARGE_BYTES // 8)) for _ in range(21)))
+
+    with_client(test, leader)
+    assert sorted(sizes(leader)) == [1, 1, 4, 8, 8]
 
 
 @pytest.mark.skipif(sys.version_info < (3, 12), reason="eager tasks need Python 3.12")

@@ -2,6 +2,7 @@
 
 A call is sent at once if no other call is in progress. Otherwise the calls of one iteration of the event loop form a
 *batch*. Only calls with the same timeout share a batch, so that they end at the same time. Batches are sent in order.
+A batch ends once it is large, since the leader can refuse it, or let other clients pass, only before it begins.
 
 A call that is refused in a batch is sent again alone, and so gets the result that it would have had without the batch.
 That costs it its place in the leader's backlog, so calls are not combined again until one is answered promptly.
@@ -14,6 +15,7 @@ from functools import partial
 from typing import Final, TypeAlias
 
 from tfraft.client.retry import Result, result_or_raise
+from tfraft.client.sending.large_writes import LARGE_BYTES
 from tfraft.errors import TOO_LATE_TO_BEGIN, Overloaded, TfRaftError
 
 MAX_BATCH_CALLS: Final = 64
@@ -33,13 +35,14 @@ class Batch:
     """Calls that are sent together. Each call has a future, which is done as soon as the call has ended, or was
     cancelled."""
 
-    __slots__ = ("commands", "futures", "task", "timeout_s")
+    __slots__ = ("commands", "futures", "size_bytes", "task", "timeout_s")
 
     task: "asyncio.Task[None]"
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
         self.commands: list[bytes] = []
+        self.size_bytes = 0
         self.futures: list[asyncio.Future[Result | None]] = []
 
 
@@ -70,6 +73,7 @@ class Combiner:
             began_at = loop.time()
             future = loop.create_future()
             batch.commands.append(command)
+            batch.size_bytes += len(command)
             batch.futures.append(future)
             try:
                 result: Result | None = await future
@@ -101,7 +105,7 @@ class Combiner:
     def _batch_for(self, timeout_s: float) -> Batch:
         batch = self._open_batch
         if batch is not None:
-            has_space = len(batch.commands) < MAX_BATCH_CALLS
+            has_space = len(batch.commands) < MAX_BATCH_CALLS and batch.size_bytes < LARGE_BYTES
             has_other_timeout = abs(batch.timeout_s - timeout_s) > SAME_TIMEOUT_S
             if has_space and not has_other_timeout:
                 return batch
