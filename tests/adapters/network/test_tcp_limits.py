@@ -355,3 +355,15 @@ def test_node_learns_that_a_frame_of_a_peer_is_still_arriving(loop_factory):
             assert handler.slow_senders[0] == "n1"
 
     run(story(), loop_factory)
+
+
+def test_time_in_which_a_request_was_not_sent_is_taken_off_its_timeout() -> None:
+    async def story() -> None:
+        handler = Recorder(answer=lambda _: OK)
+        async with serving(handler) as server:
+            peer = connect("n2", server.address)
+            await peer.request(ClientRequest(b"waits for the connection", timeout_s=20.0), 20)
+            await peer.close()
+        assert 0 < handler.requests[0].timeout_s < 20
+
+    run(story(), None)

@@ -258,7 +258,10 @@ class TcpRequester:
         link = self._link
         while self._unsent and link is not None and link.is_open and (link.is_writable or not self._holds_back):
             number, body = self._unsent.popitem(last=False)
-            answer, _, _, _ = self._open[number]
+            answer, opened_at, _, request = self._open[number]
+            if request is not None:  # The server must know how long the caller still waits.
+                now = self._loop.time()
+                body = write_request(number, after_waiting(request, now - opened_at), now)
             link.ask(number, body, answer)
         self._on_writable()
 
