@@ -10,7 +10,7 @@ from tfraft.node.service import admission
 from tfraft.testing.simulator.checks.excuses import RULE
 from tfraft.testing.simulator.checks.overload_checker import FREE
 from tfraft.testing.simulator.clients import slow_callers
-from tfraft.testing.simulator.mix import with_healthy_cluster, with_overload, with_whole_servers
+from tfraft.testing.simulator.mix import GUESS_FACTORS, with_healthy_cluster, with_overload, with_whole_servers
 from tfraft.testing.simulator.plan import Overload, SlowWork, draw_plan, limited
 from tfraft.testing.simulator.seeds import run_and_check, run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -39,10 +39,15 @@ def test_overload_breaks_no_rule(load, has_scripts):
     assert broken_rule(replace(load, has_scripts=has_scripts)) is None
 
 
-@pytest.mark.parametrize("work", [SlowWork.WRITE, SlowWork.READ, SlowWork.BYTES])
+@pytest.mark.parametrize("work", [SlowWork.WRITE, SlowWork.READ, SlowWork.BYTES, SlowWork.BULK])
 @pytest.mark.parametrize("load", [FITTING, FLOOD, PIPELINE], ids=["fitting", "flood", "pipeline"])
 def test_overload_of_built_in_commands_breaks_no_rule(load, work):
     assert broken_rule(replace(load, work=work)) is None
+
+
+@pytest.mark.parametrize("guess_factor", [min(GUESS_FACTORS), max(GUESS_FACTORS)])
+def test_wrong_guess_breaks_no_rule(guess_factor):
+    assert broken_rule(replace(FITTING, work=SlowWork.WRITE, guess_factor=guess_factor)) is None
 
 
 @pytest.mark.parametrize("work", SlowWork)

@@ -61,8 +61,9 @@ FITTING_QUEUE_S: Final = (5.5, 8.0)
 LONG_QUEUE_S: Final = (12.0, 35.0)
 PIPELINE_S: Final = (6.0, 18.0)
 """The range of the total duration of the calls, for each kind of overload. Python clients time out after 10 s."""
-SLOW_COMMANDS: Final = (SlowWork.WRITE, SlowWork.WRITE, SlowWork.BYTES, SlowWork.BYTES, SlowWork.READ)
+SLOW_COMMANDS: Final = (SlowWork.WRITE, SlowWork.WRITE, SlowWork.BYTES, SlowWork.BYTES, SlowWork.READ, SlowWork.BULK)
 """Repeated kinds are more likely."""
+GUESS_FACTORS: Final = (0.5, 1.25, 4.0)
 LEAVES_AFTER_S: Final = (None, None, 2.0, 3.0)
 """A busy server reads its sockets only between slow calls, so it may take a shorter wait for none."""
 NARROW_BYTES_PER_S: Final = 1e6
@@ -165,9 +166,11 @@ def with_overload(plan: Plan, work: SlowWork = SlowWork.CODE) -> Plan:
     These need the default time limit for scripts. Endless scripts would take too long to reach it, so the script
     clients are removed."""
     settings = replace(plan.settings, script_time_limit_s=NodeSettings().script_time_limit_s)
+    draw = RandomStreams(plan.seed).stream("mix", "overload")
+    load = draw_overload(draw, work)
     plan = replace(
         plan,
-        overload=draw_overload(RandomStreams(plan.seed).stream("mix", "overload"), work),
+        overload=replace(load, guess_factor=pick(draw, GUESS_FACTORS)),
         settings=settings,
         workloads=tuple(workload for workload in plan.workloads if workload is not Workload.SCRIPTS),
         script_clients=0,
@@ -175,6 +178,8 @@ def with_overload(plan: Plan, work: SlowWork = SlowWork.CODE) -> Plan:
     )
     if work is SlowWork.BYTES:  # The drawn limits, such as snapshots in pieces of 64 bytes, are for short values.
         plan = replace(plan, bytes_per_s=NARROW_BYTES_PER_S)
+    elif work is SlowWork.BULK:
+        plan = replace(plan, bytes_per_s=max(BANDWIDTHS))
     elif not has(plan, "overload without faults"):
         return with_drawn_faults(plan)
     plan = limited(with_healthy_cluster(plan), frozenset())

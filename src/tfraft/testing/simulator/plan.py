@@ -77,6 +77,8 @@ class SlowWork(StrEnum):
     """A built-in read of much data."""
     BYTES = "bytes"
     """A large value, which has to pass narrow links."""
+    BULK = "bulk"
+    """A large write, such as a ZADD of many members, whose time grows with its own size."""
 
 
 ELECTION_TIMEOUTS_S: Final = (0.15, 0.25, 0.5, 1.0)
@@ -130,6 +132,8 @@ class Overload:
     work: SlowWork = SlowWork.CODE
     leaves_after_s: float | None = None
     """How long that Redis client waits for its replies before it closes its connection; None if it stays."""
+    guess_factor: float = 1.25
+    """What a leader guesses for a built-in command on much data, as a multiple of `call_s`."""
 
     @property
     def concurrent_calls(self) -> int:

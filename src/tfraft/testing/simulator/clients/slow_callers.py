@@ -13,7 +13,7 @@ from tfraft.testing.simulator.clients.lock_clients import LeaseHolder
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S
 from tfraft.testing.simulator.clients.redis_clients import EXPECTED_ERRORS, RedisClient
 from tfraft.testing.simulator.clients.redis_server import SimulatedTransport
-from tfraft.testing.simulator.loops.processor import filling_command, slow_call, slow_command, slow_token
+from tfraft.testing.simulator.loops.processor import filling_command, large_command, slow_call, slow_command, slow_token
 from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, OVERLOAD_UNTIL_S, Overload, Plan, SlowWork
 from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.violation import Violation
@@ -24,6 +24,8 @@ TTL_PER_WAIT: Final = 4
 """The manual also advises this many times the wait of a renewal."""
 HALF_CLOSES_AFTER_S: Final = 1.0
 THINK_TIME_S: Final = 0.5
+APPLIED_BYTES_PER_S: Final = 1.5e6
+"""The speed of a bulk load: that of ZADD on a slow machine."""
 
 
 def _overload_of(plan: Plan) -> Overload:
@@ -34,24 +36,30 @@ def _overload_of(plan: Plan) -> Overload:
 def _slow_call_of(plan: Plan, name: bytes) -> tuple[bytes, Words]:
     """The token and the command of a slow call with this unique name."""
     load = _overload_of(plan)
-    if load.work is SlowWork.CODE:
-        token = slow_token(name, load.call_s)
-        return token, slow_call(token, is_script=load.has_scripts)
     if load.work is SlowWork.BYTES:
         assert plan.bytes_per_s is not None, "only a link with a bandwidth takes time"
-        # The token replaces the large value at once, which keeps the snapshots small.
-        return name, (b"MSET", b"large value", bytes(int(load.call_s * plan.bytes_per_s)), b"large value", name)
-    return name, slow_command(name, writes=load.work is SlowWork.WRITE)
+        return name, large_command(name, int(load.call_s * plan.bytes_per_s))
+    token = slow_token(name, load.call_s)
+    if load.work is SlowWork.CODE:
+        return token, slow_call(token, is_script=load.has_scripts)
+    if load.work is SlowWork.BULK:
+        return token, large_command(token, int(load.call_s * APPLIED_BYTES_PER_S))
+    return token, slow_command(token, writes=load.work is SlowWork.WRITE)
 
 
 class Bystander(LeaseHolder):
-    """Holds a lock of its own, and makes quick writes. At first, it stores the data for slow commands."""
+    """Holds a lock of its own, and makes quick writes.
+
+    At first, it stores the data for slow commands, and makes one such call that takes no time."""
 
     async def main(self) -> None:
         self._start(self._hold_lock())
         load = _overload_of(self._world.plan)
         if load.work in (SlowWork.WRITE, SlowWork.READ):
-            await self._settle("SADD", self._client.execute(*filling_command(load.call_s)), TIMEOUT_S)
+            filling = filling_command(load.guess_factor * load.call_s)
+            await self._settle("SADD", self._client.execute(*filling), TIMEOUT_S)
+            cheap = slow_command(self._new_token(), writes=load.work is SlowWork.WRITE)
+            await self._settle("a cheap call", self._client.execute(*cheap), TIMEOUT_S)
         while await self._continues_after(THINK_TIME_S):
             token = self._new_token()
             self._world.writes.record_sent([token])

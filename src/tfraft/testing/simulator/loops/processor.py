@@ -4,17 +4,17 @@ Virtual time stands still while a node runs. So a slow call only states its dura
 The clocks of the node jump ahead by that time. After the event, the node is blocked until virtual time has caught up
 (see `long_commands.py`), and only then do its messages and answers leave.
 
-A built-in `slow_command` states no duration. It takes `MEMBER_S` for each member of each key that it names, at
-every server that executes it.
+A built-in command on `SLOW_KEY` takes the time of its token at every server that executes it. The leader cannot read
+tokens. It has to guess from the size of the key or of the command, which may be far off.
 """
 
 import re
 from collections.abc import Callable, Iterable
-from itertools import groupby
 from typing import Any, Final
 
 import msgspec
 
+from tfraft.node.service.costs import GUESS_S
 from tfraft.objects.definition import ReplicatedBase, command
 from tfraft.store.command import Command
 from tfraft.store.state.database import Database
@@ -23,10 +23,9 @@ from tfraft.testing.judge.history import Words
 SLOW_TOKEN: Final = re.compile(rb"<\S+ takes (\d+) ms>")
 TICK_S: Final = 0.001
 """The work clock also advances by this much whenever it is read, so that an endless script reaches its time limit."""
-MEMBER_S: Final = 8e-6
-LARGE_SET: Final = b"@S"
+SLOW_KEY: Final = b"@S"
 REPEATS: Final = 100
-"""A slow command names `LARGE_SET` this often, so that a few hundred members suffice, and snapshots stay small."""
+"""A slow command names `SLOW_KEY` this often, so that a few hundred members suffice, and snapshots stay small."""
 
 _SCRIPT: Final = b"redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], ARGV[1]) return ARGV[1]"
 """A client may first try this script as a query. The INCR ends that attempt before the SET takes any time."""
@@ -56,16 +55,21 @@ def slow_call(token: bytes, *, is_script: bool) -> Words:
     return b"EVALMETHOD", b"SlowObject", b"work", msgspec.json.encode({"token": token.decode()})
 
 
-def filling_command(duration_s: float) -> Words:
-    """The command after which a `slow_command` takes this time."""
-    count = round(duration_s / (REPEATS * MEMBER_S))
-    return b"SADD", LARGE_SET, *(b"%d" % member for member in range(count))
+def filling_command(guess_s: float) -> Words:
+    """The command after which a leader guesses that a `slow_command` takes this time."""
+    count = round(guess_s / (REPEATS * GUESS_S))
+    return b"SADD", SLOW_KEY, *(b"%d" % member for member in range(count))
 
 
 def slow_command(token: bytes, *, writes: bool) -> Words:
-    """A built-in command on `LARGE_SET`. Its token is the name of a missing set, so it takes hardly any real time."""
+    """A built-in command on `SLOW_KEY`. Its token is the name of a missing set, so it takes hardly any real time."""
     start = (b"SINTERSTORE", b"intersection") if writes else (b"SINTERCARD", b"%d" % (REPEATS + 1))
-    return *start, token, *[LARGE_SET] * REPEATS
+    return *start, token, *[SLOW_KEY] * REPEATS
+
+
+def large_command(token: bytes, size_bytes: int) -> Words:
+    """A command that a leader takes for quick. The token replaces its large value, which keeps the snapshots small."""
+    return b"MSET", SLOW_KEY, bytes(size_bytes), SLOW_KEY, token
 
 
 class Processor:
@@ -97,14 +101,12 @@ class Processor:
         """See `ScriptServer.on_command`."""
         self._spend_on(words[-1])
 
-    def on_built_in(self, database: Database, arguments: Iterable[bytes]) -> None:
+    def on_built_in(self, arguments: Iterable[bytes]) -> None:
         """Take the time for the built-in commands that were executed with these arguments."""
-        members = len(database.get(LARGE_SET) or ())
-        token = b""
-        for word, equal_words in groupby(arguments):
-            if word == LARGE_SET and members and len(list(equal_words)) == REPEATS:
-                self._spend(token, REPEATS * members * MEMBER_S)
-            token = word
+        words = list(arguments)
+        if SLOW_KEY in words:
+            for word in words:
+                self._spend_on(word)
 
     def end_event(self, now: float) -> None:
         """Record that the calls of the current event take their time from `now` on."""
@@ -114,9 +116,7 @@ class Processor:
 
     def _spend_on(self, data: bytes) -> None:
         if found := SLOW_TOKEN.search(data):
-            self._spend(found[0], int(found[1]) / 1000)
-
-    def _spend(self, token: bytes, duration_s: float) -> None:
-        self.begun.append(token)
-        self.owed_s += duration_s
-        self._worked_s += duration_s
+            duration_s = int(found[1]) / 1000
+            self.begun.append(found[0])
+            self.owed_s += duration_s
+            self._worked_s += duration_s
