@@ -6,6 +6,10 @@ another client holds a lock.
 
 The workloads are a method, a script, a built-in command (ZUNIONSTORE of two sets with 10,000 members), and SETs of
 50 KB over narrow links (1 MB/s between the servers).
+
+Two further workloads are bursts of quick commands from Redis clients: a bulk load, in which 20 connections each
+pipeline 300 ZADDs of 100 members, and 5,000 pipelined PUBLISHes to 200 subscribers. Meanwhile another Redis client of
+the same server repeats a SET.
 """
 
 import argparse
@@ -14,9 +18,9 @@ import logging
 import time
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from functools import partial
-from itertools import permutations
+from itertools import permutations, product
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
@@ -30,14 +34,19 @@ from tfraft import (
     LeaseLost,
     OutcomeUnknown,
     Overloaded,
+    RaftConfig,
     Replicated,
+    TcpCluster,
     TfRaftError,
     aconnect,
     command,
 )
+from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
+from tfraft.testing.load.workload import packed
 
 WORKLOADS = ("method", "script", "built-in", "narrow-link")
+BURSTS = ("bulk-load", "subscribers")
 FACTORS = (1, 2, 10)
 TIMEOUT_S = 3.0
 """Short, so that most of a run is spent with a full queue."""
@@ -47,6 +56,12 @@ MEMBERS = 10_000
 UNION = ("ZUNIONSTORE", "union", 2, "left", "right")
 LINK_BYTES_PER_S = 1_000_000
 VALUE = Random(0).randbytes(50_000)
+CONNECTIONS = 20
+ZADDS = 300
+ZADD_MEMBERS = 100
+SUBSCRIBERS = 200
+MESSAGES = 5_000
+PAUSE_S = 0.05
 
 Call = Callable[[], Awaitable[object]]
 
@@ -183,19 +198,91 @@ async def measure(workload: str, directory: Path, seconds: float) -> list[list[s
         return [[workload, *await row_for(call, factor, client, addresses, seconds)] for factor in FACTORS]
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("seconds", nargs="?", type=float, default=12.0, help="the duration of each load")
-    parser.add_argument("--only", action="append", choices=WORKLOADS, help="run this workload; may be repeated")
-    options = parser.parse_args()
-    logging.disable(logging.WARNING)
+def pipelines_of(burst: str) -> list[list[bytes]]:
+    """The requests of each connection."""
+    if burst == "subscribers":
+        return [[packed("PUBLISH", "news", "a short message")] * MESSAGES]
+    words = [word for number in range(ZADDS * ZADD_MEMBERS) for word in (str(number), f"member {number}")]
+    parts = [words[start : start + 2 * ZADD_MEMBERS] for start in range(0, len(words), 2 * ZADD_MEMBERS)]
+    return [[packed("ZADD", f"set {key}", *part) for part in parts] for key in range(CONNECTIONS)]
+
+
+async def run_pipeline(address: str, requests: list[bytes]) -> None:
+    """Send requests whose replies have one line, on a new connection, and wait for the replies."""
+    reader, writer = await asyncio.open_connection(host_of(address), port_of(address))
+    try:
+        writer.write(b"".join(requests))
+        for _ in requests:
+            reply = await reader.readline()
+            assert reply.startswith((b"+", b":")), reply
+    finally:
+        writer.close()
+
+
+async def longest_wait_s(address: str, load: asyncio.Future[list[None]]) -> float:
+    """The longest time that a SET takes until `load` is done."""
+    longest_s = 0.0
+    while not load.done():
+        began = time.monotonic()
+        await run_pipeline(address, [packed("SET", "other", "1")])
+        longest_s = max(longest_s, time.monotonic() - began)
+        await asyncio.wait([load], timeout=PAUSE_S)
+    await load
+    return longest_s
+
+
+async def measure_burst(burst: str, directory: Path, *, at_leader: bool) -> list[str]:
+    pipelines = pipelines_of(burst)
+    bystander = Bystander()
+    loop = asyncio.get_running_loop()
+    async with TcpCluster(3, data=directory, redis_port=0, config=RaftConfig()) as cluster, AsyncExitStack() as stack:
+        await cluster.execute([b"SET", b"first", b"1"])
+        assert cluster.leader is not None
+        leader = cluster.leader[0]
+        address = next(member.redis for member in cluster.members if (member.server_id == leader) == at_leader)
+        for _ in range(SUBSCRIBERS if burst == "subscribers" else 0):
+            subscriber, _ = await loop.create_connection(asyncio.Protocol, host_of(address), port_of(address))
+            stack.callback(subscriber.close)
+            subscriber.write(packed("SUBSCRIBE", "news"))
+        async with bystander.holding_lock(",".join(member.address for member in cluster.members), TIMEOUT_S):
+            began = time.monotonic()
+            load = asyncio.gather(*(run_pipeline(address, requests) for requests in pipelines))
+            waited_s = await longest_wait_s(address, load)
+            took_s = time.monotonic() - began
+    lock = "kept" if bystander.has_kept_lock else "lost"
+    return [burst, "the leader" if at_leader else "a follower", f"{took_s:.1f}", f"{waited_s:.2f}", lock]
+
+
+def show_overloads(workloads: list[str], seconds: float) -> None:
     rows = []
-    for workload in options.only or WORKLOADS:
+    for workload in workloads:
         with TemporaryDirectory() as directory:
-            rows += asyncio.run(measure(workload, Path(directory), options.seconds))
+            rows += asyncio.run(measure(workload, Path(directory), seconds))
     columns = ["calls", "capacity, 1/s", "load / capacity", "useful work", "answered", "refused", "other errors"]
     columns += ["unknown", "lock", "next SET, ms"]
-    show(f"Overload: {options.seconds:g} s of calls with a timeout of {TIMEOUT_S:g} s", columns, rows)
+    show(f"Overload: {seconds:g} s of calls with a timeout of {TIMEOUT_S:g} s", columns, rows)
+
+
+def show_bursts(bursts: list[str]) -> None:
+    rows = []
+    for burst, at_leader in product(bursts, (True, False)):
+        with TemporaryDirectory() as directory:
+            rows.append(asyncio.run(measure_burst(burst, Path(directory), at_leader=at_leader)))
+    show("Bursts of quick commands", ["burst", "sent to", "duration, s", "longest wait of a SET, s", "lock"], rows)
+
+
+def main() -> None:
+    names = WORKLOADS + BURSTS
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("seconds", nargs="?", type=float, default=12.0, help="the duration of each load")
+    parser.add_argument("--only", action="append", choices=names, help="run this workload; may be repeated")
+    options = parser.parse_args()
+    logging.disable(logging.WARNING)
+    chosen = options.only or names
+    if workloads := [name for name in chosen if name in WORKLOADS]:
+        show_overloads(workloads, options.seconds)
+    if bursts := [name for name in chosen if name in BURSTS]:
+        show_bursts(bursts)
 
 
 if __name__ == "__main__":
