@@ -115,6 +115,20 @@ def test_window_shrinks_to_what_is_applied_in_half_a_second():
     assert len(Leader().ask(*[LARGE_AND_SLOW] * 100).commit().tail) == 8
 
 
+def test_commit_that_is_applied_in_several_turns_is_timed_until_the_last():
+    leader = Leader().ask(*[LARGE] * 32, *[LARGE_AND_SLOW] * 64).commit().commit()
+    assert len(leader.ask(*[LARGE] * 100).tail) == 8
+
+
+def test_applying_during_a_save_does_not_count_as_a_slow_disk():
+    leader = Leader().ask(*[LARGE_AND_SLOW] * 8)
+    leader.lab.saved()
+    leader.lab.node.request(ClientRequest(SMALL), leader.answers.append)
+    leader.lab.receive(AppendEntriesReply(1, "b", True, match_index=leader.raft.log.last_index - 1))
+    leader.lab.saved()
+    assert leader.lab.node.service.admission.tail.window._sync_s == 0
+
+
 def test_slow_command_does_not_count_as_a_long_round_trip():
     assert Leader().with_measured_union().lab.node.service.admission.tail.window.round_trip_s == 0
 

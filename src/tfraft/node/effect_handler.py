@@ -98,6 +98,7 @@ class EffectHandler:
 
     def _save_then_reply(self, save: Save, replies: list[Envelope]) -> None:
         started_at = self._node.raft.state.now
+        applying_s = self._admission.applying_s
 
         def on_saved(error: TfRaftError | None) -> None:
             if self._is_stopped:
@@ -108,7 +109,8 @@ class EffectHandler:
             now = self._time()
             self._node.raft.saved(save.current_term, save.last_index, now)
             if self._admission.tail.term:
-                self._admission.note_save(now - started_at)
+                blocked_s = self._admission.applying_s - applying_s  # This must not count as a slow disk.
+                self._admission.note_save(now - started_at - blocked_s)
             self._peers.send(replies)
             self._after_save()
 
