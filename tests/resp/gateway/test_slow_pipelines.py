@@ -8,6 +8,7 @@ import pytest
 from tests.support.overload_lab import BULK, SET, Processor, duration_of, in_lab, look, number_in, work
 from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import AnswerStatus, Caller, ClientQuery
+from tfraft.node.admission.turns import GIVEN_UP
 from tfraft.resp.gateway.gateway import READ_BATCHES
 from tfraft.store import codec
 
@@ -205,6 +206,15 @@ def test_another_connection_waits_only_briefly_behind_a_bulk_load(server, words)
         return waited_s
 
     assert in_lab(scenario) < 2
+
+
+def test_large_writes_of_the_only_connection_are_dropped_once_it_has_given_up():
+    async def scenario(lab):
+        pipeline = Connection(lab.gateway("b")).write(*[[*BULK[:3], BULK[1] * 100 + bytes(100_000)]] * 40)
+        pipeline.has_given_up = True
+        return await pipeline.replies()
+
+    assert GIVEN_UP in in_lab(scenario)
 
 
 @AT_ANY_SERVER
