@@ -4,10 +4,9 @@ import random
 
 import pytest
 
-from tfraft.store import MAX_VALUE_BYTES, Store, codec
+from tfraft.store import MAX_VALUE_BYTES, Store, codec, long_string
 from tfraft.store.snapshots.fingerprint import Fingerprint
 from tfraft.store.transactions import together, transaction
-from tfraft.store.types import long_string
 from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
 
 CHUNK_BYTES = 1024

@@ -57,10 +57,10 @@ from tfraft.objects.user_code import Overdue, UserCode
 from tfraft.objects.values.codec import SEPARATOR
 from tfraft.store import codec, registry, replies
 from tfraft.store.failures import CommandFailed
+from tfraft.store.long_string import whole
 from tfraft.store.scripting.effects import ScriptEffects
 from tfraft.store.scripting.runner import ScriptResult, ScriptStopped
 from tfraft.store.state.database import Database
-from tfraft.store.types.long_string import whole
 
 T = TypeVar("T")
 

@@ -13,11 +13,11 @@ from copy import copy
 from typing import Final, cast
 from zlib import crc32
 
+from tfraft.store.long_string import StringValue
 from tfraft.store.state.buckets import BUCKETS, Bucket
 from tfraft.store.state.database import Database, Shared
 from tfraft.store.state.deadlines import Deadlines
 from tfraft.store.state.keyspace import Keyspace
-from tfraft.store.types.long_string import StringValue
 from tfraft.store.types.overlay import overlay_of
 from tfraft.store.types.values import Value
 

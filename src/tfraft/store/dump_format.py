@@ -14,13 +14,13 @@ from math import isnan
 from struct import pack, unpack
 from typing import Final
 
+from tfraft.store.long_string import LongString
 from tfraft.store.rdb import streams
 from tfraft.store.rdb.basics import BadFormat, PayloadReader, length, string, strings, time
 from tfraft.store.rdb.blocks import read_intset, read_listpack, read_ziplist
 from tfraft.store.rdb.checksum import checksum
 from tfraft.store.types.expiring_hash import DeadlinesByField, ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.types.long_string import LongString
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.stream_value import StreamValue
 from tfraft.store.types.values import MAX_VALUE_BYTES, HashValue, SetValue, Value

@@ -9,8 +9,8 @@ from itertools import islice
 
 from tfraft.errors import TfRaftError
 from tfraft.record import record
+from tfraft.store.long_string import StringValue
 from tfraft.store.numbers import format_double
-from tfraft.store.types.long_string import StringValue
 
 OK = b"+OK\r\n"
 NIL = b"_\r\n"

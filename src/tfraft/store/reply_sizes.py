@@ -14,11 +14,11 @@ from tfraft.errors import CommandError
 from tfraft.store import codec, registry
 from tfraft.store.command import AS_NULL_ARRAY, ONE_KEY, Command
 from tfraft.store.commands.objects import value_bytes
+from tfraft.store.long_string import StringValue
 from tfraft.store.numbers import parse_integer
 from tfraft.store.selection import IN
 from tfraft.store.state.database import Database
 from tfraft.store.transactions import commands_in
-from tfraft.store.types.long_string import StringValue
 from tfraft.store.types.values import Value
 
 ANY_NUMBER: Final = 1 << 30

@@ -24,6 +24,7 @@ from tfraft.store.compat.wait_queues import WaitQueues
 from tfraft.store.compat.waiting import put_back_late
 from tfraft.store.draft import draft_of
 from tfraft.store.failures import CommandFailed
+from tfraft.store.long_string import StringValue
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.reading_scripts import may_write, with_reading_calls
 from tfraft.store.registry import COMMANDS, is_read, newest_version, resolve, version_needed
@@ -48,7 +49,6 @@ from tfraft.store.state.changes import ChangeFeed, OnChange
 from tfraft.store.state.database import Database
 from tfraft.store.state.waiters import WaitListener
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.types.long_string import StringValue
 from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
 
 _ASK_FOR_IDLE_TIME: Final = [

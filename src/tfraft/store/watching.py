@@ -16,9 +16,9 @@ from typing import Final, NamedTuple
 from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.glob import read_glob
+from tfraft.store.long_string import whole
 from tfraft.store.state.changes import FLUSHED, NOTE, ChangeFeed, ChangeRecord
 from tfraft.store.state.database import Database
-from tfraft.store.types.long_string import whole
 from tfraft.store.types.values import MAX_KEY_BYTES, type_name
 
 SEARCHED_AT_ONCE: Final = 5_000

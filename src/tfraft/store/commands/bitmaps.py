@@ -16,9 +16,9 @@ from tfraft.store.command import Declarations, KeyPositions, options_since
 from tfraft.store.commands.strings import stored_string_at, string_at
 from tfraft.store.compat import redis70
 from tfraft.store.failures import BadSyntax, CommandFailed, NotAnInteger
+from tfraft.store.long_string import StringValue, overwritten
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
-from tfraft.store.types.long_string import StringValue, overwritten
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 command = Declarations("string", categories="@bitmap")

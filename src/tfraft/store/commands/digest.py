@@ -14,11 +14,11 @@ from tfraft.store import replies
 from tfraft.store.command import Declarations
 from tfraft.store.compat import redis70
 from tfraft.store.failures import CommandFailed
+from tfraft.store.long_string import LongString, StringValue
 from tfraft.store.numbers import shortest_double
 from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.stream_ids import format_id
 from tfraft.store.types.stream_value import StreamValue

@@ -8,13 +8,13 @@ from tfraft.store.arguments import to_integer
 from tfraft.store.command import ALL_KEYS, TWO_KEYS, Declarations, options_since
 from tfraft.store.failures import BadSyntax, CommandFailed, NoSuchKey
 from tfraft.store.glob import read_glob
+from tfraft.store.long_string import LongString
 from tfraft.store.numbers import MAX_INTEGER
 from tfraft.store.scanning import ScanOptions, parse_cursor, parse_scan_options
 from tfraft.store.selection import parse_database
 from tfraft.store.state.buckets import BUCKETS
 from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
-from tfraft.store.types.long_string import LongString
 from tfraft.store.types.values import Value, type_name
 from tfraft.version import COMPLETE_DUMPS_SINCE
 

@@ -12,12 +12,12 @@ from tfraft.store.arguments import option_pairs, to_integer
 from tfraft.store.command import AFTER_SUBCOMMAND, Declarations
 from tfraft.store.compat import redis70
 from tfraft.store.failures import BadSyntax, CommandFailed
+from tfraft.store.long_string import LongString, StringValue
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.values import HashValue, SetValue, Value
 
 command = Declarations("key")

@@ -14,9 +14,9 @@ from tfraft.store.arguments import to_double, to_integer
 from tfraft.store.command import Declarations, is_twin
 from tfraft.store.failures import BadSyntax, WrongType
 from tfraft.store.interruptible import interruptible
+from tfraft.store.long_string import LongString, StringValue
 from tfraft.store.state.database import Database
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import HashValue, SetValue, Value
 

@@ -17,9 +17,9 @@ from tfraft.store.arguments import (
 )
 from tfraft.store.command import ALL_KEYS, Declarations, KeyPositions, options_since
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongArity, WrongType
+from tfraft.store.long_string import LongString, StringValue, overwritten, whole
 from tfraft.store.numbers import MAX_INTEGER, MIN_INTEGER, LongDouble, format_float, is_infinite, parse_integer
 from tfraft.store.state.database import Database
-from tfraft.store.types.long_string import LongString, StringValue, overwritten, whole
 from tfraft.store.types.values import MAX_VALUE_BYTES
 
 command = Declarations("string")

@@ -17,9 +17,9 @@ from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations
 from tfraft.store.failures import CommandFailed, WrongType
+from tfraft.store.long_string import StringValue, whole
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
-from tfraft.store.types.long_string import StringValue, whole
 
 command = Declarations("key")
 

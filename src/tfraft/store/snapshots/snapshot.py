@@ -27,6 +27,7 @@ from msgspec.msgpack import Ext
 
 from tfraft.errors import CorruptState
 from tfraft.store.failures import CommandFailed
+from tfraft.store.long_string import LongString
 from tfraft.store.snapshots.snapshot_pieces import PIECE_BYTES
 from tfraft.store.state.buckets import Frozen, free_buckets
 from tfraft.store.state.database import Database, Shared
@@ -35,7 +36,6 @@ from tfraft.store.state.libraries import Script, decode_library, encode_library
 from tfraft.store.state.waiters import Waiter
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import DeadlinesByField, ExpiringHashValue
-from tfraft.store.types.long_string import LongString
 from tfraft.store.types.moments import Moment
 from tfraft.store.types.values import CHUNKED_TYPES, HashValue, SetValue, Value
 

@@ -34,7 +34,7 @@ from typing import Any, Final, TypeAlias
 import msgspec
 
 from tfraft.store import codec
-from tfraft.store.types.long_string import StringValue, whole
+from tfraft.store.long_string import StringValue, whole
 
 NOTE: Final = False
 FLUSHED: Final = b"flushdb"

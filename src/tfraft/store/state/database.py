@@ -16,6 +16,7 @@ from typing import Any, Final
 from zlib import crc32
 
 from tfraft.store.compat.wait_queues import WaitQueues
+from tfraft.store.long_string import LongString, StringValue
 from tfraft.store.state.buckets import (
     BUCKETS,
     EMPTY,
@@ -37,7 +38,6 @@ from tfraft.store.state.waiters import Waiters, WaitListener
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.field_deadlines import FieldDeadlines
-from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.stream_value import StreamValue, awaited_in
 from tfraft.store.types.untracking import untracked
 from tfraft.store.types.values import HashValue, SetValue, Value

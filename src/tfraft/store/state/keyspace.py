@@ -17,6 +17,7 @@ from itertools import chain, compress
 from typing import Final
 from zlib import crc32
 
+from tfraft.store.long_string import StringValue
 from tfraft.store.state.buckets import (
     BUCKETS,
     EMPTY,
@@ -30,7 +31,6 @@ from tfraft.store.state.deadlines import Deadlines, is_current
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.field_deadlines import FieldDeadlines
-from tfraft.store.types.long_string import StringValue
 from tfraft.store.types.moments import Moments
 from tfraft.store.types.values import Value
 

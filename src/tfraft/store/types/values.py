@@ -9,10 +9,10 @@ from collections.abc import Collection, Mapping
 from itertools import filterfalse
 from typing import ClassVar, Final, Self, TypeVar, assert_never, cast
 
+from tfraft.store.long_string import LongString, StringValue
 from tfraft.store.types import member_index
 from tfraft.store.types.chunked_value import ChunkedValue
 from tfraft.store.types.list_value import ListValue
-from tfraft.store.types.long_string import LongString, StringValue
 from tfraft.store.types.member_index import MemberIndex
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.stream_value import StreamValue
