@@ -15,7 +15,7 @@ from typing import Final
 from tfraft.client.settings import CallSettings
 from tfraft.errors import OutcomeUnknown, TfRaftError
 from tfraft.testing.simulator.checks.excuses import Excuses
-from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, Plan, SlowWork
+from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, Plan
 from tfraft.testing.simulator.violation import Violation
 
 IN_TIME: Final = "work that fits into its timeout is answered"
@@ -30,8 +30,6 @@ MAX_UNKNOWN_FRACTION: Final = 0.1
 """The fraction of the calls that may end with an unknown outcome."""
 GRACE_S: Final = 1.0
 """How long after its caller has given up a call may still begin."""
-BULK_GRACE_S: Final = 2.0
-"""The same for a bulk load, of which the log and the backlog hold about a second that cannot be taken back."""
 
 
 class OverloadChecker:
@@ -39,7 +37,6 @@ class OverloadChecker:
 
     def __init__(self, plan: Plan, excuses: Excuses, time: Callable[[], float]) -> None:
         self._load = plan.overload if plan.is_peaceful else None
-        self._grace_s = BULK_GRACE_S if self._load and self._load.work is SlowWork.BULK else GRACE_S
         self._plan = plan
         self._excuses = excuses
         self._time = time
@@ -81,7 +78,7 @@ class OverloadChecker:
 
     def check_begun(self, token: bytes) -> None:
         """Raise Violation if a server runs this call although its caller has given up."""
-        if token in self._given_up_at and self._time() > self._given_up_at[token] + self._grace_s and self.is_strict:
+        if token in self._given_up_at and self._time() > self._given_up_at[token] + GRACE_S and self.is_strict:
             raise Violation(FREE, f"{token!r} was given up at {self._given_up_at[token]:.3f} s")
 
     def check(self) -> None:
