@@ -111,8 +111,15 @@ def test_window_shrinks_to_what_is_committed_in_half_a_second():
     assert len(Leader().ask(*[LARGE] * 100).commit(after_s=2.0).tail) == 8
 
 
-def test_window_shrinks_to_what_is_applied_in_half_a_second():
-    assert len(Leader().ask(*[LARGE_AND_SLOW] * 100).commit().tail) == 8
+def test_window_shrinks_if_its_writes_are_applied_for_longer_than_a_slice():
+    leader = Leader().ask(*[LARGE_AND_SLOW] * 6).commit()
+    assert len(leader.ask(*[LARGE] * 100).tail) == 5
+
+
+def test_renewal_that_arrives_while_large_writes_are_applied_goes_before_the_next_ones():
+    leader = Leader().ask(*[LARGE_AND_SLOW] * 100)
+    leader.lab.commit(leader.raft.log.last_index)
+    assert leader.ask(RENEW).tail == [RENEW]
 
 
 def test_commit_that_is_applied_in_several_turns_is_timed_until_the_last():

@@ -10,7 +10,7 @@ from tfraft.node.service import admission
 from tfraft.testing.simulator.checks.excuses import RULE
 from tfraft.testing.simulator.checks.overload_checker import FREE
 from tfraft.testing.simulator.clients import slow_callers
-from tfraft.testing.simulator.mix import GUESS_FACTORS, with_healthy_cluster, with_overload, with_whole_servers
+from tfraft.testing.simulator.mix import GUESS_FACTORS, mixed, with_healthy_cluster, with_overload, with_whole_servers
 from tfraft.testing.simulator.plan import Overload, SlowWork, draw_plan, limited
 from tfraft.testing.simulator.seeds import run_and_check, run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -53,6 +53,12 @@ def test_wrong_guess_breaks_no_rule(guess_factor):
 @pytest.mark.parametrize("work", SlowWork)
 def test_pipeline_whose_client_leaves_breaks_no_rule(work):
     assert broken_rule(replace(PIPELINE, work=work, leaves_after_s=2.0)) is None
+
+
+@pytest.mark.parametrize("seed", [26, 29, 185])
+def test_bulk_load_costs_no_lease_and_ends_soon_after_its_client(seed):
+    plan = with_overload(mixed(draw_plan(seed, 3, 24.0), draws_faults=False), SlowWork.BULK)
+    assert run_plan(plan, Trace()).violation is None
 
 
 def test_server_that_takes_a_closed_sending_side_for_a_timeout_is_detected(monkeypatch):

@@ -18,6 +18,8 @@ ROUND_TRIPS: Final = 3
 """The target has room for this many small writes in a row. Under load, a write waits for two syncs of a disk."""
 SHORT_BYTES: Final = 64 * 1024
 """This many bytes cause no noticeable wait. It is the smallest window; the first one is `max_batch_bytes`."""
+LARGE_WRITE_BYTES: Final = SHORT_BYTES // 4
+"""Such writes take turns like slow ones: they are slow on a narrow link, and may be part of a bulk load."""
 SLOW_SYNC_BATCHES: Final = 8
 """The window for the slowest syncs, in units of `max_batch_bytes`. By default, that is two full saves of a leader."""
 

@@ -4,7 +4,7 @@ A commit, a new connection or a request for the status needs many iterations of 
 wait for a slow call in each iteration. A *slice* is one uninterrupted period of running the slow calls of writes or of
 reads. After a long slice, there is a break:
 
-1. No slow call begins during a short pause.
+1. No slow call or large write begins during a short pause.
 2. For the whole break, none begins while writes are being committed. So a lease renewal waits for only one slice.
 3. During the break, slow calls of the other kind (reads after writes, and vice versa) go first, if any are waiting.
 """
@@ -51,7 +51,7 @@ class Breaks:
         """Each slice is reported to all of them, since a slice delays the requests of both kinds."""
         self.on_break: Callable[[], None] = lambda: None
         self._last_kind = SliceKind.WRITE
-        self._is_pausing = False
+        self.is_pausing = False
         self._break_number = 0
         self._series_began_at = -inf
         self._series_ends_at = -inf
@@ -76,7 +76,7 @@ class Breaks:
         self._series_ends_at = now + BREAK_SHARE * took_s + SLOW_S
         self._last_kind = kind
         self.is_on = True
-        self._is_pausing = True
+        self.is_pausing = True
         self._break_number += 1
         pause_s = PAUSE_SHARE * took_s
         self._node.loop.call_at(now + max(pause_s - commit_s, pause_s / 5), self._end_pause, self._break_number)
@@ -89,18 +89,18 @@ class Breaks:
             return True
         raft = self._raft
         is_committing = raft.role is Role.LEADER and raft.last_applied < raft.log.last_index
-        if self._is_pausing or is_committing:
+        if self.is_pausing or is_committing:
             return False
         other = SliceKind.READ if kind is SliceKind.WRITE else SliceKind.WRITE
         return kind is not self._last_kind or not self.is_waiting[other]()
 
     def _end_pause(self, break_number: int) -> None:
         if break_number == self._break_number:
-            self._is_pausing = False
+            self.is_pausing = False
             self._node.schedule_turn()
 
     def _end_break(self, break_number: int) -> None:
         if break_number == self._break_number:
             self.is_on = False
-            self._is_pausing = False
+            self.is_pausing = False
             self._node.schedule_turn()
