@@ -100,6 +100,7 @@ def test_invalid_answer_leaves_the_outcome_unknown_and_the_connection_is_reopene
 
         async with foreign_server(meet) as address:
             peer = connect("n2", address)
+            peer.stays_connected = True
             assert await peer.request(ClientRequest(b"x"), 3_600) == Answer(AnswerStatus.TIMEOUT)
             await eventually(lambda: len(met) == 2)
             await peer.close()

@@ -184,6 +184,7 @@ def test_node_that_learns_its_cluster_id_sends_it_with_its_next_connection(loop_
         async with serving(handler, server_of()) as server:
             ways = connector("", "n1")
             peer = ways("n2", server.address)
+            peer.stays_connected = True
             assert await peer.request(ClientQuery(b"x"), 20) == OK
             ways.cluster_id = "theirs"
             await server.stop()

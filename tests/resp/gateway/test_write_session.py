@@ -248,7 +248,7 @@ def test_the_servers_forget_a_large_response_although_no_client_writes_again(is_
             await eventually(lambda: answers)
             sessions = nodes.nodes[leader]._machine._sessions
             assert answers[0].status is AnswerStatus.OK
-            await eventually(lambda: all(session._stored_bytes < STORED_BYTES for session in sessions.values()))
+            await eventually(lambda: all(session.stored_bytes < STORED_BYTES for session in sessions.values()))
 
     run_virtually(scenario())
 
