@@ -80,3 +80,16 @@ def test_close_is_quick_if_the_leader_does_not_answer():
 
     leader = Leader()
     with_client(pop_and_close, leader)
+
+
+def test_close_that_is_cancelled_while_it_confirms_still_closes_the_connections():
+    async def pop_and_close(client):
+        await client.execute(PUSH)
+        await client.execute(POP)
+        leader.fates = ["nothing"] * 100
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(client.close(), 0.1)
+        assert client._peers == {}
+
+    leader = Leader()
+    with_client(pop_and_close, leader)

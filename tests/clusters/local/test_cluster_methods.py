@@ -282,3 +282,17 @@ def test_blocking_command_given_as_text_waits():
             assert b"first" in await popping
 
     run(story())
+
+
+def test_cluster_without_a_majority_stops_without_confirming_a_large_reply():
+    async def main():
+        loop = asyncio.get_running_loop()
+        async with make("memory", 3) as cluster:
+            await cluster.rpush("jobs", bytes(2_000))
+            await cluster.lpop("jobs")
+            for follower in others(cluster):
+                await cluster.kill_node(follower)
+            began_at = loop.time()
+        assert loop.time() - began_at < 0.1
+
+    run_virtually(main())
