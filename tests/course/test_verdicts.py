@@ -128,6 +128,7 @@ def test_global_variable_is_no_disk(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.process
+@pytest.mark.timeout(900)
 def test_sample_of_mutants_is_caught_or_harmless():
     assert mutants.main(["election", "log", "snapshots", "membership", "node", "--sample", "8"]) == 0
 

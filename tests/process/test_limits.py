@@ -77,6 +77,13 @@ def accepts(client, key="probe", value=b"1"):
         return False
 
 
+def has_replayed(client):
+    """A leader that is still replaying its log cannot open the session for the writes of its Redis clients."""
+    with suppress(redis.exceptions.ClusterDownError):
+        return client.delete("missing") == 0
+    return False
+
+
 def fill(client, at_least=1):
     """Add values of 1 MiB until one is refused, beyond this number. Returns how many were accepted."""
     for number in range(at_least):
@@ -268,6 +275,7 @@ def test_deletes_free_a_disk_that_another_program_has_nearly_filled(site, small_
     eventually(lambda: not accepts(client), "writes to be refused")
     server.end()
     _, client = start(site)
+    eventually(lambda: has_replayed(client), "the replay of the log")
     for _ in range(2000):
         client.delete("missing")
     assert client.delete(*range(100)) == 100
