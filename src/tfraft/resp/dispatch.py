@@ -66,11 +66,7 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
     writes = command.writes and (command.is_read is None or command.is_write(args))
     if writes:
         if "runs_lua" in command.flags and seems_to_read(client, args) and not is_between_writes(client):
-            if queue.open_writes:
-                return False
-            client.record_command(command.name, args)
-            send_as_query(client, codec.encode(in_database(client.database, args)), client.slot())
-            return True
+            return _dispatch_reading_script(client, command, args)
         if queue.open_reads or (queue.open_writes and _must_wait_for_replies(client, command, args)):
             return False
         if client.unprocessed and client.tracking is None and execute_run(client, args):
@@ -95,6 +91,14 @@ def dispatch(client: ClientState, args: list[bytes]) -> bool:
         client.gateway.write([encoded], slot.on_write, values, queue)
     else:
         client.send_read(encoded, slot)
+    return True
+
+
+def _dispatch_reading_script(client: ClientState, command: Command, args: list[bytes]) -> bool:
+    if client.replies.open_writes:
+        return False
+    client.record_command(command.name, args)
+    send_as_query(client, codec.encode(in_database(client.database, args)), client.slot())
     return True
 
 
