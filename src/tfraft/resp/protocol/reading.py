@@ -16,6 +16,7 @@ skips the argument by its length.
 """
 
 import re
+from collections import Counter
 from collections.abc import Sequence
 from itertools import chain
 from typing import Any, Final
@@ -168,7 +169,7 @@ class RequestReader:
         if not requests:
             self._incomplete += data
         else:
-            rest_bytes = len(self._incomplete) + len(data) - sum(map(size_of, requests))
+            rest_bytes = len(self._incomplete) + len(data) - _size_of_all(requests)
             self._incomplete = bytearray(data[len(data) - rest_bytes :])
         self.is_between_requests = not self._incomplete
         if len(self._incomplete) > self._limits.max_request_bytes:
@@ -221,7 +222,14 @@ def _is_exactly(data: bytes, requests: list[list[bytes]]) -> bool:
 
 def size_of(request: Sequence[bytes]) -> int:
     """The size of the request in bytes. It is exact, since hiredis accepts numbers only in their shortest form."""
-    size_bytes = len(b"*%d\r\n" % len(request))
-    for argument in request:
-        size_bytes += len(b"$%d\r\n\r\n" % len(argument)) + len(argument)
+    return _size_of_all([request])
+
+
+def _size_of_all(requests: Sequence[Sequence[bytes]]) -> int:
+    """Adds up the headers by their lengths: a loop over all arguments would take most of the time of parsing."""
+    size_bytes = 0
+    for word_count, count in Counter(map(len, requests)).items():
+        size_bytes += count * len(b"*%d\r\n" % word_count)
+    for length, count in Counter(map(len, chain.from_iterable(requests))).items():
+        size_bytes += count * (len(b"$%d\r\n\r\n" % length) + length)
     return size_bytes
