@@ -208,6 +208,18 @@ def test_another_connection_waits_only_briefly_behind_a_bulk_load(server, words)
     assert in_lab(scenario) < 2
 
 
+@AT_ANY_SERVER
+def test_later_writes_of_another_connection_wait_only_briefly_too(server):
+    async def scenario(lab):
+        gateway = lab.gateway(server)
+        pipelines = [Connection(gateway).write(*[BULK] * 100) for _ in range(20)]
+        waits_s = [await duration_of(Connection(gateway).write(SET).replies()) for _ in range(4)]
+        await asyncio.gather(*(pipeline.replies() for pipeline in pipelines))
+        return max(waits_s)
+
+    assert in_lab(scenario) < 2
+
+
 def test_large_writes_of_the_only_connection_are_dropped_once_it_has_given_up():
     async def scenario(lab):
         pipeline = Connection(lab.gateway("b")).write(*[[*BULK[:3], BULK[1] * 100 + bytes(100_000)]] * 40)

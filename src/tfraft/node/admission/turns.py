@@ -61,7 +61,7 @@ class _Rank(IntEnum):
     SERVER = auto()
     """Requests without a caller, such as the confirmations of delivered items."""
     QUICK = auto()
-    """Clients without a slow request."""
+    """Clients without a slow request, those with the fewest requests first."""
     PATIENT = auto()
     """Clients that have waited longer than those that have just given up. If none has, that is all others."""
     RECENT = auto()
@@ -92,7 +92,7 @@ def next_turns(
         if caller.has_given_up:
             given_up += by_caller.pop(caller)
             caller.stop()
-    callers = sorted(by_caller, key=lambda caller: places.get(caller, (_Rank.QUICK, 0.0)))
+    callers = sorted(by_caller, key=lambda caller: places.get(caller, (_Rank.QUICK, len(by_caller[caller]))))
     return [request for caller in callers for request in by_caller[caller]], given_up
 
 
