@@ -9,7 +9,7 @@ The workloads are a method, a script, a built-in command (ZUNIONSTORE of two set
 
 Two further workloads are bursts of quick commands from Redis clients: a bulk load, in which 20 connections each
 pipeline 300 ZADDs of 100 members, and 5,000 pipelined PUBLISHes to 200 subscribers. Meanwhile another Redis client of
-the same server repeats a SET.
+the same server, which is already connected, repeats a SET.
 """
 
 import argparse
@@ -219,12 +219,16 @@ async def run_pipeline(address: str, requests: list[bytes]) -> None:
         writer.close()
 
 
-async def longest_wait_s(address: str, load: asyncio.Future[list[None]]) -> float:
-    """The longest time that a SET takes until `load` is done."""
+async def longest_wait_s(
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, load: asyncio.Future[list[None]]
+) -> float:
+    """The longest time that a SET on this connection takes until `load` is done."""
     longest_s = 0.0
     while not load.done():
         began = time.monotonic()
-        await run_pipeline(address, [packed("SET", "other", "1")])
+        writer.write(packed("SET", "other", "1"))
+        reply = await reader.readline()
+        assert reply == b"+OK\r\n", reply
         longest_s = max(longest_s, time.monotonic() - began)
         await asyncio.wait([load], timeout=PAUSE_S)
     await load
@@ -244,10 +248,12 @@ async def measure_burst(burst: str, directory: Path, *, at_leader: bool) -> list
             subscriber, _ = await loop.create_connection(asyncio.Protocol, host_of(address), port_of(address))
             stack.callback(subscriber.close)
             subscriber.write(packed("SUBSCRIBE", "news"))
+        reader, writer = await asyncio.open_connection(host_of(address), port_of(address))
+        stack.callback(writer.close)
         async with bystander.holding_lock(",".join(member.address for member in cluster.members), TIMEOUT_S):
             began = time.monotonic()
             load = asyncio.gather(*(run_pipeline(address, requests) for requests in pipelines))
-            waited_s = await longest_wait_s(address, load)
+            waited_s = await longest_wait_s(reader, writer, load)
             took_s = time.monotonic() - began
     lock = "kept" if bystander.has_kept_lock else "lost"
     return [burst, "the leader" if at_leader else "a follower", f"{took_s:.1f}", f"{waited_s:.2f}", lock]
