@@ -182,6 +182,15 @@ class CountsSyncs(Protocol):
 
 
 @runtime_checkable
+class TimesSaves(Protocol):
+    """A StateManager that measures its saves. A busy event loop notices their end late, as if the disk were slow."""
+
+    @property
+    def last_save_s(self) -> float:
+        """How long the disk has taken for the last save that is durable."""
+
+
+@runtime_checkable
 class Repairable(Protocol):
     """A StateManager that can move a damaged log away, so that the server starts empty and can be repaired."""
 

@@ -17,7 +17,7 @@ from tfraft.node.applying import Applier
 from tfraft.node.repair_monitor import RepairMonitor
 from tfraft.node.service.plain import Service
 from tfraft.node.snapshotting.compaction import Compaction
-from tfraft.ports import StateManager
+from tfraft.ports import StateManager, TimesSaves
 from tfraft.trace.watch import HasRaft
 
 
@@ -43,6 +43,7 @@ class EffectHandler:
         self._busy = service.node.busy
         self._time = service.node.loop.time
         self._state = state
+        self._timed_disk = state if isinstance(state, TimesSaves) else None
         self._applier = applier
         self._repair = repair
         self._compaction = compaction
@@ -110,7 +111,8 @@ class EffectHandler:
             self._node.raft.saved(save.current_term, save.last_index, now)
             if self._admission.tail.term:
                 blocked_s = self._admission.applying_s - applying_s  # This must not count as a slow disk.
-                self._admission.note_save(now - started_at - blocked_s)
+                disk = self._timed_disk
+                self._admission.note_save(now - started_at - blocked_s if disk is None else disk.last_save_s)
             self._peers.send(replies)
             self._after_save()
 

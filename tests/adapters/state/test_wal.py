@@ -19,6 +19,7 @@ from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import SettingError
+from tfraft.ports import TimesSaves
 
 
 @needs_unix("Windows has no modes of files")
@@ -36,6 +37,13 @@ def test_wal_directories_and_files_are_private_to_their_owner(tmp_path: Path) ->
         "0000000002.wal": 0o600,
         "0000000003.wal": 0o600,
     }
+
+
+def test_wal_tells_how_long_its_last_save_took(tmp_path):
+    manager = WalStateManager("n1", tmp_path)
+    saves(manager, SMALL)
+    assert isinstance(manager, TimesSaves)
+    assert manager.last_save_s > 0
 
 
 def test_segment_size_doubles_up_to_its_maximum(tmp_path: Path) -> None:

@@ -150,6 +150,8 @@ class WalStateManager:
         self._repair_remark = ""
         self._is_closing = False
         self._repair_note: RepairNote | None = None
+        self.last_save_s = 0.0
+        """See `TimesSaves`."""
         # After the first save, only the thread uses these two.
         self._writer: LogWriter | None = None
         self._failure: StorageFailed | None = None
@@ -229,7 +231,7 @@ class WalStateManager:
 
         After an error every later save fails with the same error: the contents of the disk are unknown until the next
         `load`."""
-        self._submit(LogWriter.append, save, on_saved)
+        self._submit(self._append, save, on_saved)
 
     def wait(self) -> None:
         """Wait for the save in progress, for at most a millisecond; returns at once if the disk is slow."""
@@ -328,6 +330,11 @@ class WalStateManager:
         self._thread.submit(write, on_done, prepare_next_segment)
 
     # --- On the thread ---
+
+    def _append(self, writer: LogWriter, save: Save) -> None:
+        began = perf_counter()
+        writer.append(save)
+        self.last_save_s = perf_counter() - began
 
     def _run_unless_failed(self, work: Callable[..., None], *value: object) -> StorageFailed | None:
         """Run `work`, unless an earlier call failed: nothing is retried. Returns the first failure, if any."""
