@@ -205,3 +205,12 @@ def test_a_request_on_a_draft_does_not_change_the_real_session(sessions):
     assert apply(draft, b"a", client_id=6, sequence_num=1) == expired(6)
     assert draft.has_outcome(5, 1)
     assert not sessions.has_outcome(5, 1)
+
+
+def test_stored_bytes_add_up_over_all_sessions(sessions):
+    for client_id in (5, 6):
+        register(sessions, client_id)
+    apply(sessions, b"a", 5, 1)
+    first_bytes = sessions.stored_bytes
+    apply(sessions, b"a", 6, 1)
+    assert sessions.stored_bytes == 2 * first_bytes > 0
