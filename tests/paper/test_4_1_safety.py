@@ -454,10 +454,20 @@ def test_a_removed_server_is_notified_that_its_removal_is_committed() -> None:
     raft.change_membership(RemoveServer("c"), "remove")
     settle(raft)
     receive(raft, accepted("b", 1, 2), accepted("c", 1, 2))
-    for _ in range(2):
+    for _ in range(3):
         assert ("c", 2) in [(name, m.leader_commit) for name, m in beats(raft)]
     assert "c" not in [name for name, _ in beats(raft)]
     assert sorted(raft.state.progress) == ["b"]
+
+
+def test_a_removed_server_is_also_notified_after_a_pause_of_the_leader() -> None:
+    """§4.2.3: the last heartbeats are counted from the first one that is sent."""
+    raft = followed_leader()
+    raft.change_membership(RemoveServer("c"), "remove")
+    settle(raft)
+    receive(raft, accepted("b", 1, 2), accepted("c", 1, 2))
+    turn = tick(raft, raft.state.now + 3 * CONFIG.heartbeat_interval_s)
+    assert "c" in [name for name, _ in turn.messages]
 
 
 def beats(raft: Raft) -> list[tuple[str, AppendEntries]]:
