@@ -195,6 +195,7 @@ print([name for name in sys.modules if name.startswith(("grpc", "tfraft.store", 
 """
 
 
+@pytest.mark.ci
 @pytest.mark.process
 @needs_linux("/proc")
 def test_client_imports_neither_grpc_nor_the_store_and_leaves_no_thread():
