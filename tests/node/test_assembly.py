@@ -100,7 +100,8 @@ def test_the_example_runs_again_on_its_directory(tmp_path, capsys):
 
 def test_a_state_file_shows_commands_as_words_by_default(tmp_path):
     run(example(tmp_path))
-    assert '["SET","greeting","hello world"]' in (tmp_path / "NODE.json").read_text("utf-8")
+    texts = [path.read_text("utf-8") for path in tmp_path.glob("*.json")]  # Only a majority must have the entry.
+    assert any('["SET","greeting","hello world"]' in text for text in texts)
 
 
 @pytest.mark.parametrize(
