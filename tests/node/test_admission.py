@@ -141,7 +141,7 @@ def test_slow_command_does_not_count_as_a_long_round_trip():
 
 
 def test_write_is_refused_if_applying_the_tail_would_outlast_its_timeout():
-    leader = Leader().ask(*[LARGE_AND_SLOW] * 32, ClientRequest(SMALL, timeout_s=4.5)).commit()
+    leader = Leader().ask(*[LARGE_AND_SLOW] * 32, ClientRequest(SMALL, timeout_s=4.0)).commit()
     assert leader.answers[-1].cause is Cause.TOO_LATE
 
 

@@ -39,7 +39,7 @@ class Window:
         self.round_trip_s = 0.0
         """How long a small write takes alone."""
         self.delay_s = 0.0
-        """How much longer the last write took, because of the bytes before it."""
+        """How much longer the last write took, because of the bytes before it. The backlog adds the time for applying."""
         self._sync_s = 0.0
         """The quickest save since the disk was last idle, up to `QUEUE_S`. Any further time is put down to the size."""
         self._was_disk_idle = True
@@ -56,8 +56,10 @@ class Window:
         A large message is answered as a whole, so most of these bytes may have arrived since the last answer."""
         return now if size_bytes <= self._min_bytes else max(oldest_sent_at, self.answered_at)
 
-    def note_answer(self, size_bytes: int, started_at: float, now: float, was_alone: bool) -> None:
-        """Note the answer to such a write."""
+    def note_answer(
+        self, size_bytes: int, started_at: float, now: float, was_alone: bool, applying_s: float = 0.0
+    ) -> None:
+        """Note the answer to such a write. A leader has spent the last `applying_s` of this time on applying it."""
         self.answered_at = now
         took_s = now - started_at
         is_small = size_bytes <= self._min_bytes
@@ -65,7 +67,8 @@ class Window:
         if is_small or cannot_be_smaller or took_s < self.round_trip_s:
             self.round_trip_s = min(took_s, self.round_trip_s + QUEUE_S / 4)  # One slow answer has little effect.
         target_s = min(QUEUE_S + ROUND_TRIPS * self.round_trip_s, self._max_target_s)
-        self.delay_s = 0.0 if is_small else min(took_s - self.round_trip_s, target_s)
+        self.delay_s = 0.0 if is_small else min(max(took_s - applying_s - self.round_trip_s, 0.0), target_s)
+        took_s += min(applying_s, QUEUE_S / 2)  # This counts twice: meanwhile the leader does not read its sockets.
         fitting_bytes = size_bytes * target_s / max(took_s, target_s / 2)  # At most twice as many as were tried.
         disk_bytes = self._bytes_for_slow_syncs(size_bytes, took_s)
         if took_s <= target_s:
