@@ -39,7 +39,7 @@ class Window:
         self.round_trip_s = 0.0
         """How long a small write takes alone."""
         self.delay_s = 0.0
-        """How much longer the last write took, because of the bytes before it. The backlog adds the time for applying."""
+        """How much longer the last write took, because of the bytes before it; without the time for applying."""
         self._sync_s = 0.0
         """The quickest save since the disk was last idle, up to `QUEUE_S`. Any further time is put down to the size."""
         self._was_disk_idle = True
