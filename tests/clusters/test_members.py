@@ -151,6 +151,11 @@ def test_node_removed_by_another_client_stops_and_emits_an_event(kind: str) -> N
         async with cluster:
             await cluster.set("k", "v")
             gone = others(cluster)[0]
+
+            async def is_observed() -> bool:
+                return gone in [event.server_id for event in events]
+
+            await until(is_observed)  # A process that has stopped accepts no listener for its events.
             await cluster.client.ask(RemoveServer(gone), 10.0)
 
             async def told() -> bool:
