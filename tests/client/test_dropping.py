@@ -9,13 +9,20 @@ import pytest
 from tests.support.cluster_lab import run, until
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import eventually
 from tfraft import aconnect, connect
 
 
 def collect(clients):
-    with pytest.warns(ResourceWarning, match="unclosed client of tf-raft"):  # noqa: PT031 -- either may free it
-        clients.clear()
+    """The thread of a blocking client holds the last call for a moment after it has passed on the result."""
+
+    def has_warned():
         gc.collect()
+        return any("unclosed client of tf-raft" in str(warning.message) for warning in seen)
+
+    with pytest.warns(ResourceWarning) as seen:  # noqa: PT031 -- either may free it
+        clients.clear()
+        eventually(has_warned, "the warning")
 
 
 def test_a_dropped_blocking_client_ends_its_thread():
