@@ -166,10 +166,13 @@ class Connection(asyncio.Protocol):
         return self._client is not None and self._transport is not None and self._transport.can_write_eof()
 
     def _note_left(self) -> None:
-        """Note that the client has left, and how long it has first waited for its replies (see `input_clock.py`)."""
+        """Note that the client has left, and how long it has first waited for its replies (see `input_clock.py`).
+
+        While reading is paused, a client that has closed at once seems to have waited, too. But it loses the unread end
+        of its pipeline in any case."""
         queue = self._replies
         wants_replies = not any(slot.is_silent for slot in queue.slots)
-        if wants_replies and not queue.has_left and not self._is_paused:
+        if wants_replies and not queue.has_left:
             self._waited_s = self._server.input_clock.read_until_s - queue.last_received_s
         queue.has_left = True
 

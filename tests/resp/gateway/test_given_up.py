@@ -18,8 +18,8 @@ AT_ANY_SERVER = pytest.mark.parametrize("name", ["a", "b"], ids=["leader", "foll
 INCR = [b"INCR", b"counter"]
 
 
-def server_at(lab, name):
-    server = ServerState(lab.gateway(name), RespLimits(), asyncio.get_running_loop(), durable=False)
+def server_at(lab, name, **limits):
+    server = ServerState(lab.gateway(name), RespLimits(**limits), asyncio.get_running_loop(), durable=False)
     server.input_clock.start()
     return server
 
@@ -122,6 +122,18 @@ def test_a_pipeline_that_is_given_up_ends_without_a_hole(name):
         assert calls <= counter <= calls + 1 < 20
 
     in_lab(scenario)
+
+
+@AT_ANY_SERVER
+def test_a_client_that_leaves_while_the_server_does_not_read_from_it_has_given_up(name):
+    async def scenario(lab):
+        client = Client(server_at(lab, name, max_waiting_commands=10), *[work(0.3)] * 50)
+        await asyncio.sleep(2)
+        client.connection.connection_lost(ConnectionResetError())
+        await asyncio.sleep(20)
+        return await lab.executed_calls()
+
+    assert in_lab(scenario) < 20
 
 
 @AT_ANY_SERVER
