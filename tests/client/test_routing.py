@@ -365,6 +365,24 @@ def test_request_leaves_a_silent_leader_when_another_is_announced(command):
     with_client(test, a=old, b=Scripted(OK))
 
 
+@pytest.mark.parametrize("command", [GET, SET])
+@pytest.mark.parametrize(("timeout_s", "asks_another"), [(0.01, False), (10.0, True)])
+def test_announced_leader_is_doubted_only_after_a_long_silence(command, timeout_s, asks_another):
+    """The other server may be a frozen one, which would delay the next call by half of its timeout."""
+    other = Scripted(hint("b"))
+    leader = Scripted(SILENCE)
+
+    async def test(client):
+        client.believe("b")
+        with pytest.raises((Unavailable, OutcomeUnknown)):
+            await client.execute(command, timeout_s=timeout_s)
+        leader.script = [OK]
+        await client.execute(GET)
+
+    with_client(test, a=other, b=leader)
+    assert bool(other.asked) == asks_another
+
+
 @pytest.mark.parametrize(("is_announced", "most"), [(True, 1), (False, 2)])
 def test_slow_read_is_not_sent_to_the_leader_again_and_again(is_announced, most):
     leader = Scripted(SILENCE)
