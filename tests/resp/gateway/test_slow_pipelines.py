@@ -229,6 +229,30 @@ def test_large_writes_of_the_only_connection_are_dropped_once_it_has_given_up():
     assert GIVEN_UP in in_lab(scenario)
 
 
+def test_large_writes_are_also_dropped_from_the_backlog_of_the_leader():
+    """Three of them fit into the first window, and the fourth waits at the node."""
+
+    async def scenario(lab):
+        pipeline = Connection(lab.gateway("a")).write(*[[*BULK[:3], BULK[1] * 300 + bytes(300_000)]] * 40)
+        pipeline.has_given_up = True
+        return await pipeline.replies()
+
+    assert in_lab(scenario).count(GIVEN_UP) == 40 - 3
+
+
+def test_connections_keep_their_order_while_others_give_up():
+    async def scenario(lab):
+        gateway = lab.gateway("a")
+        large = [*BULK[:3], BULK[1] * 10 + bytes(30_000)]
+        pipelines = [Connection(gateway).write(*[large, [b"INCR", b"%d" % key]] * 40) for key in range(10)]
+        for pipeline in pipelines[1:]:
+            await asyncio.sleep(0.3)
+            pipeline.has_given_up = True
+        return (await pipelines[0].replies())[1::2]
+
+    assert in_lab(scenario) == [b":%d\r\n" % number for number in range(1, 41)]
+
+
 @AT_ANY_SERVER
 def test_connections_that_take_turns_in_a_bulk_load_keep_their_order(server):
     async def scenario(lab):

@@ -55,9 +55,13 @@ def test_pipeline_whose_client_leaves_breaks_no_rule(work):
     assert broken_rule(replace(PIPELINE, work=work, leaves_after_s=2.0)) is None
 
 
-def test_follower_forwards_little_of_a_bulk_load_when_its_batches_begin_to_overlap():
-    plan = with_overload(mixed(draw_plan(5, 3, 24.0), draws_faults=False), SlowWork.BULK)
-    load = replace(PIPELINE, pipeline_length=30, work=SlowWork.BULK, leaves_after_s=2.0)
+@pytest.mark.parametrize(
+    ("seed", "leaves_after_s"),
+    [pytest.param(5, 2.0, id="batches begin to overlap"), pytest.param(35, 3.0, id="a turn has just begun")],
+)
+def test_follower_forwards_little_of_a_bulk_load_whose_client_leaves(seed, leaves_after_s):
+    plan = with_overload(mixed(draw_plan(seed, 3, 24.0), draws_faults=False), SlowWork.BULK)
+    load = replace(PIPELINE, pipeline_length=30, work=SlowWork.BULK, leaves_after_s=leaves_after_s)
 
     assert run_plan(replace(plan, duration_s=10.0, overload=load), Trace()).violation is None
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import Any, Final
 
-from tfraft.core.requests import AnswerStatus, ClientRequest
+from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.core.state import RaftState
 from tfraft.node.admission.backlog import Backlog, QueuedRequest
 from tfraft.node.admission.window import SHORT_BYTES
@@ -137,6 +137,17 @@ class HeldWrites:
         for write in late:
             self._forget(write)
         return late
+
+    def holds(self, request: ClientRequest) -> bool:
+        """Whether this write of a session is in the backlog."""
+        return (request.client_id, request.sequence_num) in self.by_numbers
+
+    def withdraw(self, request: ClientRequest) -> None:
+        """Refuse such a write at once."""
+        write = self.by_numbers[request.client_id, request.sequence_num]
+        self.backlog.requests.remove(write)
+        self._forget(write)
+        write.on_answer(Answer(AnswerStatus.OVERLOADED, reason="it was withdrawn"))
 
     def _forget(self, write: HeldWrite) -> None:
         request = write.request

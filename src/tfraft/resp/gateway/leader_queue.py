@@ -127,6 +127,13 @@ class LeaderQueue:
         ]
         heapify(self._waiting)
 
+    def recall(self) -> None:
+        """Move the writes that wait in the backlog of this node back to the queue, where they can be dropped."""
+        if self._session is not None:
+            for pending in self._local.recall(self._session):
+                heappush(self._waiting, (pending.number, pending))
+            self.send_soon()
+
     def count_given_up(self) -> None:
         """Show in the metrics of the node that a request was dropped, because its client has timed out."""
         service = StoreService.of(self._node.service)
@@ -329,6 +336,7 @@ class LeaderQueue:
 
     def _retry(self, pending: PendingRequest, answer: Answer) -> None:
         pending.reason = answer.reason
+        pending.was_retried = True
         pending.state = RequestState.WAITING
         heappush(self._waiting, (pending.number, pending))
         self._is_backing_off = True

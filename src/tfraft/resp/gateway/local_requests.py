@@ -68,6 +68,23 @@ class LocalRequests:
         request = pending.without_session() if session is None else session.request_for(pending)
         self._node.request(request, pending)
 
+    def recall(self, session: WriteSession) -> Iterator[PendingRequest]:
+        """Take the latest writes out of the backlog of the node, and yield them as if they had never been sent.
+
+        They lose their sequence numbers. So this ends at a write of which a copy may exist, or that has begun."""
+        writes = self._node.service.admission.writes
+        while self._requests:
+            pending = self._requests[-1]
+            sent = pending.in_session
+            is_first_attempt = pending.state is RequestState.LOCAL and not pending.was_retried
+            if sent is None or not (is_first_attempt and session.is_latest(sent) and writes.holds(sent)):
+                return
+            pending.state = RequestState.WAITING  # So it ignores the refusal.
+            pending.in_session = None
+            session.release(sent)
+            writes.withdraw(sent)
+            yield self._requests.pop()
+
     def set_alarm(self, now: float) -> None:
         """Ask for the next check, if any request is unanswered."""
         if self.has_unanswered():
