@@ -60,13 +60,13 @@ async def calls_of(client: Client, command: str) -> int:
     return count
 
 
-async def count_calls() -> dict[str, int]:
-    """The calls for each of the commands on a leader with many keys."""
+async def count_calls(store: Store) -> dict[str, int]:
+    """The calls for each of the commands on a leader with this store."""
     network, server = MemoryNetwork(), MemoryServer()
     network.add("a", server)
     state = MemoryStateManager(MemoryDisk())
     async with await RaftNode.create(
-        "a", server, state, network.connect, leader=True, machine=filled_store(), config=IN_PROCESS
+        "a", server, state, network.connect, leader=True, machine=store, config=IN_PROCESS
     ) as node:
         gateway = NodeGateway(node, network.connect, 20.0, asyncio.get_running_loop())
         redis = RespServer("127.0.0.1", 0, gateway, RespLimits(), durable=False)
@@ -82,7 +82,8 @@ async def count_calls() -> dict[str, int]:
 
 @pytest.fixture(scope="module")
 def counts():
-    return run(count_calls())
+    run(count_calls(Store()))  # The first INFO of a process has work that is done only once, such as an import.
+    return run(count_calls(filled_store()))
 
 
 @pytest.mark.parametrize("command", COMMANDS)
