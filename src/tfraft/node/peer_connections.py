@@ -16,10 +16,11 @@ class PeerConnections:
 
     def connection_to(self, server_id: ServerId, address: str) -> PeerConnection:
         """The connection to the server `server_id` at `address`."""
-        key = (server_id, address)
-        if key not in self.by_address:
-            self.by_address[key] = self._connect(server_id, address)
-        return self.by_address[key]
+        connection = self.by_address.get((server_id, address))
+        if connection is None:
+            connection = self._connect(server_id, address)
+            self.by_address[server_id, address] = connection
+        return connection
 
     async def close_unneeded(self, is_needed: Callable[[ServerId, str], bool]) -> None:
         """Close the connections that were not needed at the previous call either, so that requests could end."""

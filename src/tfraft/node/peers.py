@@ -128,4 +128,4 @@ class Peers:
 
     def _send_one(self, server: ServerId, message: Message) -> None:
         if self._open:
-            self.connection_to(server).send(message)
+            self._connections.connection_to(server, self._address_of(server)).send(message)

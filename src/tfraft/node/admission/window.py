@@ -66,6 +66,9 @@ class Window:
         cannot_be_smaller = was_alone and self.size_bytes == self._min_bytes
         if is_small or cannot_be_smaller or took_s < self.round_trip_s:
             self.round_trip_s = min(took_s, self.round_trip_s + QUEUE_S / 4)  # One slow answer has little effect.
+        if size_bytes < self.idle_bytes and self.size_bytes <= self._first_bytes and not self._sync_s:
+            self.delay_s = 0.0
+            return  # Shortcut for the usual write at a follower: the rest would change nothing.
         target_s = min(QUEUE_S + ROUND_TRIPS * self.round_trip_s, self._max_target_s)
         self.delay_s = 0.0 if is_small else min(max(took_s - applying_s - self.round_trip_s, 0.0), target_s)
         took_s += min(applying_s, QUEUE_S / 2)  # This counts twice: meanwhile the leader does not read its sockets.
