@@ -9,7 +9,17 @@ from typing import Any
 
 import pytest
 
-from tests.support.cluster_lab import BOTH_KINDS, QuickCluster, leader_after, leader_of, make, others, run, until
+from tests.support.cluster_lab import (
+    BOTH_KINDS,
+    QuickCluster,
+    caught_up,
+    leader_after,
+    leader_of,
+    make,
+    others,
+    run,
+    until,
+)
 from tfraft.clusters.trace.feed import Feed, TraceBatch
 from tfraft.clusters.trace.history import StepHistory
 from tfraft.clusters.trace.recording import Recording
@@ -22,13 +32,15 @@ def steps_in(lines: Sequence[bytes]) -> list[dict[str, Any]]:
     return [json.loads(line) for line in lines]
 
 
-async def follow_until(feed: Feed, action: str, after: int | None = None) -> list[TraceBatch]:
-    """The batches of the feed, up to the first that has a step with this name."""
+async def follow_until(feed: Feed, action: str, after: int | None = None, count: int = 1) -> list[TraceBatch]:
+    """The batches of the feed, until they have `count` steps with this name. A batch can end after any step."""
     batches = []
+    actions = []
     async with aclosing(feed.follow(after)) as following:
         async for batch in following:
             batches.append(batch)
-            if any(step["action"] == action for step in steps_in(batch.lines)):
+            actions += [step["action"] for step in steps_in(batch.lines)]
+            if actions.count(action) >= count:
                 return batches
     raise AssertionError("the feed has ended")
 
@@ -86,7 +98,8 @@ def test_late_follower_receives_the_history_then_the_current_states() -> None:
         cluster = QuickCluster(3)
         feed = Feed(cluster)
         async with cluster:
-            batches = await follow_until(feed, "Look")
+            await caught_up(cluster)
+            batches = await follow_until(feed, "Look", count=3)
             assert batches[0].header is not None
             told = [step for batch in batches for step in steps_in(batch.lines)]
             assert "BecomeLeader" in [step["action"] for step in told]
