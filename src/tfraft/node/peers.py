@@ -128,4 +128,5 @@ class Peers:
 
     def _send_one(self, server: ServerId, message: Message) -> None:
         if self._open:
+            # The same as `self.connection_to`, with one call less for each message.
             self._connections.connection_to(server, self._address_of(server)).send(message)
