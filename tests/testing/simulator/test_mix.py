@@ -200,6 +200,7 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(12500176, id="pipeline of scripts while the leader may send only one entry at a time"),
         pytest.param(14000205, id="call that reaches the new leader just before its timeout"),
         pytest.param(14100428, id="bulk load that waits in the backlog of the leader when its client leaves"),
+        pytest.param(14300486, id="claim of a job that waits long for its commit, with Python 3.14"),
         pytest.param(2, id="SESSION RUN with an old number that a gateway repeats in order"),
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],

@@ -10,6 +10,9 @@ cluster would then deliver jobs twice. So a delivery is given up only in these c
 * by the leader after `LATE_S`, if that server has been silent for `SILENT_S`;
 * by the leader after `LATE_S`, if it is for a Python client that has not claimed it;
 * by the leader after `LATEST_S` in any case. Until then, a Python client can give back what it has claimed.
+
+TF.ABANDON forgets a claimed item. So a claim must not get between the leader's decision and its entry: the client may
+have missed the reply, and could then give nothing back.
 """
 
 from collections.abc import Callable
@@ -21,7 +24,7 @@ from tfraft.core.state import Role
 from tfraft.node.parts import NodeParts
 from tfraft.ports import OnAnswer
 from tfraft.store import codec
-from tfraft.store.commands.serving import ABANDON
+from tfraft.store.commands.serving import ABANDON, BLOCK, UNBLOCK
 from tfraft.store.store import Store
 from tfraft.version import ABANDONED_DELIVERIES_SINCE
 
@@ -45,6 +48,7 @@ class LateDeliveries:
     def __init__(self, node: NodeParts, store: Store) -> None:
         self._raft = node.raft.state
         self._store = store
+        self._propose = node.propose
         self.request: Callable[[ClientRequest, OnAnswer], None] = node.request
         """Submits a write. A gateway replaces this with its own function, which also reaches a leader on another
         server."""
@@ -64,12 +68,31 @@ class LateDeliveries:
             self._ages_s[ticket] = previous_s[ticket] + step_s if ticket in previous_s else 0.0
         late = [ticket for ticket, age_s in self._ages_s.items() if self._is_abandoned(ticket, age_s)]
         if late and not self._is_request_pending:
+            self._give_up(late)
+
+    def _give_up(self, tickets: list[bytes]) -> None:
+        submit = self.request
+        chosen = list(filter(_server_of, tickets))
+        if not chosen:
+            submit = self._propose  # In the backlog, the entry could end up behind a claim.
+            chosen = self._without_pending_claims(tickets)
+        if chosen:
             self._is_request_pending = True
-            self.request(ClientRequest(codec.encode([ABANDON, *late])), self._on_answer)
+            submit(ClientRequest(codec.encode([ABANDON, *chosen])), self._on_answer)
+
+    def _without_pending_claims(self, tickets: list[bytes]) -> list[bytes]:
+        """The tickets that no claim can reach before an entry that this leader proposes now."""
+        raft = self._raft
+        is_delayed = raft.transfers.current is not None or not raft.has_vote  # See `Raft.propose`.
+        if is_delayed or raft.snapshots.installing:
+            return []
+        unapplied = raft.log.read(raft.last_applied + 1, raft.log.last_index)
+        claims = [data for data in unapplied.data if BLOCK in data or UNBLOCK in data]
+        return [ticket for ticket in tickets if not any(ticket in claim for claim in claims)]
 
     def _is_abandoned(self, ticket: bytes, age_s: float) -> bool:
         raft = self._raft
-        server = ticket.partition(b"@")[2].decode(errors="replace")
+        server = _server_of(ticket)
         if server == raft.server_id:
             return age_s >= UNKNOWN_S and not self._store.wait_listener.is_open(ticket)
         if raft.role is not Role.LEADER or age_s < LATE_S:
@@ -81,3 +104,8 @@ class LateDeliveries:
 
     def _on_answer(self, answer: Answer) -> None:
         self._is_request_pending = False
+
+
+def _server_of(ticket: bytes) -> str:
+    """The id of the client's server; empty for a Python client."""
+    return ticket.partition(b"@")[2].decode(errors="replace")
