@@ -215,6 +215,7 @@ def test_with_preload_the_master_runs_the_node_and_its_workers_keep_neither_lock
     master = site.start("n1", "gunicorn", "--workers", "2", "--preload")
     assert [site.insist("PUT", f"/payments/{number}?target=ada&amount=1") for number in (1, 2, 3)] == [1, 2, 3]
     assert site.holder("n1") == master.pid
+    site.wait_for_workers(2)  # A worker that is frozen right after its fork has not closed its copies yet.
     os.killpg(master.pid, signal.SIGSTOP)  # The workers outlive their master.
     try:
         master.kill()
