@@ -1,7 +1,9 @@
 """The command line: arguments, errors, and exit codes."""
 
+import io
 import json
 import logging
+import os
 import re
 import signal
 import socket
@@ -14,6 +16,7 @@ import pytest
 
 from tfraft.cli.commands.start import StartSettings
 from tfraft.cli.commands.table import SUMMARIES, load, runs_here
+from tfraft.cli.commands.verbs import remote_verbs
 from tfraft.cli.exit_codes import ExitCode, exit_code_of
 from tfraft.cli.main import main
 from tfraft.cli.state_files import history_file
@@ -319,3 +322,33 @@ def test_invalid_arguments_are_reported_as_a_json_object(args, capsys, monkeypat
     assert main(args) == ExitCode.USAGE
     answered, told = capsys.readouterr()
     assert (json.loads(answered)["ok"], told.startswith("error: ")) == (False, True)
+
+
+def test_commands_have_the_summaries_of_their_verbs():
+    """The table of commands repeats them, so that the help need not load the prompt."""
+    different = {verb.name for verb in remote_verbs() if SUMMARIES[verb.name.lower()] != verb.summary}
+    assert different == {"ADD", "REMOVE", "CHANGE"}
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize(
+    ("args", "environ"),
+    [
+        (["--version"], {}),
+        (["--help"], {}),
+        ([], {"_TF_RAFT_COMPLETE": "complete_bash", "COMP_WORDS": "tf-raft s", "COMP_CWORD": "1"}),
+    ],
+)
+def test_version_help_and_completion_load_few_modules(args, environ):
+    program = (
+        f"import sys; from tfraft.cli.main import main; assert main({args}) == 0\n"
+        "print(sum(name.startswith('tfraft') for name in sys.modules))"
+    )
+    printed = subprocess.check_output([sys.executable, "-c", program], env=os.environ | environ)
+    assert int(printed.split()[-1]) <= 30
+
+
+def test_help_is_shown_in_a_locale_that_lacks_some_of_its_characters(monkeypatch):
+    monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(io.BytesIO(), encoding="latin-1"))
+    assert main(["serve", "--help"]) == 0
+    assert b"--data-dir" in sys.stdout.buffer.getvalue()

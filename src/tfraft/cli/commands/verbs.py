@@ -76,7 +76,7 @@ def run_remotely(
     """Run the verb `name` at the cluster whose addresses are in `connect`; returns the exit code."""
     addresses = addresses_in(connect)
     timeout_s = checked_timeout(timeout_s)
-    # Imported only here: these take long to load, and every command imports this module.
+    # Imported only here: these take long to load, and the help does not need them.
     from tfraft.cli.prompt.remote import run_verb
     from tfraft.cli.prompt.session_runner import SessionSettings
 
