@@ -23,6 +23,7 @@ import pytest
 
 from tests.mutants.changes import Change, changes_of
 from tests.mutants.module import ChangedModule
+from tfraft.testing.simulator.campaign import default_workers
 
 SOURCE: Final = Path("src/tfraft")
 TESTS: Final = {"core": ("tests/paper", "tests/core", "tests/scenarios"), "node": ("tests/node",)}
@@ -32,7 +33,7 @@ QUIET_OPTIONS: Final = ("-x", "-s", "-qq", "--no-summary", "--tb=no", "-p", "no:
 NO_FILES_OPTIONS: Final = ("-o", "tmp_path_retention_policy=failed")
 TIMEOUT_FACTOR: Final = 4.0
 """A change may cause an endless loop: it also counts as detected if the tests take this many times longer."""
-PARALLEL_RUNS: Final = os.cpu_count() or 1
+PARALLEL_RUNS: Final = default_workers()
 DETECTIONS: Final = mmap(-1, 10_000)
 """The number of changes detected by each test, in memory shared by all processes."""
 

@@ -22,13 +22,14 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import tfraft
+from tfraft.testing.simulator.campaign import default_workers
 from tfraft.testing.simulator.mix import DURATION_S, mixed
 from tfraft.testing.simulator.plan import SlowWork, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 
 SEEDS = os.environ.get("SEEDS", "1..200")
-WORKERS = int(os.environ.get("WORKERS") or os.cpu_count())
+WORKERS = int(os.environ.get("WORKERS") or default_workers())
 SOURCE = Path(tfraft.__file__).parent
 TABLE = Path(__file__).with_suffix(".toml")
 """For each mistake: a file below src/tfraft, followed by pairs of a text and its replacement."""

@@ -3,18 +3,18 @@
 It takes about an hour on one core, because each bug is tried with many random seeds.
 """
 
-import os
 import sys
 
 from tfraft.cli.commands.museum import row, search_all
 from tfraft.testing.museum.bug_search import MAX_SEEDS, write
 from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.testing.simulator.campaign import default_workers
 
 
 def main() -> int:
     """Search for all bugs, print and store the results; returns 1 if a bug was not found at all."""
     found = {}
-    for name, one in search_all(EXHIBITS, MAX_SEEDS, os.cpu_count() or 1):
+    for name, one in search_all(EXHIBITS, MAX_SEEDS, default_workers()):
         found[name] = one
         print(row(name, one), flush=True)
     write(found)

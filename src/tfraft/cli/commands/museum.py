@@ -4,7 +4,6 @@ An *exhibit* is one such bug. Its *script* is a fixed sequence of faults that al
 list of events in a run that shows the bug.
 """
 
-import os
 from collections.abc import Iterable, Iterator
 from functools import partial
 from pathlib import Path
@@ -23,7 +22,7 @@ from tfraft.testing.museum.bug_search import ExhibitResult, Known, known, look_f
 from tfraft.testing.museum.exhibit import Exhibit
 from tfraft.testing.museum.registry import CHAPTERS, EXHIBITS, exhibit_named
 from tfraft.testing.museum.titles import TITLES, title_of
-from tfraft.testing.simulator.campaign import forked_workers
+from tfraft.testing.simulator.campaign import default_workers, forked_workers
 from tfraft.testing.simulator.trace import Trace
 
 EPILOG = """
@@ -60,7 +59,9 @@ All = Annotated[bool, _option("--all", None, "Run all bugs, on all cores.")]
 Seeds = Annotated[int, _option("--seeds", "N", "Maximum number of random seeds to try.")]
 Script = Annotated[bool, _option("--script", None, "Run the script that shows the bug, instead of random seeds.")]
 TraceTo = Annotated[str | None, _option("--trace", "FILE", "Write a trace to this file, for tf-raft replay.")]
-Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
+Workers = Annotated[
+    int | None, _option("--workers", "N", "Number of processes; by default as many as cores and memory allow.")
+]
 
 WIDTH: Final = 100
 STORY_LINES: Final = 30
@@ -86,8 +87,8 @@ def command(
         case "list", None if not everything:
             return show_all(as_json=as_json)
         case (("list" | "run"), None) if everything:
-            cores = (os.cpu_count() or 1) if workers is None else above_0("--workers", workers)
-            return run_all(0 if script else seeds, cores, as_json=as_json)
+            processes = default_workers() if workers is None else above_0("--workers", workers)
+            return run_all(0 if script else seeds, processes, as_json=as_json)
         case "show", str():
             return show(exhibit_named(name), as_json=as_json)
         case "run", str():

@@ -23,7 +23,7 @@ from tfraft.system.shell import quoted
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.testing.judge.history_files import write_history
 from tfraft.testing.load.plan import seconds_in
-from tfraft.testing.simulator.campaign import FULL_COVERAGE_MIXED_SEEDS, Campaign, run_seeds
+from tfraft.testing.simulator.campaign import FULL_COVERAGE_MIXED_SEEDS, Campaign, default_workers, run_seeds
 from tfraft.testing.simulator.dask_workers import run_on_dask
 from tfraft.testing.simulator.mix import DURATION_S, mixed
 from tfraft.testing.simulator.plan import (
@@ -95,7 +95,9 @@ Shortages = Annotated[bool, _option("--shortages", None, "Also let servers run o
 Overlapping = Annotated[bool, _option("--overlap", None, "Let round trips overlap, as between distant servers.")]
 Watching = Annotated[bool, _option("--watch", None, "Also let a client watch keys, and check their changes.")]
 Basic = Annotated[bool, _option("--basic", None, "Use only the features that other options name, not a random mix.")]
-Workers = Annotated[int | None, _option("--workers", "N", "Number of processes; by default one per core.")]
+Workers = Annotated[
+    int | None, _option("--workers", "N", "Number of processes; by default as many as cores and memory allow.")
+]
 DaskAt = Annotated[str | None, _option("--dask", "ADDRESS", "Run the seeds on the workers of this Dask scheduler.")]
 UntilFailure = Annotated[bool, _option("--until-failure", None, "Stop at the first seed that fails.")]
 Shard = Annotated[str | None, _option("--shard", "I/N", "Run every N-th seed, starting with the I-th.")]
@@ -141,7 +143,6 @@ def command(
     if seed is not None:
         seeds = str(seed)
     default_duration_s = 60.0 if basic else DURATION_S
-    default_workers = os.cpu_count() or 1
     settings = CampaignSettings(
         seeds=seeds_in(seeds, shard),
         nodes=None if nodes is None else above_0("--nodes", nodes),
@@ -154,7 +155,7 @@ def command(
         shortages=shortages,
         overlap=overlap,
         watch=watch,
-        workers=default_workers if workers is None else above_0("--workers", workers),
+        workers=default_workers() if workers is None else above_0("--workers", workers),
         dask=dask,
         until_failure=until_failure,
         at_most_s=None if at_most is None else seconds_in(at_most),

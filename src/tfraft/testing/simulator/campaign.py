@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Final
 
+from tfraft.system.capacity import usable_workers
 from tfraft.system.workers import worker_pool
 from tfraft.testing.simulator.coverage import Coverage, RareState, add, empty_coverage
 from tfraft.testing.simulator.seeds import SeedResult, run_seed
@@ -21,6 +22,8 @@ FULL_COVERAGE_MIXED_SEEDS: Final = 1_000
 """The same for seeds with a mix, whose runs are shorter. The rarest state is a leader's crash in joint consensus."""
 SEEDS_AHEAD: Final = 2
 """Number of seeds per worker that are started before waiting for the oldest one."""
+WORKER_BYTES: Final = 300 << 20
+"""The memory to allow for each process that runs seeds. One that has run 200 seeds has used up to about 200 MB."""
 
 
 @dataclass(slots=True)
@@ -64,6 +67,11 @@ class Campaign:
     def held(self) -> bool:
         """Whether there was no violation, and no rare state was missed."""
         return not self.failures and not self.missed
+
+
+def default_workers() -> int:
+    """The number of processes that the usable cores and memory allow."""
+    return usable_workers(WORKER_BYTES)
 
 
 def run_seeds(

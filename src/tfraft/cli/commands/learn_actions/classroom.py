@@ -26,6 +26,7 @@ from tfraft.course.final.command import require_program
 from tfraft.course.final.languages import Language
 from tfraft.course.syllabus import NODE
 from tfraft.errors import SettingError
+from tfraft.system.capacity import usable_cores
 from tfraft.terminal.escapes import safe
 from tfraft.terminal.streams import print_to_stderr
 
@@ -189,8 +190,7 @@ def _grade_with_progress(
     def show_progress(graded: Graded) -> None:
         print_to_stderr(f"{next(done):4}/{len(entries)}  {graded.grade:3}  {graded.result:11}{safe(graded.name)}")
 
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else (os.cpu_count() or 1)
-    return grade_all(entries, settings, confinement, cores, show_progress)
+    return grade_all(entries, settings, confinement, usable_cores(), show_progress)
 
 
 def _require_writable(path: Path) -> None:
