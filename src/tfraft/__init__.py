@@ -10,10 +10,15 @@ So each name is in two lists: `_MODULES` for Python, and the imports for type ch
 marks a name as exported.
 """
 
+from contextlib import suppress
 from importlib import import_module
 from typing import TYPE_CHECKING
 
 from tfraft.version import __version__ as __version__
+
+# uvloop and gRPC need this module, and a thread cannot import it after the main thread has ended.
+with suppress(RuntimeError):
+    import_module("concurrent.futures.thread")
 
 if TYPE_CHECKING:
     from tfraft.adapters.checksum import crc32c as crc32c

@@ -32,7 +32,7 @@ def log_in(tmp_path, monkeypatch):
         return outcome, round(now_s() - began_s, 1)
 
     cheap(monkeypatch)
-    monkeypatch.setattr(asyncio, "to_thread", without_thread)  # Virtual time would not wait for a thread.
+    monkeypatch.setattr("tfraft.security.users.in_thread", without_thread)  # Virtual time would not wait for it.
     ours = users(tmp_path)
     return attempt
 

@@ -11,8 +11,8 @@ A *place* is the destination, a file or a URL (`adapters/state/backup_places.py`
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import aclosing
+from concurrent.futures import Future
+from contextlib import aclosing, closing
 from functools import partial
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
@@ -21,9 +21,11 @@ from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S
 from tfraft.adapters.network.grpc.server import Identification, identify
 from tfraft.adapters.state.backup_file import Backup
 from tfraft.adapters.state.backup_places import BackupPlace, BackupSink
+from tfraft.adapters.state.worker import Worker
 from tfraft.backup.backup_stream import backup_bytes, followers_first, read_description
 from tfraft.errors import RoleMissing, Unavailable
 from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, Survey
+from tfraft.system.threads import fulfil
 
 
 async def take_backup(
@@ -69,14 +71,15 @@ async def _backup_of(
 
 async def _store(pieces: AsyncIterator[bytes], place: BackupPlace) -> None:
     """Write all pieces, or nothing. A thread writes them in order, without blocking the event loop."""
-    loop = asyncio.get_running_loop()
-    with ThreadPoolExecutor(1, thread_name_prefix="backup") as thread:
+    with closing(Worker("backup")) as thread:
         # The thread puts the open file (the sink) into this list, so that `_abort` finds it even if we are cancelled
         # while `place.create` is running.
         sinks: list[BackupSink] = []
 
         def on_thread(work: Callable[[], None]) -> asyncio.Future[None]:
-            return loop.run_in_executor(thread, work)
+            done: Future[None] = Future()
+            thread.submit(partial(fulfil, done, work), on_done=lambda _: None)
+            return asyncio.wrap_future(done)
 
         try:
             await on_thread(lambda: sinks.append(place.create()))

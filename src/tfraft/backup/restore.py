@@ -30,6 +30,7 @@ from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.server.server_directory import ServerDirectory
 from tfraft.store.sessions import Sessions
 from tfraft.store.store import Store
+from tfraft.system.threads import in_thread
 
 
 @record
@@ -82,7 +83,7 @@ async def restore(
         raise SettingError(
             f"a backup must be read twice, but {place.name} can only be read once: save it to a file first"
         )
-    backup = await asyncio.to_thread(check, place, new_machine())
+    backup = await in_thread(check, place, new_machine())
     home = ServerDirectory.open(data_dir, server_id)
     try:
         if home.file is not None:
@@ -123,20 +124,20 @@ async def _write(restored: Restored, place: BackupPlace, directory: Path) -> Non
     base = Base(old.base.index, old.base.term, only_this_server, old.base.index)
     state, snapshots = create_storage(StateKind.WAL, server_id, directory, restored.cluster_id, MemoryDisk())
     try:
-        await asyncio.to_thread(state.load)
-        await asyncio.to_thread(snapshots.load)
+        await in_thread(state.load)
+        await in_thread(snapshots.load)
         await _write_snapshot(snapshots, Snapshot(base, old.size_bytes, old.checksum), place)
         await _write_log(state, base)
     finally:
-        await asyncio.to_thread(snapshots.close)
-        await asyncio.to_thread(state.close)
+        await in_thread(snapshots.close)
+        await in_thread(state.close)
 
 
 async def _write_snapshot(snapshots: SnapshotStore, snapshot: Snapshot, place: BackupPlace) -> None:
     """Store the data of the backup as this snapshot. The checksum detects a backup that has changed since `check`."""
     writer = snapshots.create(snapshot.base)
     data = BackupReader(place.read(), place.name).data()
-    while (piece := await asyncio.to_thread(next, data, None)) is not None:
+    while (piece := await in_thread(next, data, None)) is not None:
         await _wait_for_callback(partial(writer.write, piece))
     await _wait_for_callback(partial(writer.finish, snapshot))
 

@@ -31,9 +31,9 @@ class ForkSafeConnection:
         self._connect = connect
         self._parent: ClusterClient | None = None
         self._process_id = os.getpid()
-        self._locks: dict[int, threading.Lock] = {}
+        self._locks: dict[int, threading.RLock] = {}
         """A lock for each process id. A single lock would stay locked in the child if another thread held it during the
-        fork."""
+        fork. It is reentrant, because a signal handler may use the client."""
         self._is_closed = False
         self._current: tuple[ClusterClient, BackgroundLoop] | None = None
         self._close_client: Callable[[], Coroutine[Any, Any, None]]
@@ -47,10 +47,10 @@ class ForkSafeConnection:
         if self._process_id == os.getpid() and self._current is not None:
             return self._current
         with self._lock_and_detect_fork():
-            if self._is_closed:
+            if self._needs_connection():
+                self._connect_in_this_process()
+            if self._is_closed or self._current is None:
                 raise ClientClosed("the client is closed")
-            if self._current is None:
-                self._current = self._connect_in_this_process()
             return self._current
 
     def close(self) -> None:
@@ -75,18 +75,25 @@ class ForkSafeConnection:
             _, background = self._current
             background.close_soon(self._close_client)
 
-    def _connect_in_this_process(self) -> tuple[ClusterClient, BackgroundLoop]:
+    def _needs_connection(self) -> bool:
+        return self._current is None and not self._is_closed
+
+    def _connect_in_this_process(self) -> None:
         background = BackgroundLoop(use_uvloop=self._use_uvloop)
         try:
-            client, self._close_client = background.run(lambda: self._connect(self._parent))
-            return client, background
+            client, close_client = background.run(lambda: self._connect(self._parent))
         except BaseException:
             background.close()
             raise
+        if self._needs_connection():
+            self._close_client = close_client
+            self._current = client, background
+        else:  # Meanwhile, a signal handler has used or closed the client.
+            background.close(close_client)
 
     @contextmanager
     def _lock_and_detect_fork(self) -> Iterator[None]:
-        with self._locks.setdefault(os.getpid(), threading.Lock()):
+        with self._locks.setdefault(os.getpid(), threading.RLock()):
             if self._process_id != os.getpid():
                 self.after_fork()
             yield

@@ -12,7 +12,7 @@ import os
 import sys
 import threading
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -155,7 +155,6 @@ class NodeThread:
     async def _run(self) -> None:
         """Run the server until it is stopped or removed. Restart it after errors that may be temporary."""
         loop = asyncio.get_running_loop()
-        loop.set_default_executor(_ExecutorUntilExit())
         loop.set_exception_handler(log_exception)
         while True:
             lifetime = Lifetime(self._set_ready)
@@ -235,16 +234,3 @@ def _check_uwsgi() -> None:
     forks_unnoticed = will_fork and not any("py-call-" in name for name in uwsgi.opt)
     if not uwsgi.has_threads or forks_unnoticed:
         raise SettingError("a node needs threads, and must start in a worker: give uWSGI --enable-threads --lazy-apps")
-
-
-class _ExecutorUntilExit(ThreadPoolExecutor):
-    """An executor that runs work in the calling thread once the interpreter is exiting.
-
-    Python shuts down thread pools before it calls exit handlers, but a node still has to close its files then."""
-
-    def submit(self, work: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        with suppress(RuntimeError):
-            return super().submit(work, *args, **kwargs)
-        done: Future[Any] = Future()
-        done.set_result(work(*args, **kwargs))
-        return done

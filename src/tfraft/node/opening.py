@@ -27,6 +27,7 @@ from tfraft.ports import (
 )
 from tfraft.record import record
 from tfraft.store.sessions import Sessions
+from tfraft.system.threads import in_thread
 
 _ALONE: Final = (
     "This is the only server of its cluster, so no other can bring back what is lost: restore a backup (tf-raft "
@@ -65,14 +66,14 @@ async def open_state(
     files."""
     try:
         try:
-            opened = await asyncio.to_thread(load, state, snapshots, sessions)
+            opened = await in_thread(load, state, snapshots, sessions)
         except CorruptState as damage:
             if not (repair and isinstance(state, Repairable)):
                 raise
-            if await asyncio.to_thread(state.is_alone):
+            if await in_thread(state.is_alone):
                 raise CorruptState(f"{damage}. {_ALONE}") from damage
-            await asyncio.to_thread(set_aside, state, snapshots)
-            opened = await asyncio.to_thread(load, state, snapshots, sessions)
+            await in_thread(set_aside, state, snapshots)
+            opened = await in_thread(load, state, snapshots, sessions)
             opened = replace(opened, damage=str(damage))
         if opened.saved == Saved():
             opened = replace(opened, saved=await save_initial_state(state, initial))

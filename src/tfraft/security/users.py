@@ -35,6 +35,7 @@ from tfraft.security.passwords import HASHED_PATTERN, matches, unmatchable_hash
 from tfraft.security.rank import ROLES, Rank
 from tfraft.security.reloading import Reloading
 from tfraft.security.secret_files import read_secret
+from tfraft.system.threads import in_thread
 from tfraft.user_text import text_of
 
 NAME_PATTERN: Final = r"[A-Za-z0-9_][A-Za-z0-9_.@-]{0,62}"
@@ -194,7 +195,7 @@ class Users:
             for password_hash in padded_hashes[:count]:
                 if user := self._cached(name, fingerprint):
                     return user
-                if await asyncio.to_thread(matches, password, password_hash):
+                if await in_thread(matches, password, password_hash):
                     self._verified[name, password_hash] = fingerprint
         return self._cached(name, fingerprint)
 

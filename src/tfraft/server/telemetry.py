@@ -1,6 +1,5 @@
 """Enables OpenTelemetry tracing of writes. It is an optional extra, imported only when used."""
 
-import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import Final
@@ -8,6 +7,7 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.node.node import RaftNode
+from tfraft.system.threads import in_thread
 
 FLUSH_MS: Final = 2_000
 """The maximum time that shutdown waits for the last spans to be sent."""
@@ -35,7 +35,7 @@ def telemetry(server_id: ServerId, cluster_id: str, *, enabled: bool) -> Traced:
             with trace_writes(node, cluster_id, provider):
                 yield
         finally:
-            await asyncio.to_thread(provider.force_flush, FLUSH_MS)
+            await in_thread(provider.force_flush, FLUSH_MS)
 
     return tracing
 

@@ -7,6 +7,7 @@ from collections.abc import Coroutine
 from typing import Any, TypeVar
 
 from tfraft.system.clocks import exact_s
+from tfraft.system.threads import in_thread
 
 if sys.platform == "win32":
     from tfraft.system.loops import WindowsLoop as Loop
@@ -28,7 +29,7 @@ class NodeLoop(Loop):
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
         """Resolve the name in a Python thread. Once libuv has started its own threads, a forked child crashes when it
         exits."""
-        return await asyncio.to_thread(socket.getaddrinfo, host, port, **options)
+        return await in_thread(socket.getaddrinfo, host, port, **options)
 
 
 def run(work: Coroutine[Any, Any, T]) -> T:

@@ -3,10 +3,9 @@
 Each save rewrites the whole file, so its cost grows with the log. Intended for learning and for small clusters.
 """
 
-import asyncio
 import re
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 from tfraft.adapters.state.files import (
@@ -20,6 +19,7 @@ from tfraft.adapters.state.files import (
 from tfraft.adapters.state.json_format import Codec, Document, decode
 from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.store_codec import STORE_CODEC
+from tfraft.adapters.state.worker import Worker
 from tfraft.core.base import Base
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
@@ -69,7 +69,7 @@ class LocalStateManager:
         self._cluster_id = cluster_id
         self._codec = codec
         self._files = files or Files()
-        self._writer = ThreadPoolExecutor(1, thread_name_prefix=f"state of {server_id}")
+        self._writer = Worker(f"state of {server_id}")
         self._lock: DirectoryLock | None = None
         # After the first save, only the writer's thread uses these two.
         self._document = Document(cluster_id, server_id, codec)
@@ -115,7 +115,7 @@ class LocalStateManager:
 
     def close(self) -> None:
         """Wait for the save in progress, then release the lock."""
-        self._writer.shutdown()
+        self._writer.close()
         if self._lock is not None:
             self._lock.release()
             self._lock = None
@@ -141,16 +141,15 @@ class LocalStateManager:
         if self._lock is None:
             on_done(StorageFailed(f"{self._path} is not open"))
             return
-        self._writer.submit(self._write, change, on_done, asyncio.get_running_loop())
+        self._writer.submit(partial(self._write, change), on_done)
 
     # --- On the writer's thread ---
 
-    def _write(self, change: _Change, on_done: OnSaved, loop: asyncio.AbstractEventLoop) -> None:
+    def _write(self, change: _Change) -> StorageFailed | None:
         if self._failure is None:
             try:
                 change(self._document)
                 replace_file(self._files, self._path, self._document.encode())
             except Exception as error:  # Any error must be reported: the node would wait forever.
                 self._failure = StorageFailed(f"{self._path} could not be saved: {reason_of(error)}")
-        # If the loop is closed, this raises into a future that is never read: there is no caller left.
-        loop.call_soon_threadsafe(on_done, self._failure)
+        return self._failure

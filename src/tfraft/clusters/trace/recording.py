@@ -17,6 +17,7 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.trace.feed import Feed, Watchable
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import Event
+from tfraft.system.threads import in_thread
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import watch
 
@@ -34,7 +35,7 @@ class Recording:
         self._writing: asyncio.Task[None] | None = None
 
     async def __aenter__(self) -> Self:
-        file = await asyncio.to_thread(_private_file, self._path)
+        file = await in_thread(_private_file, self._path)
         self._writing = asyncio.create_task(self._write(file), name=f"trace to {self._path}")
         # Let the writer start, so that it misses nothing.
         await asyncio.sleep(0)

@@ -19,6 +19,7 @@ from tfraft.node.reporting.status import NodeStatus
 from tfraft.ports import Repairable, SnapshotStore, StateManager
 from tfraft.server.health.divergence import find_divergence
 from tfraft.server.health.survey import Survey
+from tfraft.system.threads import in_thread
 
 logger = logging.getLogger(__name__)
 
@@ -119,5 +120,5 @@ async def set_aside_if_in_minority(state: StateManager, snapshots: SnapshotStore
         yield
     except Outvoted:
         assert isinstance(state, Repairable), "a server of tf-raft serve has a write-ahead log"
-        await asyncio.to_thread(set_aside, state, snapshots)
+        await in_thread(set_aside, state, snapshots)
         raise

@@ -13,6 +13,7 @@ from tfraft.adapters.network.wire.protobuf import read_snapshot, write_snapshot
 from tfraft.core.base import Snapshot
 from tfraft.errors import CorruptSnapshot, TfRaftError, Unavailable
 from tfraft.ports import OnSnapshot
+from tfraft.system.threads import in_thread
 
 PART_TIMEOUT_S: Final = 60.0
 """Timeout between two parts. The node creates the snapshot before it sends the first one."""
@@ -40,7 +41,7 @@ async def send_backup(node: BackupHandler) -> AsyncGenerator[pb.Backup, None]:
         # The first piece opens the file, which stays readable when a later snapshot replaces it. The file is closed
         # when the iterator is garbage-collected, so not while a thread is still reading.
         pieces = node.read_snapshot(snapshot)
-        while (piece := await asyncio.to_thread(next, pieces, None)) is not None:
+        while (piece := await in_thread(next, pieces, None)) is not None:
             yield pb.Backup(data=piece)
     except CorruptSnapshot as error:
         raise Unavailable(f"the snapshot of the node cannot be read: {error}") from error

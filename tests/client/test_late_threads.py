@@ -1,0 +1,83 @@
+"""The library works in a thread that outlives the main thread, as redis-py does."""
+
+import subprocess
+import sys
+from textwrap import indent
+
+import pytest
+
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import Site
+
+pytestmark = pytest.mark.process
+
+PROGRAM = """
+import asyncio, threading
+ADDRESS = "{address}".replace("127.0.0.1", "localhost")
+WAIT = {wait}
+
+def node():
+    return tfraft.EmbeddedNode("n1", "n1={address}", data="data", http_listen="{page}")
+
+{early}
+
+def worker():
+    global tfraft
+    threading.main_thread().join()
+    import tfraft
+{late}
+
+threading.Thread(target=worker).start()
+"""
+RESTART = """
+first.stop()
+with node():
+    print(client.incr("n"))
+"""
+FIRST_CONNECTION = """
+with node(), tfraft.connect(ADDRESS, timeout_s=WAIT) as client:
+    print(client.incr("n"))
+"""
+BLOCKING_CLUSTER = """
+with tfraft.{}.blocking() as cluster:
+    print(cluster.with_timeout(WAIT).incr("n"))
+"""
+BACKUP = """
+from tfraft.adapters.state.backup_places import place_of
+from tfraft.clusters.backup import take_backup
+
+async def main():
+    async with node(), await tfraft.aconnect(ADDRESS, timeout_s=WAIT) as client:
+        number = await client.incr("n")
+        await take_backup([ADDRESS], place_of("backup"))
+    print(number)
+
+asyncio.run(main())
+"""
+CONNECTED = "import tfraft; first = node().start(); client = tfraft.connect(ADDRESS, timeout_s=WAIT)"
+
+
+@pytest.mark.skipif((3, 12) <= sys.version_info < (3, 12, 3), reason="this Python starts no thread then")
+@pytest.mark.parametrize(
+    ("early", "late"),
+    [
+        pytest.param(CONNECTED, RESTART, id="restarted server", marks=pytest.mark.ci),
+        pytest.param("import tfraft", FIRST_CONNECTION, id="first connection"),
+        pytest.param("import tfraft", BLOCKING_CLUSTER.format("MemoryCluster(1, data='data')"), id="JSON files"),
+        pytest.param("import tfraft", BLOCKING_CLUSTER.format("GrpcCluster(1)"), id="processes"),
+        pytest.param("import tfraft", BACKUP, id="asyncio and a backup"),
+        pytest.param("", BLOCKING_CLUSTER.format("MemoryCluster(1)"), id="first import"),
+    ],
+)
+def test_thread_works_after_the_main_thread_has_ended(tmp_path, early, late):
+    with Site(tmp_path) as site:
+        program = PROGRAM.format(
+            address=site.address("n1"),
+            page=site.address("page"),
+            wait=DEADLINE_S,
+            early=early,
+            late=indent(late, "    "),
+        )
+        command = [sys.executable, "-c", program]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=3 * DEADLINE_S)
+    assert (done.returncode, done.stdout, "Traceback" in done.stderr) == (0, "1\n", False), done.stderr
