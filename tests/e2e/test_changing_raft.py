@@ -31,7 +31,7 @@ OTHER_TESTS_OF_MESSAGES = (
 def shell(project, script):
     """Run commands in the copy, and return their output. Make installs nothing, and pytest uses one process."""
     environ = {name: value for name, value in os.environ.items() if not name.startswith(("TFRAFT_", "PYTEST_", "MAKE"))}
-    environ |= {"PYTHONPATH": str(project / "src"), "MAKEFLAGS": "DEV_READY= WORKERS=0"}
+    environ |= {"PYTHONPATH": str(project / "src"), "MAKEFLAGS": "DEV_READY= TEST_READY= WORKERS=0"}
     environ.pop("ARGS", None)
     done = subprocess.run(["sh", "-ec", script], cwd=project, env=environ, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr

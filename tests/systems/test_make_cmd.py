@@ -96,3 +96,9 @@ def test_shell_has_the_command_tf_raft():
 def test_args_variable_of_the_manual_is_split_into_words():
     split = runpy.run_path(str(ROOT / "make.py"))["without_args_variable"]
     assert split(["test", r"ARGS=tests\paper -k 'a or b'"]) == ["test", r"tests\paper", "-k", "a or b"]
+
+
+def test_only_markers_and_paths_outside_of_the_pure_tests_need_all_tools():
+    needs_all_tools = runpy.run_path(str(ROOT / "make.py"))["needs_all_tools"]
+    later = ["-mci", "tests", "tests/test_backoff.py::test_a"]
+    assert list(filter(needs_all_tools, ["-k", "vote", "./tests/paper", *later])) == later

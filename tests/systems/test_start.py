@@ -16,8 +16,6 @@ from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import eventually
 from tests.support.systems import IS_WINDOWS
 
-pytestmark = pytest.mark.process
-
 START = """
 import sys
 from tfraft.cli.main import main
@@ -86,7 +84,7 @@ def kill_all(pids):
             os.kill(pid, signal.SIGKILL)
 
 
-@pytest.mark.parametrize("network", ["memory", "TCP", "RPC"])
+@pytest.mark.parametrize("network", ["memory", pytest.param("TCP", marks=pytest.mark.process), "RPC"])
 def test_nine_commands_work_across_a_killed_leader(start, network):
     reads = ["GET city", "HGET user url", "HGET user name", "SHAS tags a", "SHAS tags b"]
     with start(network, f"--timeout={DEADLINE_S}") as prompt:
@@ -102,6 +100,7 @@ def test_nine_commands_work_across_a_killed_leader(start, network):
     assert prompt.process.returncode == 0
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(("network", "state"), [("TCP", "wal"), ("RPC", "json")])
 def test_every_answered_write_is_there_after_all_nodes_are_killed_during_writes(start, network, state):
     arguments = (network, "--data=demo", f"--state={state}")

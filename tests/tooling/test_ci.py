@@ -12,7 +12,7 @@ from tests.tooling.test_makefile import write_program
 
 pytestmark = pytest.mark.process
 
-TARGETS = ["lint", "types", "layers", "test", "test ARGS=-mci"]
+TARGETS = ["test", "lint", "types", "layers", "test ARGS=-mci"]
 TESTS = """
 import pytest
 

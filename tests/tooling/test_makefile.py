@@ -98,6 +98,22 @@ def test_path_after_make_test_selects_the_tests(tree_set_up):
     assert (done.returncode, done.stdout.split()[-2:], done.stderr) == (0, ["paper", "a.py::test_b"], "")
 
 
+@pytest.mark.parametrize(
+    ("arguments", "extra"),
+    [
+        ("", "test"),
+        ("-k vote", "test"),
+        ("tests/paper tests/core/test_log.py::test_a --rewrite", "test"),
+        ("tests/paper tests/docs", "dev"),
+        ("'tests/docs/test_a.py::test_b[c d]'", "dev"),
+        (".", "dev"),
+        ("-m slow", "dev"),
+    ],
+)
+def test_make_test_installs_only_what_the_selected_tests_need(tree_set_up, arguments, extra):
+    assert re.findall(r"--editable \.\[(\w+)]", make(tree_set_up, "test", f"ARGS={arguments}").stdout) == [extra]
+
+
 def test_variable_that_start_does_not_know_gets_a_warning(tree_set_up):
     assert "NODES is no argument; use: make start TCP 5" in make(tree_set_up, "start", "NODES=5").stderr
 
