@@ -10,7 +10,7 @@ from tfraft.adapters.network.access.guard import Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.resp.limits import RespLimits
 from tfraft.store import codec
-from tfraft.store.registry import SHORT_BYTES
+from tfraft.store.registry import SHORT_COMMAND_BYTES
 from tfraft.store.transactions import apart
 
 
@@ -119,7 +119,7 @@ async def test_commands_that_free_memory_are_sent_with_the_others() -> None:
 async def test_a_run_is_limited_in_bytes() -> None:
     async with lab() as one:
         client = await one.client()
-        await client.ask(request("SET", "a", bytes(SHORT_BYTES // 3)) * 8, b"+OK\r\n" * 8)
+        await client.ask(request("SET", "a", bytes(SHORT_COMMAND_BYTES // 3)) * 8, b"+OK\r\n" * 8)
         assert max(map(len, written(one))) <= len("SET SET SET SET")
         assert " ".join(written(one)) == " ".join(["SET"] * 8)
 

@@ -106,5 +106,5 @@ def test_parse_accepts_arrays_nested_up_to_32_levels() -> None:
 
 
 def test_large_strings_are_joined_like_small_ones():
-    large = bytes(replies.LARGE_BYTES)
+    large = bytes(replies.COSTLY_COPY_BYTES)
     assert replies.strings([b"a", None, large]) == replies.array([replies.bulk(b"a"), replies.NIL, replies.bulk(large)])

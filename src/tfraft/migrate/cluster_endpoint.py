@@ -14,7 +14,7 @@ from tfraft.migrate.endpoint import Endpoint, KeyCount, Replies
 from tfraft.migrate.parts import Words
 from tfraft.server.health.cluster_status import members_of
 from tfraft.store import codec
-from tfraft.store.registry import SHORT_BYTES, check_limits
+from tfraft.store.registry import SHORT_COMMAND_BYTES, check_limits
 from tfraft.store.selection import in_database
 from tfraft.store.transactions import BEHIND_SLOW, replies_in, together, transaction
 
@@ -44,7 +44,7 @@ class ClusterEndpoint(Endpoint):
         encoded = []
         for words in commands:
             command = codec.encode(in_database(database, words) if database else words)
-            if writes and len(command) > SHORT_BYTES:
+            if writes and len(command) > SHORT_COMMAND_BYTES:
                 command = _refused_if_too_large(words, command)
             encoded.append(command)
 

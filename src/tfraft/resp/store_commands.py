@@ -3,7 +3,7 @@
 from tfraft.errors import CommandError
 from tfraft.store import replies
 from tfraft.store.command import AS_NULL_ARRAY, Command
-from tfraft.store.registry import SHORT_BYTES, check_limits, resolve
+from tfraft.store.registry import SHORT_COMMAND_BYTES, check_limits, resolve
 from tfraft.store.selection import in_database
 
 
@@ -14,7 +14,7 @@ def check(args: list[bytes]) -> Command | bytes:
         return found
     if found.internal:
         return replies.unknown_command(args)
-    if sum(map(len, args)) > SHORT_BYTES:
+    if sum(map(len, args)) > SHORT_COMMAND_BYTES:
         try:
             check_limits(args)
         except CommandError as error:

@@ -16,7 +16,7 @@ from tfraft.store.types.values import MAX_KEY_BYTES, MAX_VALUE_BYTES
 from tfraft.version import CLUSTER_VERSION
 
 MAX_COMMAND_BYTES = 2 * MAX_VALUE_BYTES
-SHORT_BYTES = min(MAX_KEY_BYTES, MAX_VALUE_BYTES)
+SHORT_COMMAND_BYTES = min(MAX_KEY_BYTES, MAX_VALUE_BYTES)
 """A command of at most this total size cannot exceed any limit."""
 
 _ANY_VERSION: Final = 1 << 29

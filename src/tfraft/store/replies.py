@@ -27,7 +27,7 @@ MAX_TOGETHER_BYTES = 64 * 1024 * 1024
 longest value a million times. The reply for a single hash, set or pattern is limited by the size of the store."""
 TOO_LARGE = b"-ERR reply exceeds maximum allowed size (%d bytes)\r\n" % MAX_TOGETHER_BYTES
 
-LARGE_BYTES = 1024 * 1024
+COSTLY_COPY_BYTES = 1024 * 1024
 """From this size on, copying or searching a reply takes so long that it is worth avoiding."""
 
 _SHOWN_BYTES = 128  # Maximum length of the name, and of all arguments together, as in Redis.
@@ -97,7 +97,7 @@ def strings(values: Sequence[StringValue | None]) -> bytes:
     size_bytes = sum(map(len, present))
     if size_bytes > MAX_TOGETHER_BYTES:
         return TOO_LARGE
-    if size_bytes < LARGE_BYTES:
+    if size_bytes < COSTLY_COPY_BYTES:
         return array([NIL if value is None else bulk(value) for value in values])
     parts = [b"*%d\r\n" % len(values)]  # Copy each value only once, unlike `bulk` and `array`.
     for value in values:

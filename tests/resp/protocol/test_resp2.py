@@ -39,7 +39,7 @@ def test_each_resp3_type_is_converted_as_in_redis(resp3: bytes, resp2: bytes) ->
     [(b"$1\r\na\r\n", b"$1\r\na\r\n"), (b"_\r\n", b"$-1\r\n"), (b"*1\r\n#t\r\n", b"*1\r\n:1\r\n")],
 )
 def test_members_after_a_large_string_are_converted(last, converted):
-    before = b"*2\r\n" + replies.bulk(b"\n_" * replies.LARGE_BYTES)
+    before = b"*2\r\n" + replies.bulk(b"\n_" * replies.COSTLY_COPY_BYTES)
     assert to_resp2(before + last) == before + converted
 
 

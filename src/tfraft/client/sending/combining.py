@@ -15,7 +15,7 @@ from functools import partial
 from typing import Final, TypeAlias
 
 from tfraft.client.retry import Result, result_or_raise
-from tfraft.client.sending.large_writes import LARGE_BYTES
+from tfraft.client.sending.large_writes import LARGE_REQUEST_BYTES
 from tfraft.errors import TOO_LATE_TO_BEGIN, Overloaded, TfRaftError
 
 MAX_BATCH_CALLS: Final = 64
@@ -105,7 +105,7 @@ class Combiner:
     def _batch_for(self, timeout_s: float) -> Batch:
         batch = self._open_batch
         if batch is not None:
-            has_space = len(batch.commands) < MAX_BATCH_CALLS and batch.size_bytes < LARGE_BYTES
+            has_space = len(batch.commands) < MAX_BATCH_CALLS and batch.size_bytes < LARGE_REQUEST_BYTES
             has_other_timeout = abs(batch.timeout_s - timeout_s) > SAME_TIMEOUT_S
             if has_space and not has_other_timeout:
                 return batch

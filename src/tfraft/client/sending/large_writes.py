@@ -12,7 +12,7 @@ from typing import Final
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.errors import Unavailable
 
-LARGE_BYTES: Final = 64 * 1024
+LARGE_REQUEST_BYTES: Final = 64 * 1024
 """Shorter writes never wait."""
 MAX_OPEN_BYTES: Final = 16 * 1024 * 1024
 """Maximum total size of the large writes in progress."""
@@ -29,8 +29,8 @@ class LargeWrites:
     """Lets large writes begin in the order of their calls, as far as they fit into `MAX_OPEN_BYTES`."""
 
     def __init__(self) -> None:
-        self._capacity = asyncio.Semaphore(MAX_OPEN_BYTES // LARGE_BYTES)
-        """The free part of `MAX_OPEN_BYTES`, in units of `LARGE_BYTES`."""
+        self._capacity = asyncio.Semaphore(MAX_OPEN_BYTES // LARGE_REQUEST_BYTES)
+        """The free part of `MAX_OPEN_BYTES`, in units of `LARGE_REQUEST_BYTES`."""
         self._acquire_lock = asyncio.Lock()
         """Only one write at a time acquires units. Otherwise two writes could each hold some, and block each other."""
         self._refused_bytes = 0
@@ -38,14 +38,14 @@ class LargeWrites:
 
     def room(self, size_bytes: int, deadline: Deadline) -> AbstractAsyncContextManager[None]:
         """Reserve `size_bytes` for the duration of an `async with` block. Raises `Unavailable` at the deadline."""
-        return nullcontext() if size_bytes < LARGE_BYTES else self._reserve(size_bytes, deadline)
+        return nullcontext() if size_bytes < LARGE_REQUEST_BYTES else self._reserve(size_bytes, deadline)
 
     @asynccontextmanager
     async def _reserve(self, size_bytes: int, deadline: Deadline) -> AsyncIterator[None]:
         with ExitStack() as taken:
             try:
                 async with asyncio.timeout_at(deadline.at), self._acquire_lock:
-                    for _ in range(min(size_bytes, MAX_OPEN_BYTES) // LARGE_BYTES):
+                    for _ in range(min(size_bytes, MAX_OPEN_BYTES) // LARGE_REQUEST_BYTES):
                         await self._capacity.acquire()
                         taken.callback(self._capacity.release)
             except TimeoutError:

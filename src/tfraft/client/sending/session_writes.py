@@ -16,7 +16,7 @@ from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
 from tfraft.client.retry import RequestOutcome, Result, is_session_full, result_of_write, result_or_raise
-from tfraft.client.sending.large_writes import LARGE_BYTES, LargeWrites
+from tfraft.client.sending.large_writes import LARGE_REQUEST_BYTES, LargeWrites
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.retry_unknown import Retries
 from tfraft.client.sending.session import SessionLanes
@@ -65,7 +65,7 @@ class SessionWrites:
     async def apply(self, command: bytes, deadline: Deadline, guard: Guard | None, revise: Revise | None) -> bytes:
         """See `ClusterClient.apply`. The first attempt bypasses `send`, whose lists would cost a fifth of a call."""
         write = Write(command, guard, revise)
-        session = self._lanes.ready(_FIRST_LANE, 1) if len(command) < LARGE_BYTES else None
+        session = self._lanes.ready(_FIRST_LANE, 1) if len(command) < LARGE_REQUEST_BYTES else None
         if session is not None:
             request = write.first_request(session, in_order=False)
             try:

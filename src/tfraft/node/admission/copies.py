@@ -1,4 +1,4 @@
-"""Lets a write that is sent again in its session join its original, so that the copy takes no entry and no turn.
+"""Lets a write that is sent again in its session join its original, so that the copy takes no entry and no time.
 
 A client cannot tell a lost request from one that waits, so it sends a copy. If the original has been executed, the copy
 gets the stored outcome at once (§6.3). If the original is in the backlog or in the tail, both get the same answer, as

@@ -16,10 +16,10 @@ QUEUE_S: Final = 0.5
 """How long a write should wait behind the bytes of earlier ones."""
 ROUND_TRIPS: Final = 3
 """The target has room for this many small writes in a row. Under load, a write waits for two syncs of a disk."""
-SHORT_BYTES: Final = 64 * 1024
+SHORT_TAIL_BYTES: Final = 64 * 1024
 """This many bytes cause no noticeable wait. It is the smallest window; the first one is `max_batch_bytes`."""
-LARGE_WRITE_BYTES: Final = SHORT_BYTES // 4
-"""Such writes take turns like slow ones: they are slow on a narrow link, and may be part of a bulk load."""
+LARGE_WRITE_BYTES: Final = SHORT_TAIL_BYTES // 4
+"""Such writes count as slow for fairness: they are slow on a narrow link, and may be part of a bulk load."""
 SLOW_SYNC_BATCHES: Final = 8
 """The window for the slowest syncs, in units of `max_batch_bytes`. By default, that is two full saves of a leader."""
 
@@ -29,7 +29,7 @@ class Window:
 
     def __init__(self, config: RaftConfig) -> None:
         self._first_bytes = config.max_batch_bytes
-        self._min_bytes = min(SHORT_BYTES, self._first_bytes)
+        self._min_bytes = min(SHORT_TAIL_BYTES, self._first_bytes)
         # No disk or network of a working cluster needs more than an election timeout for a small write.
         self._max_target_s = ROUND_TRIPS * config.election_timeout_s
         self.idle_bytes = self._min_bytes / 2

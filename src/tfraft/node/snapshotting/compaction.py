@@ -19,7 +19,7 @@ from tfraft.node.snapshotting.snapshots import SnapshotReceiver, SnapshotTaker
 from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
 from tfraft.store.sessions import Sessions
 
-LARGE_BYTES: Final = 4 * 1024 * 1024
+LARGE_TRIM_BYTES: Final = 4 * 1024 * 1024
 """If trimming the log frees at least this much memory, it is returned to the operating system."""
 
 
@@ -156,7 +156,7 @@ class Compaction:
             return
         size_before = _size_of(self._raft.state.log)
         base = self._raft.snapshot_taken(taken, self._time())
-        if size_before - _size_of(self._raft.state.log) >= LARGE_BYTES:
+        if size_before - _size_of(self._raft.state.log) >= LARGE_TRIM_BYTES:
             self._call_soon(return_free_memory)
         name = self._raft.state.server_id
         index = taken.base.index

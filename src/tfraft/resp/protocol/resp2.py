@@ -12,7 +12,7 @@ verbatim        a bulk string, without its format
 import re
 from typing import Final
 
-from tfraft.store.replies import LARGE_BYTES
+from tfraft.store.replies import COSTLY_COPY_BYTES
 
 NIL: Final = b"$-1\r\n"
 NIL_ARRAY: Final = b"*-1\r\n"
@@ -50,7 +50,7 @@ def to_resp2(reply: bytes) -> bytes:
 
 def _is_same_in_resp2(reply: bytes) -> bool:
     """Whether this array certainly has the same form in RESP2."""
-    if len(reply) < LARGE_BYTES:
+    if len(reply) < COSTLY_COPY_BYTES:
         return _find_resp3_type(reply) is None
     # Searching megabytes takes longer than reading the headers of a few large members.
     offset = reply.index(b"\r\n") + 2

@@ -16,7 +16,7 @@ from tfraft.store.numbers import parse_integer
 from tfraft.store.registry import COMMANDS
 from tfraft.store.selection import parse_database
 from tfraft.store.session import CUT_REPLY
-from tfraft.store.state.changes import LARGE_BYTES
+from tfraft.store.state.changes import LARGE_STRING_BYTES
 from tfraft.store.state.database import Database
 from tfraft.store.transactions import EACH, EXEC, LEFT_OUT
 from tfraft.version import CUT_MARKS_SINCE, FENCED_LOCKS_SINCE
@@ -177,7 +177,7 @@ def _execute_as_sets(database: Database, encoded: list[bytes], commands: list[li
     if set(map(len, commands)) != {3}:
         return False
     names, keys, values = zip(*commands, strict=True)
-    if names.count(b"SET") < len(names) or max(map(len, values)) >= LARGE_BYTES:
+    if names.count(b"SET") < len(names) or max(map(len, values)) >= LARGE_STRING_BYTES:
         return False
     database.put_strings(keys, values)
     shared.feed.record_sets(encoded, keys, values, database.changes - len(commands))

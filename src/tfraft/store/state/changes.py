@@ -45,7 +45,7 @@ NEXT_CLIENT: Final = b"client"
 READ: Final = b"read"
 """Notes for client tracking, which change nothing (see `commands/feed.py`)."""
 
-LARGE_BYTES: Final = 1024
+LARGE_STRING_BYTES: Final = 1024
 """Strings of at least this size count against a separate memory limit. Otherwise, a few calls of SETBIT would displace
 the whole history."""
 _PACKED_AT_ONCE: Final = 256

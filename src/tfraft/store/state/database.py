@@ -29,7 +29,7 @@ from tfraft.store.state.buckets import (
     indexes_in,
     key_at,
 )
-from tfraft.store.state.changes import FLUSHED, LARGE_BYTES, NOTE, ChangeFeed, NewContent
+from tfraft.store.state.changes import FLUSHED, LARGE_STRING_BYTES, NOTE, ChangeFeed, NewContent
 from tfraft.store.state.deadlines import Deadlines, is_current
 from tfraft.store.state.deliveries import Deliveries, TakenItems
 from tfraft.store.state.keyspace import BUCKET_MASK, Keyspace
@@ -98,7 +98,9 @@ class Database(Keyspace):
             if isinstance(before, StreamValue):
                 self._end_waits(key, before)
         self._versions[bucket_index] = self.changes = self.changes + 1
-        if type(value) is bytes and len(value) < LARGE_BYTES:  # The same as the `else` branch, but saves its calls.
+        if (
+            type(value) is bytes and len(value) < LARGE_STRING_BYTES
+        ):  # The same as the `else` branch, but saves its calls.
             bucket.values[key] = value
             shared = self.shared
             shared.feed.record((shared.first.changes, shared.feed.group, self.number, key, value, event))
@@ -286,7 +288,7 @@ class Database(Keyspace):
     def _record(self, key: bytes, value: Value | None, event: bytes) -> None:
         shared = self.shared
         feed = shared.feed
-        if isinstance(value, bytes) and len(value) < LARGE_BYTES:
+        if isinstance(value, bytes) and len(value) < LARGE_STRING_BYTES:
             content: NewContent = value
         elif isinstance(value, StringValue):
             content = feed.hold(value)

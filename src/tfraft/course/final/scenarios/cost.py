@@ -11,7 +11,7 @@ from tfraft.course.final.scenarios.scenes import NodeScene
 from tfraft.course.final.symptoms import SLOW_REPAIR, WASTE, Milestone, Stalled
 from tfraft.course.final.values import size_of
 
-LARGE_BYTES: Final = 2_000
+LARGE_VALUE_BYTES: Final = 2_000
 MAX_BYTES_PER_LARGE_WRITE: Final = 40_000
 MAX_MESSAGES_PER_WRITE: Final = 50
 MAX_IDLE_MESSAGE_BYTES: Final = 1_000
@@ -48,11 +48,11 @@ def _write(world: DirectedNetwork, size_bytes: int) -> None:
 
 
 def _large_writes(world: DirectedNetwork) -> None:
-    cost = _cost_of_writes(world, LARGE_BYTES)
+    cost = _cost_of_writes(world, LARGE_VALUE_BYTES)
     if cost.messages > MAX_MESSAGES_PER_WRITE:
         raise world.stalled(WASTE, f"a write takes {cost.messages:.0f} messages; the limit is {MAX_MESSAGES_PER_WRITE}")
     if cost.size_bytes > MAX_BYTES_PER_LARGE_WRITE:
-        facts = f"a write of {LARGE_BYTES:,} bytes takes {cost.size_bytes:,} bytes of messages"
+        facts = f"a write of {LARGE_VALUE_BYTES:,} bytes takes {cost.size_bytes:,} bytes of messages"
         raise world.stalled(WASTE, f"{facts}; the limit is {MAX_BYTES_PER_LARGE_WRITE:,}")
 
 
@@ -63,7 +63,7 @@ def _idle(world: DirectedNetwork) -> None:
         return any(size_of(packet.message) > MAX_IDLE_MESSAGE_BYTES for packet in world.sent[-2:])
 
     for _ in range(3):
-        _write(world, LARGE_BYTES)
+        _write(world, LARGE_VALUE_BYTES)
         world.run(ATTEMPT_MS // 3)
         if world.run(ATTEMPT_MS // 3, is_large):
             size, source, target = max((size_of(packet.message), *packet.link) for packet in world.sent[-2:])

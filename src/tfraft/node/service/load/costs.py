@@ -98,7 +98,7 @@ def is_quick(command: bytes) -> bool:
 def may_take_long(command: bytes) -> bool:
     """Whether an encoded command has a script, or a call that is not quick."""
     if command.startswith(_MANY_WORDS) and command[_NAME_START] in _quick_starts_of_names():
-        return False  # Decoding all waiting writes for each turn took a third of the time of a bulk load.
+        return False  # Decoding all waiting writes for each slice took a third of the time of a bulk load.
     return not is_quick(command) and (contains_script(command) or bool(slow_calls_in(command)))
 
 

@@ -23,7 +23,7 @@ from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.command import Command
-from tfraft.store.registry import COMMANDS, SHORT_BYTES
+from tfraft.store.registry import COMMANDS, SHORT_COMMAND_BYTES
 from tfraft.store.scripting.shebang import declares_no_writes
 
 AnyCommand = Command | ConnectionCommand
@@ -52,7 +52,7 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
     Raises RefusedRequest if the request may not run."""
     command: AnyCommand | None = _BY_FIRST_WORD.get(args[0])
     # Most requests are short, and have only the required arguments.
-    is_plain = command is not None and len(args) == command.min_args + 1 and sum(map(len, args)) <= SHORT_BYTES
+    is_plain = command is not None and len(args) == command.min_args + 1 and sum(map(len, args)) <= SHORT_COMMAND_BYTES
     if command is None or not is_plain:
         command = _resolve(args)
     if client.authentication is not None and not _authorize(client, client.authentication, command, args):
