@@ -1,0 +1,228 @@
+"""Counts what one use of a cluster of three costs, in virtual time. Computing takes no time here."""
+
+import asyncio
+from collections import Counter
+from contextlib import AsyncExitStack
+from functools import partial
+from math import inf
+from random import Random
+from typing import NamedTuple
+from unittest.mock import Mock, patch
+
+import hiredis
+
+from tests.support.recorder import eventually, run_virtually
+from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
+from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
+from tfraft.adapters.state.slow_disk import SlowDisk
+from tfraft.client.asynchronous import AsyncClient
+from tfraft.client.sending.routing import ClusterClient
+from tfraft.client.settings import CallSettings
+from tfraft.core.configuration import Configuration
+from tfraft.core.messages import AppendEntries, TimeoutNow
+from tfraft.errors import TfRaftError
+from tfraft.node.node import RaftNode
+from tfraft.resp.connection import Connection
+from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.limits import RespLimits
+from tfraft.resp.state import ServerState
+from tfraft.version import CLUSTER_VERSION
+
+SERVERS = {name: name for name in ("leader", "follower", "third")}
+COMMANDS = {
+    "SET 100 B": (b"SET", b"key", bytes(100)),
+    "SET 10 KB": (b"SET", b"key", bytes(10_000)),
+    "SET 100 KB": (b"SET", b"key", bytes(100_000)),
+    "SADD 2000": (b"SADD", b"set", *(b"%d" % number for number in range(2000))),
+    "GET": (b"GET", b"key"),
+}
+LINKS = {"fast": (0.0005, inf), "far": (0.04, inf), "narrow": (0.005, 2e6)}
+"""The delay in seconds, and the bytes per second, from one server to another."""
+READ_BYTES = 256 * 1024
+"""What asyncio reads from a socket at once."""
+
+
+class Use(NamedTuple):
+    client: str
+    server: str
+    style: str
+    calls: int
+    command: str
+    save_ms: int
+    link: str
+    timeout_s: int
+
+
+def now():
+    return asyncio.get_running_loop().time()
+
+
+class Disk(SlowDisk):
+    def __init__(self, counts):
+        super().__init__(MemoryStateManager(MemoryDisk()))
+        self._counts = counts
+
+    def save(self, save, on_saved):
+        self._counts["saves"] += 1
+        super().save(save, on_saved)
+
+
+class Link:
+    def __init__(self, network, counts, kind, server, address):
+        self._peer = network.connect(server, address)
+        self._counts = counts
+        self._delay_s, self._bytes_per_s = LINKS[kind]
+        self._free_at = 0.0
+        self.close = self._peer.close
+
+    def _arrival_of(self, payloads):
+        self._counts["messages"] += 1
+        sending_s = 1e-6 + sum(map(len, payloads)) / self._bytes_per_s
+        self._free_at = max(self._free_at, now()) + sending_s
+        return self._free_at + self._delay_s
+
+    def send(self, message):
+        payloads = [entry.data for entry in message.entries] if isinstance(message, AppendEntries) else []
+        asyncio.get_running_loop().call_at(self._arrival_of(payloads), self._peer.send, message)
+
+    async def request(self, request, timeout_s):
+        ends_at = now() + timeout_s
+        payloads = [getattr(part, "command", b"") for part in getattr(request, "requests", [request])]
+        await asyncio.sleep(self._arrival_of(payloads) - now())
+        answer = await self._peer.request(request, ends_at - now())
+        self._counts["messages"] += 1
+        await asyncio.sleep(self._delay_s)
+        return answer
+
+
+class PythonUser:
+    def __init__(self, cluster, timeout_s):
+        self._client = AsyncClient(cluster, CallSettings(timeout_s=timeout_s))
+
+    async def call(self, words):
+        try:
+            await self._client.execute(*words)
+        except TfRaftError as error:
+            return type(error).__name__
+        return "OK"
+
+    async def pipeline(self, commands):
+        pipeline = self._client.pipeline()
+        try:
+            async with pipeline:
+                for words in commands:
+                    pipeline.execute(*words)
+        except TfRaftError as error:
+            return [type(error).__name__] * len(commands)
+        return ["OK"] * len(commands)
+
+
+class RedisUser:
+    """Has a connection for each call."""
+
+    def __init__(self, server):
+        self._server = server
+
+    async def call(self, words):
+        (outcome,) = await self.pipeline([words])
+        return outcome
+
+    async def pipeline(self, commands):
+        transport = Transport()
+        connection = Connection(self._server)
+        connection.connection_made(transport)
+        data = b"".join(map(hiredis.pack_command, commands))
+        for start in range(0, len(data), READ_BYTES):
+            await transport.is_reading.wait()
+            connection.data_received(data[start : start + READ_BYTES])
+            await asyncio.sleep(0)
+        outcomes = [await transport.outcomes.get() for _ in commands]
+        connection.connection_lost(None)
+        return outcomes
+
+
+class Transport:
+    get_extra_info = Mock()
+    set_write_buffer_limits = Mock()
+
+    def __init__(self):
+        self._reader = hiredis.Reader()
+        self.outcomes = asyncio.Queue()
+        self.is_reading = asyncio.Event()
+        self.is_reading.set()
+        self.pause_reading = self.is_reading.clear
+        self.resume_reading = self.is_reading.set
+
+    def write(self, data):
+        self._reader.feed(data)
+        while (reply := self._reader.gets()) is not False:
+            self.outcomes.put_nowait(str(reply).split()[0] if isinstance(reply, Exception) else "OK")
+
+    def is_closing(self):
+        return False
+
+    def get_write_buffer_size(self):
+        return 0
+
+
+async def start_nodes(stack, network, connect, disks):
+    nodes = {}
+    for name, disk in zip(SERVERS, disks, strict=True):
+        server = MemoryServer()
+        network.add(name, server)
+        nodes[name] = await RaftNode.create(name, server, disk, connect, configuration=Configuration.of(SERVERS))
+        stack.push_async_callback(nodes[name].stop, hand_over=False)
+    nodes["leader"].receive(TimeoutNow(0, ""))
+    await eventually(lambda: all(node.service.version.allowed >= CLUSTER_VERSION for node in nodes.values()))
+    return nodes
+
+
+def new_user(stack, use, node, connect):
+    if use.client == "Python":
+        cluster = ClusterClient(partial(connect, "fast"), {use.server: use.server})
+        cluster.clock = now
+        cluster.random = Random(1)
+        stack.push_async_callback(cluster.close)
+        return PythonUser(cluster, use.timeout_s)
+    loop = asyncio.get_running_loop()
+    wait_s = leader_wait_s(node.raft.state.config.election_timeout_s)
+    gateway = NodeGateway(node, partial(connect, use.link), wait_s, loop)
+    stack.push_async_callback(gateway.close)
+    return RedisUser(ServerState(gateway, RespLimits(), loop, durable=True))
+
+
+async def make_calls(user, use):
+    commands = [COMMANDS[use.command]] * use.calls
+    if use.style == "single":
+        return [await user.call(words) for words in commands]
+    if use.style == "gather":
+        return await asyncio.gather(*map(user.call, commands))
+    assert use.style == "pipeline"
+    return await user.pipeline(commands)
+
+
+async def measure(use):
+    counts = Counter()
+    network = MemoryNetwork()
+    connect = partial(Link, network, counts)
+    disks = [Disk(counts) for _ in SERVERS]
+    async with AsyncExitStack() as stack:
+        nodes = await start_nodes(stack, network, partial(connect, use.link), disks)
+        user = new_user(stack, use, nodes[use.server], connect)
+        assert await user.call(COMMANDS["SET 100 B"]) == "OK"  # It opens a session.
+        for disk in disks:
+            disk.slow_down(use.save_ms / 1000)
+        assert await user.call(COMMANDS["SET 100 B"]) == "OK"
+        counts.clear()
+        log = nodes["leader"].raft.state.log
+        first_index = log.last_index
+        began_at = now()
+        outcomes = Counter(await make_calls(user, use))
+        took_ms = round(1000 * (now() - began_at))
+        return [log.last_index - first_index, counts["saves"], counts["messages"], took_ms], outcomes
+
+
+def costs_of(use):
+    """The log entries, saves, messages and milliseconds of a use; and how often each outcome occurs."""
+    with patch("tfraft.node.node.WorkClock", lambda: lambda: 0.0):
+        return run_virtually(measure(use), limit_s=300)
