@@ -39,7 +39,8 @@ def rewrite():
     widths = [max(len(str(cell)) for cell in column) for column in zip(*table, strict=True)]
     lines = [line for line in LINES if line.startswith("#")]
     for cells in table:
-        lines.append(" | ".join(f"{cell:{width}}" for cell, width in zip(cells, widths, strict=True)).rstrip())
+        padded = [f"{cell:{width}}" for cell, width in zip(cells, widths, strict=True)]
+        lines.append(" | ".join(padded).rstrip())
     FILE.write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 

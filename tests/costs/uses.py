@@ -36,7 +36,7 @@ COMMANDS = {
     "SADD 2000": (b"SADD", b"set", *(b"%d" % number for number in range(2000))),
     "GET": (b"GET", b"key"),
 }
-LINKS = {"fast": (0.0005, inf), "far": (0.04, inf), "narrow": (0.005, 2e6)}
+LINKS = {"fast": (0.0005, inf), "far": (0.04, inf), "narrow": (0.005, 5e6)}
 """The delay in seconds, and the bytes per second, from one server to another."""
 READ_BYTES = 256 * 1024
 """What asyncio reads from a socket at once."""
@@ -170,7 +170,9 @@ async def start_nodes(stack, network, connect, disks):
     for name, disk in zip(SERVERS, disks, strict=True):
         server = MemoryServer()
         network.add(name, server)
-        nodes[name] = await RaftNode.create(name, server, disk, connect, configuration=Configuration.of(SERVERS))
+        nodes[name] = await RaftNode.create(
+            name, server, disk, connect, configuration=Configuration.of(SERVERS), rng=Random(name)
+        )
         stack.push_async_callback(nodes[name].stop, hand_over=False)
     nodes["leader"].receive(TimeoutNow(0, ""))
     await eventually(lambda: all(node.service.version.allowed >= CLUSTER_VERSION for node in nodes.values()))
@@ -219,6 +221,7 @@ async def measure(use):
         began_at = now()
         outcomes = Counter(await make_calls(user, use))
         took_ms = round(1000 * (now() - began_at))
+        assert log.last_term == 1, "there was an election"
         return [log.last_index - first_index, counts["saves"], counts["messages"], took_ms], outcomes
 
 

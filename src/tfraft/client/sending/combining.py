@@ -2,7 +2,6 @@
 
 A call is sent at once if no other call is in progress. Otherwise the calls of one iteration of the event loop form a
 *batch*. Only calls with the same timeout share a batch, so that they end at the same time. Batches are sent in order.
-A batch ends once it is large, since the leader can refuse it, or let other clients pass, only before it begins.
 
 A call that is refused in a batch is sent again alone, and so gets the result that it would have had without the batch.
 That costs it its place in the leader's backlog, so calls are not combined again until one is answered promptly.
@@ -15,10 +14,13 @@ from functools import partial
 from typing import Final, TypeAlias
 
 from tfraft.client.retry import Result, result_or_raise
-from tfraft.client.sending.large_writes import LARGE_REQUEST_BYTES
 from tfraft.errors import TOO_LATE_TO_BEGIN, Overloaded, TfRaftError
+from tfraft.store import codec
 
 MAX_BATCH_CALLS: Final = 64
+MAX_BATCH_WORDS: Final = 8_000
+"""The leader can refuse a batch, or let other clients pass, only before it begins. The time for applying it grows with
+the number of words, as in a long ZADD, and hardly with their size."""
 SAME_TIMEOUT_S: Final = 0.002
 """Timeouts that differ by less than this count as equal, so that calls with a common deadline can share a batch."""
 MIN_FRACTION_LEFT: Final = 0.25
@@ -35,14 +37,14 @@ class Batch:
     """Calls that are sent together. Each call has a future, which is done as soon as the call has ended, or was
     cancelled."""
 
-    __slots__ = ("commands", "futures", "size_bytes", "task", "timeout_s")
+    __slots__ = ("commands", "futures", "task", "timeout_s", "word_count")
 
     task: "asyncio.Task[None]"
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
         self.commands: list[bytes] = []
-        self.size_bytes = 0
+        self.word_count = 0
         self.futures: list[asyncio.Future[Result | None]] = []
 
 
@@ -73,7 +75,7 @@ class Combiner:
             began_at = loop.time()
             future = loop.create_future()
             batch.commands.append(command)
-            batch.size_bytes += len(command)
+            batch.word_count += codec.count_words(command)
             batch.futures.append(future)
             try:
                 result: Result | None = await future
@@ -105,7 +107,7 @@ class Combiner:
     def _batch_for(self, timeout_s: float) -> Batch:
         batch = self._open_batch
         if batch is not None:
-            has_space = len(batch.commands) < MAX_BATCH_CALLS and batch.size_bytes < LARGE_REQUEST_BYTES
+            has_space = len(batch.commands) < MAX_BATCH_CALLS and batch.word_count < MAX_BATCH_WORDS
             has_other_timeout = abs(batch.timeout_s - timeout_s) > SAME_TIMEOUT_S
             if has_space and not has_other_timeout:
                 return batch
