@@ -1,5 +1,6 @@
 """SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP: the bits of a string, from the highest of its first byte on."""
 
+import tracemalloc
 from collections.abc import Callable
 
 import pytest
@@ -112,3 +113,23 @@ def test_bitcount_counts_a_negative_start_from_the_end(run: Run) -> None:
     run("SET k abc")
     assert run("BITCOUNT k -1 2") == b":4\r\n"
     assert run("BITCOUNT k -9 0") == b":3\r\n"
+
+
+@pytest.mark.parametrize("position", [3, 32_767, 32_768, 32_770, 32_771, 99_999])
+def test_bitpos_finds_a_bit_in_any_part_of_a_long_string(run, position):
+    run("SETBIT b 100000 0")
+    run(f"SETBIT b {position} 1")
+    run("BITOP NOT inverse b")
+    assert run("BITPOS b 1") == run("BITPOS inverse 0 3 -1 BIT") == b":%d\r\n" % position
+
+
+def test_bitpos_reads_no_further_than_to_the_part_with_the_bit(run):
+    run("SETBIT b 31999999 0")
+    run("SETBIT b 0 1")
+    tracemalloc.start()
+    try:
+        run("BITPOS b 1")
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak_bytes < 1_000_000

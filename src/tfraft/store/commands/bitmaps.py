@@ -28,6 +28,8 @@ _OPERATIONS: Final = {b"AND": and_, b"OR": or_, b"XOR": xor}
 _NEW_OPERATIONS: Final = frozenset((b"DIFF", b"DIFF1", b"ANDOR", b"ONE"))
 """The operations of Redis 8.2."""
 _BITS_PER_UNIT: Final = {b"BYTE": 8, b"BIT": 1}
+_SEARCHED_BITS: Final = 8 * 4096
+"""BITPOS converts this many bits at a time, so that it can stop at the first match."""
 
 
 def _parse_offset(text: bytes, width: int = 1, unit: int = 1) -> int:
@@ -118,12 +120,13 @@ def bitpos(database: Database, args: list[bytes]) -> bytes:
     if value is None:
         return if_missing
     first_bit, last_bit = _bounds(value, start, last, unit)
-    bits, width = _bits_between(value, first_bit, last_bit)
-    if not bit:
-        bits ^= (1 << width) - 1
-    if bits:
-        return replies.integer(first_bit + width - bits.bit_length())
-    finds_zero_after_end = not bit and width and len(args) < 5
+    for position in range(first_bit, last_bit + 1, _SEARCHED_BITS):
+        bits, width = _bits_between(value, position, min(position + _SEARCHED_BITS - 1, last_bit))
+        if not bit:
+            bits ^= (1 << width) - 1
+        if bits:
+            return replies.integer(position + width - bits.bit_length())
+    finds_zero_after_end = not bit and first_bit <= last_bit and len(args) < 5
     return replies.integer(8 * len(value) if finds_zero_after_end else -1)
 
 
