@@ -3,6 +3,8 @@
 import asyncio
 import socket
 import threading
+from contextlib import AsyncExitStack
+from functools import partial
 from uuid import uuid4
 
 import pytest
@@ -10,12 +12,14 @@ import pytest
 from tests.adapters.network.grpc_lab import OK, serving
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, run
-from tfraft import aconnect
+from tfraft import GrpcServer, TcpServer, Unavailable, aconnect
 from tfraft.adapters.network import lookups
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.adapters.network.grpc.server import connect, identify
-from tfraft.adapters.network.lookups import look_up
+from tfraft.adapters.network.lookups import forget_names, look_up
+from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.requests import ClientQuery
+from tfraft.server.config.transports import Transport, connector_of
 
 
 class NameServer:
@@ -32,6 +36,8 @@ class NameServer:
         if host == self.host:
             self.questions += 1
             self.is_answering.wait(DEADLINE_S)
+            if self.address is None:
+                raise socket.gaierror(socket.EAI_AGAIN, "no name server answers")
             host = self.address
         return self._resolve(host, *args, **options)
 
@@ -122,5 +128,48 @@ def test_grpc_gets_its_addresses_from_us_in_our_own_processes(names, monkeypatch
 
     monkeypatch.setenv("GRPC_DNS_RESOLVER", "native")
     monkeypatch.setattr("tfraft.system.own_process._added_variables", {"GRPC_DNS_RESOLVER"})
+    names.is_answering.set()
+    run(story())
+
+
+async def open_remote_cluster(address):
+    async with RemoteCluster([address]):
+        pass
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("ask", [partial(aconnect, timeout_s=1), open_remote_cluster], ids=["client", "RemoteCluster"])
+def test_new_client_does_not_use_the_cluster_that_had_the_name_before(names, monkeypatch, ask):
+    async def story():
+        async with Hosted("n1") as hosted:
+            await hosted.leader()
+            names.is_answering.set()
+            await look_up(names.host)
+            names.is_answering.clear()
+            names.address = None
+            names.questions = 0
+            with pytest.raises(Unavailable):
+                await names.answer_after(0, ask(hosted.address("n1").replace("127.0.0.1", names.host)))
+
+    monkeypatch.setattr(lookups, "PATIENCE_S", 0)
+    run(story())
+
+
+@pytest.mark.parametrize(("new_server", "transport"), [(TcpServer, Transport.TCP), (GrpcServer, Transport.GRPC)])
+def test_member_reaches_another_at_its_last_address_while_lookups_fail(names, new_server, transport):
+    async def story():
+        await look_up(names.host)
+        names.address = None
+        forget_names([f"{names.host}:1"])  # As a new client in the same process does.
+        with pytest.raises(socket.gaierror):
+            await look_up(names.host)
+        async with AsyncExitStack() as stack:
+            server = new_server("127.0.0.1", 0, cluster_id="a" * 32, server_id="n2")
+            await server.start(Recorder(answer=lambda _: OK))
+            stack.push_async_callback(server.stop)
+            peer = connector_of(transport, "a" * 32, "n1")("n2", server.address.replace("127.0.0.1", names.host))
+            stack.push_async_callback(peer.close)
+            assert await peer.request(ClientQuery(b""), DEADLINE_S) == OK
+
     names.is_answering.set()
     run(story())

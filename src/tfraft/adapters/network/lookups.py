@@ -2,7 +2,11 @@
 
 Our timeouts for connecting are shorter than that. So callers wait for the first answer about a host before they start
 their timeouts (`wait_for_name`). After that, a slow lookup continues in the background, and the previous answer is used
-meanwhile. An outdated address does no harm: the attempt fails, or the server there refuses it.
+meanwhile.
+
+An outdated address does no harm to a caller that *knows its cluster*: the attempt fails, or the server there refuses
+it. So such a caller also gets the last addresses when a lookup fails. A new client would accept any cluster, and must
+first call `forget_names`.
 """
 
 import _socket
@@ -26,9 +30,11 @@ _running: Final[dict[tuple[int, str], Future[Addresses]]] = {}
 """The latest lookup by process id and host. A lookup of the parent would never end in a forked child."""
 _answered: Final[dict[str, Future[Addresses]]] = {}
 """The latest lookup of each host that has ended, with addresses or with an error."""
+_succeeded: Final[dict[str, Future[Addresses]]] = {}
+"""The latest lookup of each host that has ended with addresses."""
 
 
-async def look_up(host: str) -> Addresses:
+async def look_up(host: str, knows_cluster: bool = False) -> Addresses:
     """The result of `getaddrinfo` for TCP, without a port. Raises OSError, or ValueError for an invalid name."""
     # Numeric addresses need no lookup, which would take a thread. `_socket` is used because gevent replaces
     # `socket.getaddrinfo` with a function that always waits for a thread. The event loops of other clients would then
@@ -38,19 +44,39 @@ async def look_up(host: str) -> Addresses:
     key = os.getpid(), host
     if key not in _running or _running[key].done():
         _running[key] = _start_lookup(host)
-    with suppress(TimeoutError):
-        async with asyncio.timeout(PATIENCE_S if host in _answered else None):
+    previous = _previous_answer(host, knows_cluster)
+    if previous is None:
+        return await asyncio.wrap_future(_running[key])
+    with suppress(OSError if knows_cluster else TimeoutError):  # A timeout is an OSError as well.
+        async with asyncio.timeout(PATIENCE_S):
             return await asyncio.wrap_future(_running[key])
-    return _answered[host].result()
+    return previous.result()
 
 
-async def wait_for_name(address: str) -> None:
+async def wait_for_name(address: str, knows_cluster: bool = False) -> None:
     """Wait until the host of `host:port` has been looked up once, with or without success."""
-    host = address.rpartition(":")[0].strip("[]")
-    if host not in _answered:
-        with suppress(OSError, ValueError):  # A timeout is an OSError as well.
+    host = host_in(address)
+    if _previous_answer(host, knows_cluster) is None:
+        with suppress(OSError, ValueError):
             async with asyncio.timeout(FIRST_ANSWER_S):
                 await look_up(host)
+
+
+def forget_names(addresses: Sequence[str]) -> None:
+    """Let the callers that do not know their cluster wait for new answers about the hosts of these addresses."""
+    for address in addresses:
+        _answered.pop(host_in(address), None)
+
+
+def host_in(address: str) -> str:
+    """The host of `host:port`, without brackets."""
+    return address.rpartition(":")[0].strip("[]")
+
+
+def _previous_answer(host: str, knows_cluster: bool) -> Future[Addresses] | None:
+    if knows_cluster and host in _succeeded:
+        return _succeeded[host]
+    return _answered.get(host)
 
 
 def _start_lookup(host: str) -> Future[Addresses]:
@@ -64,6 +90,11 @@ def _start_lookup(host: str) -> Future[Addresses]:
         except Exception as error:
             lookup.set_exception(error)
 
-    lookup.add_done_callback(lambda _: _answered.update({host: lookup}))
+    def remember(_: object) -> None:
+        _answered[host] = lookup
+        if lookup.exception() is None:
+            _succeeded[host] = lookup
+
+    lookup.add_done_callback(remember)
     _thread.start_new_thread(run, ())  # `Thread.start` would let other green threads run in the middle of our loop.
     return lookup

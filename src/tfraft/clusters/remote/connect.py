@@ -7,6 +7,7 @@ from typing import Any, Literal, TypeAlias, TypedDict, Unpack, overload
 
 from tfraft.adapters.network import is_grpc_lost
 from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.lookups import forget_names
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
 from tfraft.client.dropping import Usage
@@ -115,6 +116,8 @@ async def open_connection(
     seeds = tuple(dict.fromkeys([*addresses, *parent_addresses]))  # Without duplicates, in order.
     if not seeds:
         raise SettingError("no address is given: use that of at least one server")
+    if parent is None:
+        forget_names(seeds)
     connection = ClusterConnection(seeds, credentials, parent)
     try:
         await connection.open(timeout_s)

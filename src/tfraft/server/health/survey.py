@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from tfraft.adapters.network.absence import StillStarting
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.lookups import forget_names
 from tfraft.core.configuration import ServerId
 from tfraft.errors import NotLetIn, SettingError, Unavailable
 from tfraft.node.reporting.event_steps import STOP_KINDS
@@ -22,6 +23,8 @@ class Survey:
     address: we may reach it through a proxy, while other servers use its advertised address."""
 
     def __init__(self, seeds: Sequence[str], cluster_id: str = "", credentials: Credentials = NO_CREDENTIALS) -> None:
+        if not cluster_id:
+            forget_names(seeds)
         self._seeds = tuple(seeds)
         self._seed_by_server: dict[ServerId, str] = {}
         self._member_addresses: dict[ServerId, str] = {}

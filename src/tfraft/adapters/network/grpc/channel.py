@@ -131,6 +131,7 @@ class GrpcChannel:
         )
         self._address = address
         self._target = address
+        self._knows_cluster = bool(server_id)
         self._needs_lookup = needs_lookup(address)
         self._lookup: asyncio.Task[None] | None = None
         self._looked_up_at: float | None = None
@@ -200,7 +201,7 @@ class GrpcChannel:
             await asyncio.wait([self._state_watch])
 
     async def _resolve_and_reconnect(self) -> None:
-        target = await system_target(self._address)
+        target = await system_target(self._address, self._knows_cluster)
         self._looked_up_at = monotonic()
         if target and target != self._target and self._channel.get_state() is not ChannelConnectivity.READY:
             self._target = target

@@ -8,7 +8,7 @@ the user has selected a resolver with an environment variable.
 from ipaddress import ip_address
 from typing import Any, Final
 
-from tfraft.adapters.network.lookups import look_up
+from tfraft.adapters.network.lookups import host_in, look_up
 from tfraft.system.own_process import environment_for_others
 
 LOOKUP_INTERVAL_S: Final = 1.0
@@ -18,26 +18,22 @@ LOOKUP_INTERVAL_S: Final = 1.0
 def needs_lookup(address: str) -> bool:
     """Whether `address` has a host name, and the user has chosen no resolver for gRPC."""
     try:
-        ip_address(_host_of(address))
+        ip_address(host_in(address))
     except ValueError:
         return "GRPC_DNS_RESOLVER" not in environment_for_others()
     return False
 
 
-async def system_target(address: str) -> str:
+async def system_target(address: str, knows_cluster: bool = False) -> str:
     """A gRPC target with all IP addresses of `host:port`; empty if the name cannot be resolved."""
     port = address.rpartition(":")[2]
     try:
-        found = await look_up(_host_of(address))
+        found = await look_up(host_in(address), knows_cluster)
     except (OSError, ValueError):
         return ""
     # Sorted, because name servers rotate their answers, and each new target replaces a channel.
     hosts = sorted({_as_ipv6(socket_address) for *_, socket_address in found})
     return "ipv6:" + ",".join(f"[{host}]:{port}" for host in hosts)
-
-
-def _host_of(address: str) -> str:
-    return address.rpartition(":")[0].strip("[]")
 
 
 def _as_ipv6(socket_address: tuple[Any, ...]) -> str:

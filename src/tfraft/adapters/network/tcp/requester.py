@@ -213,14 +213,16 @@ class TcpRequester:
     async def _connect(self) -> bool:
         """Open a link and wait until it ends; False if it was never accepted."""
         credentials = self._credentials
-        link = TcpLink(self._claim(), credentials.login, self._loop, self._send_unsent)
+        claim = self._claim()
+        knows_cluster = claim is not None and bool(claim.cluster_id)
+        link = TcpLink(claim, credentials.login, self._loop, self._send_unsent)
         self.was_reached = False
         try:
-            await wait_for_name(self.address)
+            await wait_for_name(self.address, knows_cluster)
             async with asyncio.timeout(_CONNECT_TIMEOUT_S) as attempt:
                 host, port = _host_and_port(self.address)
                 tls = credentials.tls_arguments(self.address, self.server_id)
-                sock = await connect_socket(host, port, _CONNECT_TIMEOUT_S)
+                sock = await connect_socket(host, port, _CONNECT_TIMEOUT_S, knows_cluster)
                 self.was_reached = True
                 if credentials.login is not None:
                     attempt.reschedule(self._loop.time() + _CONNECT_TIMEOUT_S + _LOGIN_TIMEOUT_S)
