@@ -4,7 +4,7 @@ Every request passes this step once, also within a transaction. The first rule t
 
 1. The command exists, has a valid number of arguments, and is within the size limits.
 2. The client has logged in, as a user with a sufficient rank (see `security/rank.py`).
-3. No CLIENT PAUSE holds the command back.
+3. No CLIENT PAUSE holds the command back, nor a write of a client that has left (see `resp/leftover_writes.py`).
 4. The state of the connection allows it: subscribers and transactions are restricted.
 5. The cluster version supports the command (see `upgrade.py`).
 
@@ -60,6 +60,8 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
     pause = client.server.pause
     if pause is not None and _is_paused(client, pause, command, args):
         pause.blocked_ids.add(client.connection_id)
+        return None
+    if client.server.leftovers.keys and client.server.leftovers.hold_back(client.replies, args):
         return None
     if client.subscriptions.are_any and client.in_resp2 and "while_subscribed" not in command.flags:
         code = b"EXECABORT Transaction discarded because of: " if command.name == "EXEC" else b"ERR "
