@@ -55,6 +55,13 @@ PROMISING = {
     "^version-(?!leaves)": lambda plan: plan.upgrade_every_s,
     "^limit": lambda plan: plan.shortage_every_s,
     "^lock": lambda plan: plan.lock_clients,
+    "^rare": lambda plan: plan.has_rare_cases,
+    "^rare-job": lambda plan: plan.has_python_client and not (plan.has_drills or plan.overload or plan.queue_clients),
+    "^rare-hasty": lambda plan: plan.has_drills,
+    "^rare-abandoned-load": lambda plan: plan.overload and plan.overload.work is SlowWork.BULK,
+    "^rare-abandoned-write": lambda plan: (
+        plan.overload and plan.overload.pipeline_length and not plan.overload.leaves_after_s
+    ),
     "^migration": lambda plan: plan.has_migrations,
 }
 """For patterns in the name of a mistake: the plans that are tried first. This only saves time."""

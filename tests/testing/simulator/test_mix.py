@@ -18,7 +18,7 @@ from tfraft.testing.simulator.trace import Trace
 FEATURES = {
     *("upgrades", "long commands", "locks", "shortages", "overlapping round trips", "a watch", "queues", "drills"),
     *("scripts of Redis clients", "races at deadlines", "the Python client", "small limits", "scripts", "objects"),
-    *("random pipelines of Redis clients", "an outage", "migrations", "an overload"),
+    *("random pipelines of Redis clients", "an outage", "migrations", "an overload", "rare cases"),
 }
 
 
@@ -104,6 +104,7 @@ def test_replay_from_before_the_mix_has_the_basic_plan(tmp_path: Path):
         "has_migrations",
         "overload",
         "bytes_per_s",
+        "has_rare_cases",
     ):
         del saved["plan"][name]
     path.write_bytes(msgspec.json.encode(saved))
@@ -139,7 +140,7 @@ ONCE_FAILED = {
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", ONCE_FAILED.values(), ids=ONCE_FAILED)
 def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
-    for later_feature in ("migrations", "overload", "overload of commands"):
+    for later_feature in ("migrations", "overload", "overload of commands", "rare cases"):
         monkeypatch.setitem(SHARES, later_feature, 0.0)
     assert run_plan(plan_of(seed), Trace()).violation is None
 
@@ -163,6 +164,7 @@ def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
 )
 def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
     monkeypatch.setitem(SHARES, "overload of commands", 0.0)
+    monkeypatch.setitem(SHARES, "rare cases", 0.0)
     assert run_plan(plan_of(seed), Trace()).violation is None
 
 
@@ -205,7 +207,8 @@ def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
         pytest.param(267, id="renewal behind a script and a long tail"),
     ],
 )
-def test_seeds_with_slow_commands_or_narrow_links_break_no_rule(seed):
+def test_seeds_with_slow_commands_or_narrow_links_break_no_rule(seed, monkeypatch):
+    monkeypatch.setitem(SHARES, "rare cases", 0.0)
     assert run_plan(plan_of(seed), Trace()).violation is None
 
 

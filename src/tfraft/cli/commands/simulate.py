@@ -454,6 +454,7 @@ def features(plan: Plan) -> list[str]:
         "random pipelines of Redis clients": plan.redis_programs,
         "an outage": plan.outage,
         "small limits": plan.has_small_limits,
+        "rare cases": plan.has_rare_cases,
         "drills": plan.has_drills,
         "an overload": plan.overload,
     }

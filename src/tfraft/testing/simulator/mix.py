@@ -50,6 +50,7 @@ SHARES: Final = {
     "small limits": 0.4,
     "disconnects": 0.15,
     "bursts": 0.7,
+    "rare cases": 0.5,
 }
 """The probability that a seed has each feature. Of drills, overloads and calm, only the first that is drawn applies."""
 DURATION_S: Final = 24.0
@@ -63,6 +64,7 @@ PIPELINE_S: Final = (6.0, 18.0)
 """The range of the total duration of the calls, for each kind of overload. Python clients time out after 10 s."""
 SLOW_COMMANDS: Final = (SlowWork.WRITE, SlowWork.WRITE, SlowWork.BYTES, SlowWork.BYTES, SlowWork.READ, SlowWork.BULK)
 """Repeated kinds are more likely."""
+ABANDONED_WORK: Final = (SlowWork.BULK, SlowWork.BULK, SlowWork.BULK, SlowWork.READ, SlowWork.WRITE, SlowWork.CODE)
 GUESS_FACTORS: Final = (0.5, 1.25, 4.0)
 LEAVES_AFTER_S: Final = (None, None, 2.0, 3.0)
 """A busy server reads its sockets only between slow calls, so it may take a shorter wait for none."""
@@ -202,6 +204,16 @@ def draw_overload(draw: Draw, work: SlowWork) -> Overload:
     )
 
 
+def with_abandoned_pipeline(plan: Plan) -> Plan:
+    """`plan` with a slow pipeline whose client leaves, or closes its sending side."""
+    draw = RandomStreams(plan.seed).stream("mix", "abandoned pipeline")
+    work = pick(draw, ABANDONED_WORK)
+    leaves_after_s = None if work in (SlowWork.WRITE, SlowWork.CODE) else between(draw, 2.0, 3.0)
+    load = Overload(max(SLOW_CALLS_S), has_lua(), pipeline_length=41, work=work, leaves_after_s=leaves_after_s)
+    without_faults = with_overload(plan, SlowWork.BULK)
+    return replace(without_faults, overload=load)
+
+
 def with_drills(plan: Plan) -> Plan:
     """`plan` with one fault at a time in a healthy cluster."""
     redis_clients = max(plan.redis_clients, 4 - plan.script_clients)
@@ -241,8 +253,12 @@ def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, 
         plan = with_drawn_clients(plan)
     if not draws_faults:
         return plan
+    plan = replace(plan, has_rare_cases=draws_clients and has(plan, "rare cases"))
     if may_drill and plan.servers >= 3 and has(plan, "drills"):
         return with_drills(plan)
+    has_overload = has(plan, "overload") or has(plan, "overload of commands")
+    if may_drill and has_overload and plan.has_rare_cases:
+        return with_abandoned_pipeline(plan)
     if may_drill and has(plan, "overload"):
         return with_overload(plan)
     if may_drill and has(plan, "overload of commands"):

@@ -239,6 +239,8 @@ class Plan:
     overload: Overload | None = None
     bytes_per_s: float | None = None
     """The bandwidth of each link between two servers; None if it is unlimited."""
+    has_rare_cases: bool = False
+    """Whether clients and limits bring about what chance alone hardly does, such as a claim that races its deadline."""
 
     @property
     def has_full_links(self) -> bool:

@@ -43,6 +43,7 @@ class OverloadChecker:
         self._answered = 0
         self._unknown = 0
         self._given_up_at: dict[bytes, float] = {}
+        self._dropped: set[bytes] = set()
         self._last_ended_at = 0.0
 
     @property
@@ -61,6 +62,10 @@ class OverloadChecker:
         """Record that the Redis client with these calls has closed its connection."""
         self._given_up_at.update(dict.fromkeys(tokens, self._time()))
 
+    def record_dropped(self, tokens: Sequence[bytes]) -> None:
+        """Record that these calls must not begin at all, not even within `GRACE_S`."""
+        self._dropped.update(tokens)
+
     def check_ended(self, token: bytes, result: object) -> None:
         """Record the result of a call. Raises Violation if it has failed without need."""
         if self._load is None:
@@ -78,6 +83,8 @@ class OverloadChecker:
 
     def check_begun(self, token: bytes) -> None:
         """Raise Violation if a server runs this call although its caller has given up."""
+        if token in self._dropped:
+            raise Violation(FREE, f"{token!r} was not in the log yet when its client left")
         if token in self._given_up_at and self._time() > self._given_up_at[token] + GRACE_S and self.is_strict:
             raise Violation(FREE, f"{token!r} was given up at {self._given_up_at[token]:.3f} s")
 

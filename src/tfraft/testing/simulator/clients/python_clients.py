@@ -103,6 +103,9 @@ class _Peer:
             self.on_late()
         return answer
 
+    async def close(self) -> None:
+        """No effect: open requests end with their answers or timeouts."""
+
 
 def _check_asks_for_order(batch: ClientBatch) -> None:
     """Raise Violation if a pipeline has several writes in flight, and one of them lacks the flag `in_order`.

@@ -6,9 +6,11 @@ the client stays alive, so each job that was added must be returned by exactly o
 
 import asyncio
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
+from tfraft.core.requests import ClientRequest
+from tfraft.store.commands.serving import BLOCK
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient, Surroundings
 from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.violation import Violation
@@ -17,6 +19,8 @@ QUEUE: Final = b"python jobs"
 WORKERS: Final = 2
 ADDS_EVERY_S: Final = 2.0
 JOB_S: Final = 1.5
+SHORT_JOB_S: Final = 0.3
+"""With such jobs, a worker usually has to wait for the next one, and then to claim it."""
 WAITS_S: Final = (0.2, 1.0, 3.0)
 INTERRUPTED_AFTER_S: Final = (0.002, 0.01, 0.3)
 CUT_OFF_S: Final = TIMEOUT_S + 3.0
@@ -28,6 +32,8 @@ class PythonWorkers(PythonClient):
     def __init__(self, name: str, world: Surroundings) -> None:
         self._sent: list[bytes] = []
         self._taken: list[bytes] = []
+        self._pops: list[asyncio.Task[None]] = []
+        self._seen_commands: set[bytes] = set()
         super().__init__(name, world)
 
     async def main(self) -> None:
@@ -49,7 +55,7 @@ class PythonWorkers(PythonClient):
             raise Violation("a job is taken once", f"{doubled} were returned, and also put back")
 
     async def _work(self) -> None:
-        while await self._continues_after(JOB_S):
+        while await self._continues_after(SHORT_JOB_S if self._interrupts_claims else JOB_S):
             after_s = pick(self._draw, INTERRUPTED_AFTER_S)
             kind = self._draw()
             may_fail = not self._world.service.is_on  # Drills allow no errors.
@@ -59,7 +65,24 @@ class PythonWorkers(PythonClient):
                 self._later(after_s, task.cancel)
             elif may_fail and kind > 0.82:
                 self._later(after_s, self._cut_off, CUT_OFF_S)
+            self._pops.append(task)
             await asyncio.wait([task])
+            self._pops.remove(task)
+
+    @property
+    def _interrupts_claims(self) -> bool:
+        return self._world.plan.has_rare_cases and not self._world.plan.has_drills
+
+    def _transmit(self, deliver: Callable[..., object], *args: object) -> None:
+        """Also cancel the pops after most claims, and delay the return of their jobs. A claim repeats its TF.BLOCK."""
+        super()._transmit(deliver, *args)
+        request = args[0]
+        if self._interrupts_claims and isinstance(request, ClientRequest) and BLOCK in request.command:
+            if request.command in self._seen_commands and self._draw() < 0.7:
+                self._cut_off(SHORT_JOB_S)
+                for task in self._pops:
+                    self._later(0.0, task.cancel)
+            self._seen_commands.add(request.command)
 
     async def _take(self, timeout_s: float) -> None:
         client = self._client.with_timeout(timeout_s)

@@ -173,6 +173,7 @@ class SimulatedRedisServer(RespServer):
         self.connections = cast(set[Connection], OrderedSet())
         self.loop = loop
         self.is_open = True
+        self._stops_completely = plan.has_rare_cases
         if plan.has_whole_servers:
             self._outage_watch = OutageWatch(self._state)
             self._check_connections(self._state)
@@ -192,6 +193,9 @@ class SimulatedRedisServer(RespServer):
         if self.connections:
             self.gateway.abort_requests()
             await self.wait_disconnected(FLUSH_S)
+        if self._stops_completely:
+            await self.stop()
+            await self.gateway.close()
 
 
 class SimulatedTransport:
@@ -216,10 +220,12 @@ class SimulatedTransport:
             self._input = b""
             self.protocol.data_received(data)
 
-    def receive_eof(self) -> None:
-        """The client closes its sending side. A server that does not read at the moment never notices that."""
-        if self.protocol is not None and not (self._input or self._is_paused or self._is_closing):
-            self.protocol.eof_received()
+    def receive_eof(self) -> bool:
+        """The client closes its sending side. Returns whether the server notices that: it must be reading now."""
+        if self.protocol is None or self._input or self._is_paused or self._is_closing:
+            return False
+        self.protocol.eof_received()
+        return True
 
     def hold_output(self) -> None:
         """The client stops reading."""

@@ -1,7 +1,9 @@
 """The clients of an overload: those that make slow calls (see `loops/processor.py`), and a bystander with a lock."""
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 from tfraft.core.state import Role
@@ -13,9 +15,18 @@ from tfraft.testing.simulator.clients.lock_clients import LeaseHolder
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S
 from tfraft.testing.simulator.clients.redis_clients import EXPECTED_ERRORS, RedisClient
 from tfraft.testing.simulator.clients.redis_server import SimulatedTransport
-from tfraft.testing.simulator.loops.processor import filling_command, large_command, slow_call, slow_command, slow_token
+from tfraft.testing.simulator.clients.request_sender import NETWORK_DELAY_S
+from tfraft.testing.simulator.loops.processor import (
+    SLOW_KEY,
+    filling_command,
+    large_command,
+    slow_call,
+    slow_command,
+    slow_token,
+)
 from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, OVERLOAD_UNTIL_S, Overload, Plan, SlowWork
 from tfraft.testing.simulator.random_streams import pick
+from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 
 TTLS_S: Final = (3.0, 10.0)
@@ -26,6 +37,16 @@ HALF_CLOSES_AFTER_S: Final = 1.0
 THINK_TIME_S: Final = 0.5
 APPLIED_BYTES_PER_S: Final = 1.5e6
 """The speed of a bulk load: that of ZADD on a slow machine."""
+WRITTEN_KEYS: Final = {
+    SlowWork.CODE: b"last slow call",
+    SlowWork.WRITE: b"intersection",
+    SlowWork.BYTES: SLOW_KEY,
+    SlowWork.BULK: SLOW_KEY,
+}
+"""A key that the slow calls of each kind write."""
+READ_GAP_S: Final = 0.005
+"""Reads that arrive one by one wait at a follower, which has forwarded only the first."""
+_WATCH: Final = (b"WATCH", b"any key")
 
 
 def _overload_of(plan: Plan) -> Overload:
@@ -101,11 +122,31 @@ class SlowCaller(Bystander):
                 await asyncio.sleep(2 * THINK_TIME_S)
 
 
+class Successor(RedisClient):
+    """The second connection of a program that abandons its pipeline. It overwrites the key of that pipeline."""
+
+    def open(self) -> None:
+        """Connect now, since a server that runs a slow call accepts no simulated connection."""
+        self.stop()
+        self._connect()
+
+    def overwrite(self, earlier: list[bytes], load: Overload) -> None:
+        """Send a write after which none with the `earlier` tokens may run."""
+        if self._protocol is not None and self._step is None:
+            token = self._value()
+            self.writes.record_sent([*earlier, token])
+            self._send(
+                [(b"SET", WRITTEN_KEYS[load.work], token)], lambda _: None, wait_s=2 * len(earlier) * load.call_s
+            )
+
+
 class SlowPipeline(RedisClient):
     """A Redis client that sends one long pipeline of slow calls. Without faults, all must run, unless it leaves."""
 
     overload: OverloadChecker
-    """This must be set before the first request."""
+    new_successor: Callable[[Callable[[], list[SimulatedHost]]], Successor]
+    """These two must be set before the first request."""
+    _successor: Successor | None = None
 
     def _next(self) -> None:
         if self._stopped:
@@ -114,37 +155,73 @@ class SlowPipeline(RedisClient):
             self._loop.call_at(OVERLOAD_FROM_S, self._next)
         elif self._protocol is None:
             self._connect()
+            self._connect_successor(_overload_of(self.plan))
         else:
             self.stop()
             self._send_calls(_overload_of(self.plan))
+
+    def _connect_successor(self, load: Overload) -> None:
+        """Reads and methods name no keys. After a fault, the two connections might not be at the same server."""
+        host = self._host
+        names_key = load.has_scripts if load.work is SlowWork.CODE else load.work in WRITTEN_KEYS
+        if host is not None and names_key and self.plan.has_only_overload:
+            self._successor = self.new_successor(lambda: [host])
+            self._successor.open()
 
     def _send_calls(self, load: Overload) -> None:
         calls = dict(_slow_call_of(self.plan, self._value(position)) for position in range(load.pipeline_length))
         tokens = list(calls)
         self.writes.record_sent(tokens)
+        requests = list(calls.values())
+        if self.plan.has_rare_cases and load.work is SlowWork.READ:
+            self.gap_s = READ_GAP_S
+        elif self.plan.has_rare_cases and self._draw() < 0.5:
+            requests.insert(-1, _WATCH)  # The last call waits in the connection until this is answered.
 
         def on_replies(received: list[bytes]) -> None:
-            answered = zip(tokens, received, strict=True)
+            to_calls = [reply for words, reply in zip(requests, received, strict=True) if words is not _WATCH]
+            answered = zip(tokens, to_calls, strict=True)
             executed = [token for token, reply in answered if self._has_run(token, reply)]
             if load.work is not SlowWork.READ:
                 self.writes.check_acknowledged(executed)
 
-        self._send(list(calls.values()), on_replies, wait_s=len(tokens) * load.call_s)
+        self._send(requests, on_replies, wait_s=len(tokens) * load.call_s)
         if load.leaves_after_s is not None:
             self._loop.call_at(self._last_sent_at + load.leaves_after_s, self._leave, tokens)
         elif len(tokens) % 2:  # Half of the others close their sending side, which must not cost them any call.
             closes_at = self._last_sent_at + HALF_CLOSES_AFTER_S
-            self._loop.call_at(closes_at, self._at_server, self._connection, SimulatedTransport.receive_eof)
+            self._loop.call_at(closes_at, self._at_server, self._connection, partial(self._end_input, tokens))
+
+    def _end_input(self, tokens: list[bytes], transport: SimulatedTransport) -> None:
+        if transport.receive_eof():
+            self._overwrite(tokens)
+
+    def _overwrite(self, tokens: list[bytes]) -> None:
+        if self._successor is not None:
+            self._successor.overwrite(tokens, _overload_of(self.plan))
 
     def _leave(self, tokens: list[bytes]) -> None:
         if self._step is None:
             return
         self._give_up(self._step)
+        self._overwrite(tokens)
         host = self._host
         is_at_leader = host is not None and host.running and host.raft.role is Role.LEADER
         # Reads that a follower has forwarded run to their end (docs/reference/redis.md).
         if is_at_leader or _overload_of(self.plan).work is not SlowWork.READ:
             self.overload.record_left(tokens)
+        if host is not None and is_at_leader and _overload_of(self.plan).work is SlowWork.BULK:
+            self._expect_no_further_entry(host, tokens)
+
+    def _expect_no_further_entry(self, leader: SimulatedHost, tokens: list[bytes]) -> None:
+        """A leader that is applying a call must then drop all that are not in its log, as the successor waits."""
+        if self._successor is None or leader.processor.busy_until <= self._loop.now + max(NETWORK_DELAY_S):
+            return
+        raft = leader.raft
+        tail = b"".join(raft.log.read(raft.last_applied + 1, raft.log.last_index).data)
+        self.overload.record_dropped(
+            [token for token in tokens if token not in tail and not self.writes.is_executed(token)]
+        )
 
     def _has_run(self, token: bytes, received: bytes) -> bool:
         reply = replies.parse(received)

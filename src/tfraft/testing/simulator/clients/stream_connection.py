@@ -6,8 +6,10 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
+from tfraft.core.requests import Answer, AnswerStatus, NodeRequest, PubSub
 from tfraft.ports import OnAnswer
+from tfraft.resp.gateway.pubsub_peers import answer_queries
+from tfraft.resp.pubsub import Subscribers
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
@@ -76,7 +78,11 @@ class StreamConnection:
             host.on_end.pop(break_soon, None)
             self._answer(call, answer)
 
-        self.request_checker.send(host, request, on_answer)
+        if isinstance(request, PubSub):  # The Redis port answers this, and not the node.
+            subscribers = Subscribers() if host.redis_server is None else host.redis_server.subscribers
+            host.call("PubSub", lambda: on_answer(answer_queries(subscribers, request)))
+        else:
+            self.request_checker.send(host, request, on_answer)
 
     def _answer(self, call: _Call, answer: Answer) -> None:
         """Send the answer back. Once it is on its way, a crash of the server no longer affects it."""
