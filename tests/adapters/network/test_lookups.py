@@ -173,3 +173,14 @@ def test_member_reaches_another_at_its_last_address_while_lookups_fail(names, ne
 
     names.is_answering.set()
     run(story())
+
+
+def test_new_client_does_not_share_an_earlier_lookup(names):
+    async def story():
+        earlier = asyncio.create_task(look_up(names.host))
+        await eventually(lambda: names.questions)
+        forget_names([f"{names.host}:1"])
+        await names.answer_after(0, asyncio.gather(earlier, look_up(names.host)))
+        assert names.questions == 2
+
+    run(story())

@@ -42,14 +42,16 @@ async def look_up(host: str, knows_cluster: bool = False) -> Addresses:
     with suppress(socket.gaierror):
         return _socket.getaddrinfo(host, None, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
     key = os.getpid(), host
-    if key not in _running or _running[key].done():
-        _running[key] = _start_lookup(host)
     previous = _previous_answer(host, knows_cluster)
+    lookup = _running.get(key)
+    if lookup is None or lookup.done():
+        lookup = _start_lookup(host)
+        _running[key] = lookup
     if previous is None:
-        return await asyncio.wrap_future(_running[key])
+        return await asyncio.wrap_future(lookup)
     with suppress(OSError if knows_cluster else TimeoutError):  # A timeout is an OSError as well.
         async with asyncio.timeout(PATIENCE_S):
-            return await asyncio.wrap_future(_running[key])
+            return await asyncio.wrap_future(lookup)
     return previous.result()
 
 
@@ -64,8 +66,9 @@ async def wait_for_name(address: str, knows_cluster: bool = False) -> None:
 
 def forget_names(addresses: Sequence[str]) -> None:
     """Let the callers that do not know their cluster wait for new answers about the hosts of these addresses."""
-    for address in addresses:
-        _answered.pop(host_in(address), None)
+    for host in map(host_in, addresses):
+        _answered.pop(host, None)
+        _running.pop((os.getpid(), host), None)  # It may have begun before the name moved.
 
 
 def host_in(address: str) -> str:
