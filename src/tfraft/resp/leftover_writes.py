@@ -2,9 +2,14 @@
 
 They may be behind a read, or at the end of a long pipeline. A conflicting write of another client is dispatched only
 after them. From then on, `gateway/unsent_writes.py` keeps their order.
+
+The wait ends early in two cases. If the first client does not keep up with its replies, it could block others for any
+time. And if the connection of the waiting client breaks, its write would be lost.
 """
 
+from collections import Counter
 from collections.abc import Iterable
+from itertools import takewhile
 
 from tfraft.resp.reply_queue import ReplyQueue
 from tfraft.store.written_keys import WrittenKey, conflict, written_keys
@@ -16,30 +21,59 @@ class LeftoverWrites:
     def __init__(self) -> None:
         self.keys: dict[ReplyQueue, set[WrittenKey]] = {}
         """Their keys for each client, in the order in which the clients have ended their input."""
+        self._all_keys: Counter[WrittenKey] = Counter()
+        self._unhindered: set[ReplyQueue] = set()
+        """The clients that will not wait again. Checking each command would triple the cost of a bulk load."""
         self._waiting: dict[ReplyQueue, None] = {}
-        """An ordered set of the clients that wait for them."""
+        """An ordered set of the clients that have been held back."""
 
     def add(self, client: ReplyQueue, commands: Iterable[list[bytes]]) -> None:
         """Note that the client has ended its input before these commands were dispatched."""
         keys = {key for args in commands for key in written_keys(args)}
         if keys:
+            if not conflict(keys, self._all_keys.keys()):
+                self._unhindered.add(client)
             self.keys[client] = keys
+            self._all_keys.update(keys)
 
-    def remove(self, client: ReplyQueue) -> None:
-        """Note that all commands of the client are dispatched or dropped, and let the others continue."""
+    def release_others(self, client: ReplyQueue) -> None:
+        """Let no other client wait for this one any longer."""
+        if client not in self.keys:
+            return
+        self._unhindered.add(client)
+        for key in self.keys.pop(client):
+            self._all_keys[key] -= 1
+            if not self._all_keys[key]:
+                self._all_keys.pop(key)
+        for other in list(self._waiting):
+            other.on_change()
+
+    def end_wait(self, client: ReplyQueue) -> bool:
+        """Hold this client back no longer. Returns whether it has ever waited."""
+        self._unhindered.add(client)
+        return client in self._waiting
+
+    def forget(self, client: ReplyQueue) -> None:
+        """Note that no further command of the client will be dispatched."""
         self._waiting.pop(client, None)
-        if self.keys.pop(client, None):
-            waiting = self._waiting
-            self._waiting = {}
-            for other in waiting:
-                other.on_change()
+        self.release_others(client)
+        self._unhindered.discard(client)
+
+    def may_hold_back(self, client: ReplyQueue) -> bool:
+        """Whether the commands of this client need the check of `hold_back`."""
+        return bool(self.keys) and client not in self._unhindered
 
     def hold_back(self, client: ReplyQueue, args: list[bytes]) -> bool:
         """Whether this command must wait. If so, the client's `on_change` is called when it should try again."""
-        for other, keys in self.keys.items():
-            if other is client:
-                break
-            if conflict(set(written_keys(args)), keys):
-                self._waiting[client] = None
-                return True
-        return False
+        if client in self._unhindered:
+            must_wait = False
+        elif client in self.keys:
+            earlier = takewhile(lambda other: other is not client, self.keys)
+            must_wait = any(conflict(self.keys[client], self.keys[other]) for other in earlier)
+            if not must_wait:
+                self._unhindered.add(client)
+        else:
+            must_wait = conflict(set(written_keys(args)), self._all_keys.keys())
+        if must_wait:
+            self._waiting[client] = None
+        return must_wait

@@ -4,7 +4,7 @@ A write without keys, such as FLUSHDB, conflicts with every other. A script coun
 method of an object declares none.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from typing import Final
 
 from tfraft.store import registry
@@ -29,8 +29,8 @@ def written_keys(args: list[bytes]) -> Iterator[WrittenKey]:
             yield key
 
 
-def conflict(keys: set[WrittenKey], others: set[WrittenKey]) -> bool:
+def conflict(keys: Set[WrittenKey], others: Set[WrittenKey]) -> bool:
     """Whether writes with these two sets of keys conflict."""
     if EVERY_KEY in keys or EVERY_KEY in others:
         return bool(keys and others)
-    return not keys.isdisjoint(others)
+    return not others.isdisjoint(keys)

@@ -1,13 +1,15 @@
 """A write whose client has ended its input never runs after a conflicting write that arrived later."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 
-from tests.resp.gateway.test_given_up import AT_ANY_SERVER, Client, server_at
+from tests.resp.gateway.test_given_up import AT_ANY_SERVER, INCR, Client, server_at
 from tests.support.overload_lab import BULK, duration_of, in_lab, look, work
 from tests.support.systems import TAKES_SECONDS
 from tfraft.store import replies
+from tfraft.store.written_keys import written_keys
 
 pytestmark = TAKES_SECONDS
 
@@ -69,3 +71,38 @@ def test_later_write_continues_when_the_connection_that_it_waits_for_breaks():
         return second.received
 
     assert in_lab(scenario) == replies.OK
+
+
+def test_write_that_is_held_back_is_not_lost_when_its_own_connection_breaks():
+    async def scenario(lab):
+        server = server_at(lab, "a")
+        load = Client(server, *[INCR] * 1500)
+        load.connection.eof_received()
+        Client(server, INCR).connection.connection_lost(ConnectionResetError())
+        await load.is_closed.wait()
+        return replies.parse(await (await lab.client()).execute([b"GET", b"counter"]))
+
+    assert in_lab(scenario) == b"1501"
+
+
+def test_client_that_does_not_read_its_replies_holds_no_write_back():
+    async def scenario(lab):
+        server = server_at(lab, "a")
+        first = Client(server, look(0), OLD)
+        first.connection.eof_received()
+        second = Client(server, NEW)
+        first.connection.pause_writing()
+        return await duration_of(second.has_reply.wait())
+
+    assert in_lab(scenario) < 1
+
+
+def test_keys_of_parallel_half_closed_loads_are_found_once_for_each_command():
+    async def scenario(lab):
+        server = server_at(lab, "a")
+        loads = [Client(server, look(0), *[[b"INCR", b"%d" % key]] * 50) for key in range(10)]
+        await asyncio.gather(*(load.half_close() for load in loads))
+
+    with patch("tfraft.resp.leftover_writes.written_keys", side_effect=written_keys) as counted:
+        in_lab(scenario)
+    assert counted.call_count == 500

@@ -15,6 +15,9 @@ from tfraft.ports import OnAnswer
 from tfraft.store import codec
 from tfraft.store.written_keys import EVERY_KEY, WrittenKey, written_keys
 
+KnownKeys = dict[OnAnswer, set[WrittenKey]]
+"""The keys of unanswered writes, by their callbacks. A bulk load is reordered many times, and decoded only once."""
+
 
 @dataclass(slots=True, eq=False)
 class UnsentWrite:
@@ -55,7 +58,9 @@ def in_rounds(writes: list[UnsentWrite], entry_bytes: int) -> list[UnsentWrite]:
     return [write for number in sorted(rounds) for write in rounds[number]]
 
 
-def keep_conflicts_in_order(reordered: list[UnsentWrite], before: list[UnsentWrite]) -> list[UnsentWrite]:
+def keep_conflicts_in_order(
+    reordered: list[UnsentWrite], before: list[UnsentWrite], known_keys: KnownKeys
+) -> list[UnsentWrite]:
     """`reordered`, with each write moved back behind those that it must not overtake. `before` has the former order."""
     callers = {write.caller for write in reordered}
     if len(callers) == 1 or not any(map(_has_left, callers)):
@@ -67,7 +72,10 @@ def keep_conflicts_in_order(reordered: list[UnsentWrite], before: list[UnsentWri
     for write in dropwhile(lambda write: not _has_left(write.caller), kept):
         if write.caller is None:
             continue
-        keys = {key for command in write.commands for key in written_keys(codec.decode(command))}
+        keys = known_keys.get(write.on_answer)
+        if keys is None:
+            keys = {key for command in write.commands for key in written_keys(codec.decode(command))}
+            known_keys[write.on_answer] = keys
         place = max(places[write], last_of_caller.get(write.caller, 0), _last_conflict(keys, last_of_key))
         places[write] = place
         last_of_caller[write.caller] = place
@@ -85,4 +93,5 @@ def _last_conflict(keys: set[WrittenKey], places: dict[WrittenKey, int]) -> int:
         return 0
     if EVERY_KEY in keys:
         return max(places.values(), default=0)
-    return max(places.get(key, 0) for key in (EVERY_KEY, *keys))
+    shared_keys = places.keys() & keys
+    return max(places.get(key, 0) for key in (EVERY_KEY, *shared_keys))
