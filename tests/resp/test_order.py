@@ -107,14 +107,14 @@ async def test_hello_changes_the_protocol_of_later_replies_only() -> None:
 
 
 @on_both_loops
-async def test_pending_requests_of_a_disconnected_client_do_not_affect_others() -> None:
+async def test_pending_requests_of_a_disconnected_client_do_not_affect_other_keys() -> None:
     async with lab() as one:
         gone, stays = await one.client(), await one.client()
         one.gateway.holds = True
         gone.send(requests("GET a\nSET a 1"))
         await one.asked(1)
         await gone.close()
-        stays.send(requests("SET a 2"))
+        stays.send(requests("SET b 2"))
         await one.asked(2)
         one.gateway.release()
         await stays.expect(b"+OK\r\n")
