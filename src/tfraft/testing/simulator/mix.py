@@ -64,7 +64,7 @@ PIPELINE_S: Final = (6.0, 18.0)
 """The range of the total duration of the calls, for each kind of overload. Python clients time out after 10 s."""
 SLOW_COMMANDS: Final = (SlowWork.WRITE, SlowWork.WRITE, SlowWork.BYTES, SlowWork.BYTES, SlowWork.READ, SlowWork.BULK)
 """Repeated kinds are more likely."""
-ABANDONED_WORK: Final = (SlowWork.BULK, SlowWork.BULK, SlowWork.BULK, SlowWork.READ, SlowWork.WRITE, SlowWork.CODE)
+ABANDONED_WORK: Final = 3 * (SlowWork.BULK,) + 3 * (SlowWork.READ,) + (SlowWork.WRITE, SlowWork.CODE)
 GUESS_FACTORS: Final = (0.5, 1.25, 4.0)
 LEAVES_AFTER_S: Final = (None, None, 2.0, 3.0)
 """A busy server reads its sockets only between slow calls, so it may take a shorter wait for none."""

@@ -34,7 +34,12 @@ PIPELINES: Final = {
     "XREAD BLOCK 50 STREAMS @a $": "*-1",
     "INCR @a; WAITAOF 1 0 50; DEL @a": ":1; *2 …; :1",
     "READONLY; GET @a; CONFIG GET maxmemory": "+OK; $-1; *2 …",
-    "EVALMETHOD SimulatedLedger missing {}; EVALMETHOD SimulatedLedger missing {}": "-…; -…",
+    "EVALMETHOD SimulatedLedger missing {}; WATCH @a; EVALMETHOD SimulatedLedger missing {}": "-…; +OK; -…",
+    f"CLIENT PAUSE 20 WRITE; EVAL {_READ} 1 @a; CLIENT PAUSE 20 WRITE; PUBLISH @a 1": "+OK; $-1; +OK; :0",
+    "MULTI; FCALL missing 0; DISCARD": "+OK; +QUEUED; +OK",
+    "MULTI; COPY @a @b; SUNIONSTORE @b @a; EXEC": "+OK; +QUEUED; +QUEUED; *2 …",
+    "SET @a 1; BLPOP @a 1; DEL @a; BLPOP @a never": "+OK; -WRONGTYPE …; :1; -ERR timeout …",
+    "SET @a 1; MGET @a @b; STRLEN @a; GETDEL @a; GETDEL @a": "+OK; *2 $1 1 $-1; :1; $1 1; $-1",
     f"{_REBOOK}; {_REBOOK}; {_REBOOK}": "…; …; …",
     "POST / HTTP/1.1": "no reply",
 }

@@ -44,8 +44,8 @@ WRITTEN_KEYS: Final = {
     SlowWork.BULK: SLOW_KEY,
 }
 """A key that the slow calls of each kind write."""
-READ_GAP_S: Final = 0.005
-"""Reads that arrive one by one wait at a follower, which has forwarded only the first."""
+READ_GAP_S: Final = 0.15
+"""Reads that arrive one by one wait at a follower, while the earlier ones are at the leader."""
 _WATCH: Final = (b"WATCH", b"any key")
 
 
