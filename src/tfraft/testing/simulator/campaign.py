@@ -23,7 +23,7 @@ FULL_COVERAGE_MIXED_SEEDS: Final = 1_000
 SEEDS_AHEAD: Final = 2
 """Number of seeds per worker that are started before waiting for the oldest one."""
 WORKER_BYTES: Final = 300 << 20
-"""The memory to allow for each process that runs seeds. One that has run 200 seeds has used up to about 200 MB."""
+"""The memory to allow for each process that runs seeds. Bulk loads have taken up to 240 MB."""
 
 
 @dataclass(slots=True)
