@@ -1,7 +1,6 @@
 """A Redis client with the requests that the others never make. Each pipeline has a new connection, and new keys."""
 
 import re
-import shlex
 from typing import Final
 
 from tfraft.store.scripting.runtime import has_lua
@@ -11,8 +10,8 @@ from tfraft.testing.simulator.ledger import rebook
 from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.violation import Violation
 
-_READ: Final = "\"return redis.call('GET', KEYS[1])\""
-_REBOOK: Final = shlex.join(word.decode() for word in rebook("ada", "bob", 1))
+_READ: Final = "return(redis.call('GET',KEYS[1]))"
+_REBOOK: Final = b" ".join(rebook("ada", "bob", 1)).decode()
 """Its result is checked by the sum of all accounts."""
 PIPELINES: Final = {
     "NONSENSE; GET; SET @a 1; GETDEL @a": "-ERR unknown …; -ERR wrong …; +OK; $1 1",
@@ -64,7 +63,7 @@ class RareRequests(RedisClient):
         self._requests += 1
         pipeline = pick(self._draw, [text for text in PIPELINES if has_lua() or "EVAL " not in text])
         lines = pipeline.replace("@", self._value().decode()).split("; ")
-        requests = [tuple(word.encode() for word in shlex.split(line)) for line in lines]
+        requests = [tuple(line.encode().split()) for line in lines]
 
         def on_replies(received: list[bytes]) -> None:
             if not any(map(self._is_failure, received)):
