@@ -213,6 +213,11 @@ def test_seeds_with_slow_commands_or_narrow_links_break_no_rule(seed, monkeypatc
 
 
 @pytest.mark.slow
+def test_leader_with_a_late_wall_clock_can_be_ahead_of_a_predecessor_that_has_restarted():
+    assert run_plan(plan_of(15100263), Trace()).violation is None
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [8, 10, 18])
 def test_mixed_seed_gives_the_same_run_each_time(seed):
     assert len({run_plan(plan_of(seed, 8.0), Trace()).checksum for _ in range(2)}) == 1
