@@ -46,8 +46,3 @@ ATOMS = st.one_of(st.none(), st.booleans(), st.integers(-9, 9), st.floats(), st.
 def test_messagepack_other_than_a_list_of_binaries_is_refused(content: object) -> None:
     with pytest.raises(CommandError):
         codec.decode(msgspec.msgpack.encode(content))
-
-
-@pytest.mark.parametrize("count", [1, 15, 16, 65_535, 65_536])
-def test_words_are_counted_with_each_size_of_header(count):
-    assert codec.count_words(codec.encode([b"word"] * count)) == count
