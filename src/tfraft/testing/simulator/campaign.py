@@ -22,8 +22,8 @@ FULL_COVERAGE_MIXED_SEEDS: Final = 1_000
 """The same for seeds with a mix, whose runs are shorter. The rarest state is a leader's crash in joint consensus."""
 SEEDS_AHEAD: Final = 2
 """Number of seeds per worker that are started before waiting for the oldest one."""
-WORKER_BYTES: Final = 300 << 20
-"""The memory to allow for each process that runs seeds. Bulk loads have taken up to 240 MB."""
+WORKER_BYTES: Final = 500_000_000
+"""The memory to allow for each process that runs seeds. In a campaign of 500 seeds, one has taken about 350 MB."""
 
 
 @dataclass(slots=True)
