@@ -129,3 +129,10 @@ def prepare_transaction(words: list[bytes], *, writes: bool, scripts: tuple[byte
             f"a transaction can have at most {MAX_COMMAND_BYTES:,} bytes, but this one has {len(encoded):,}"
         )
     return EncodedCommand(encoded, writes, scripts)
+
+
+def count_words(command: bytes) -> int:
+    """The number of words in an encoded command, from the header of its MessagePack array."""
+    if command[0] < 0xDC:
+        return command[0] & 0x0F
+    return int.from_bytes(command[1:3] if command[0] == 0xDC else command[1:5])

@@ -28,10 +28,3 @@ def decode(command: bytes) -> list[bytes]:
     if not args:
         raise CommandError("the bytes are not a command: it has no name")
     return args
-
-
-def count_words(command: bytes) -> int:
-    """The length of `decode(command)`, from the header alone."""
-    if command[0] < 0xDC:
-        return command[0] & 0x0F
-    return int.from_bytes(command[1:3] if command[0] == 0xDC else command[1:5])

@@ -13,9 +13,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Final, TypeAlias
 
+from tfraft.client.encoded_command import count_words
 from tfraft.client.retry import Result, result_or_raise
 from tfraft.errors import TOO_LATE_TO_BEGIN, Overloaded, TfRaftError
-from tfraft.store import codec
 
 MAX_BATCH_CALLS: Final = 64
 MAX_BATCH_WORDS: Final = 8_000
@@ -75,7 +75,7 @@ class Combiner:
             began_at = loop.time()
             future = loop.create_future()
             batch.commands.append(command)
-            batch.word_count += codec.count_words(command)
+            batch.word_count += count_words(command)
             batch.futures.append(future)
             try:
                 result: Result | None = await future
