@@ -105,6 +105,7 @@ def test_replay_from_before_the_mix_has_the_basic_plan(tmp_path: Path):
         "overload",
         "bytes_per_s",
         "has_rare_cases",
+        "has_rare_programs",
     ):
         del saved["plan"][name]
     path.write_bytes(msgspec.json.encode(saved))
@@ -213,7 +214,8 @@ def test_seeds_with_slow_commands_or_narrow_links_break_no_rule(seed, monkeypatc
 
 
 @pytest.mark.slow
-def test_leader_with_a_late_wall_clock_can_be_ahead_of_a_predecessor_that_has_restarted():
+def test_leader_with_a_late_wall_clock_can_be_ahead_of_a_predecessor_that_has_restarted(monkeypatch):
+    monkeypatch.setitem(SHARES, "rare programs", 0.0)
     assert run_plan(plan_of(15100263), Trace()).violation is None
 
 

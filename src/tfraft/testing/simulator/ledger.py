@@ -56,6 +56,17 @@ class SimulatedLedger(ReplicatedBase, schema=2):
         return str(self.moved) if self.moved else None
 
 
+class NewClass(ReplicatedBase):
+    """A class in the middle of its deploy: only some servers have it."""
+
+    @query
+    def is_deployed(self) -> bool:
+        """Always true."""
+        return True
+
+
+NEW_METHOD: Final[Words] = (b"EVALMETHOD", b"NewClass", b"is_deployed", b"{}")
+NEW_RESULT: Final = b"true"
 TOTAL_MOVED: Final[Words] = (b"EVALMETHOD_RO", b"SimulatedLedger", b"total_moved", b"{}")
 
 

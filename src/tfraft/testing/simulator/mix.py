@@ -51,6 +51,7 @@ SHARES: Final = {
     "disconnects": 0.15,
     "bursts": 0.7,
     "rare cases": 0.5,
+    "rare programs": 0.7,
 }
 """The probability that a seed has each feature. Of drills, overloads and calm, only the first that is drawn applies."""
 DURATION_S: Final = 24.0
@@ -265,4 +266,6 @@ def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, 
         return with_overload(plan, pick(RandomStreams(plan.seed).stream("mix", "slow work"), SLOW_COMMANDS))
     if may_drill and has(plan, "calm"):
         return with_limits_only(plan)
-    return with_drawn_faults(plan)
+    plan = with_drawn_faults(plan)
+    has_all_features = plan.upgrade_every_s is None
+    return replace(plan, has_rare_programs=plan.has_rare_cases and has_all_features and has(plan, "rare programs"))

@@ -241,6 +241,8 @@ class Plan:
     """The bandwidth of each link between two servers; None if it is unlimited."""
     has_rare_cases: bool = False
     """Whether clients and limits bring about what chance alone hardly does, such as a claim that races its deadline."""
+    has_rare_programs: bool = False
+    """Whether the rare cases include `clients/rare_programs.py`, whose calls move the leadership."""
 
     @property
     def has_full_links(self) -> bool:

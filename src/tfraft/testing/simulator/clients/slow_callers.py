@@ -122,7 +122,7 @@ class SlowCaller(Bystander):
                 await asyncio.sleep(2 * THINK_TIME_S)
 
 
-class Successor(RedisClient):
+class NextConnection(RedisClient):
     """The second connection of a program that abandons its pipeline. It overwrites the key of that pipeline."""
 
     def open(self) -> None:
@@ -144,9 +144,9 @@ class SlowPipeline(RedisClient):
     """A Redis client that sends one long pipeline of slow calls. Without faults, all must run, unless it leaves."""
 
     overload: OverloadChecker
-    new_successor: Callable[[Callable[[], list[SimulatedHost]]], Successor]
+    new_successor: Callable[[Callable[[], list[SimulatedHost]]], NextConnection]
     """These two must be set before the first request."""
-    _successor: Successor | None = None
+    _successor: NextConnection | None = None
 
     def _next(self) -> None:
         if self._stopped:
