@@ -1,13 +1,19 @@
 """Hidden tabs rest: a dashboard releases its connection, and the cluster of a lesson lets no time pass."""
 
+import asyncio
+
 import pytest
 from playwright.async_api import expect
 
 from tests.dashboard.chromium import browsing, run
 from tests.dashboard.test_lesson_workers import wait_for_lesson
-from tests.dashboard.test_page import dashboard, leader_in
+from tests.dashboard.test_page import CALM, dashboard, leader_in
 from tests.dashboard.test_tab import ANSWER_MS, LIMIT_S, START_MS
 from tests.dashboard.test_tab_lessons import Reader
+from tests.support.cluster_lab import leader_after, until
+from tfraft.clusters.local.memory import MemoryCluster
+from tfraft.dashboard.cluster_view import OwnCluster
+from tfraft.dashboard.page_server import ClusterPageServer
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, pytest.mark.timeout(1200)]
 
@@ -62,6 +68,62 @@ def test_dashboard_works_beside_many_hidden_ones_which_catch_up_when_shown():
             await expect(first.locator(".node[data-role=down]")).to_have_count(1)
             await expect(first.get_by_role("gridcell", name="applied: SET a 1")).to_have_count(2)
             await expect(first.get_by_role("alert")).to_be_hidden()
+
+    run(story(), LIMIT_S)
+
+
+@pytest.mark.parametrize("hidden", ["briefly", "for long", "from the start"])
+def test_hidden_dashboard_gets_the_messages_of_a_write_and_an_election(hidden):
+    has_messages = """(term) => {
+        const messages = tfraftApp.live.history.moments.flatMap(({ event }) => event.message ?? []);
+        return messages.some((message) => message.kind === "RequestVoteReply" && message.term > term)
+            && tfraftApp.live.history.moments.some(({ event }) => event.action === "ClientRequest");
+    }"""
+
+    async def story():
+        cluster = MemoryCluster(3, config=CALM)
+        view = OwnCluster(cluster, "hidden", ())
+        _, feed = await view.cluster()
+        async with (
+            ClusterPageServer(view, "127.0.0.1:0") as panel,
+            cluster,
+            browsing("about:blank", "hidden", site=panel.url) as page,
+        ):
+            if hidden == "from the start":
+                await page.add_init_script(f"({HIDE})()")
+            await page.goto(panel.url)
+            await page.wait_for_function("() => window.tfraftApp?.live?.history.moments.length", polling=100)
+            if hidden != "from the start":
+                await hide(page)
+            if hidden == "for long":
+                feed._history._max_recent = 3  # The stream cannot continue, and starts again.
+            await until(lambda: asyncio.sleep(0, not feed._followers))
+            await cluster.set("a", "1")
+            leader, term = cluster.leader
+            await cluster.kill_node(leader)
+            await leader_after(cluster, term)
+            await show(page)
+            await page.wait_for_function(has_messages, arg=term, polling=100)
+
+    run(story(), LIMIT_S)
+
+
+def test_hidden_dashboard_connects_for_a_moment_after_a_minute():
+    async def story():
+        async with dashboard() as (_, url), browsing(url, "hidden-visit") as page:
+            await expect(leader_in(page)).to_be_visible()
+            await hide(page)
+            await page.evaluate("""() => {
+                const now = performance.now.bind(performance);
+                performance.now = () => now() + 61_000;
+                window.EventSource = class extends EventSource {
+                    close() {
+                        window.hasVisited = this.readyState === EventSource.OPEN;
+                        super.close();
+                    }
+                };
+            }""")
+            await page.wait_for_function("() => window.hasVisited", polling=100)
 
     run(story(), LIMIT_S)
 

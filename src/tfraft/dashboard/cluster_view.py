@@ -3,7 +3,8 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, Protocol
+from math import inf
+from typing import TYPE_CHECKING, Final, Protocol
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.clusters.cluster import Cluster
@@ -20,6 +21,9 @@ if TYPE_CHECKING:
     from tfraft.doctor.self_examination import SelfExamination
 
 Statuses = Mapping[ServerId, NodeStatus | None]
+
+SERVER_LINGER_S: Final = 300.0
+"""How long servers are still traced without a stream. A hidden page connects again within this time."""
 
 
 class Forks(Protocol):
@@ -74,7 +78,8 @@ class OwnCluster:
         self.forks = forks
         self.lacks: Sequence[str] = cluster.info.lacks
         self._cluster = cluster
-        self._feed = Feed(cluster, name)
+        # A browser may suspend a hidden page for any time. It must still replay what was typed at the prompt meanwhile.
+        self._feed = Feed(cluster, name, linger_s=inf)
         if hasattr(cluster, "around_outages"):  # Only local clusters have it.
             cluster.around_outages(self._feed.keeping_state_of)
 
@@ -124,7 +129,7 @@ class ClusterOfNode:
         async with self._connect_lock:
             if self._connected is None:
                 cluster = RemoteCluster([self._address], self._credentials)
-                feed = Feed(cluster, self.name)
+                feed = Feed(cluster, self.name, linger_s=SERVER_LINGER_S)
                 entered = await self._exit_stack.enter_async_context(cluster)
                 self._connected = entered, feed
             return self._connected

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 MAX_FORKS: Final = 3
 IDLE_TIMEOUT_S: Final = 3600.0
-"""A fork without active requests ends after this time. A visible page always has one, but a hidden page has none."""
+"""A fork without active requests ends after this time. A visible page always has one, a hidden page only rarely."""
 _PATH: Final = re.compile(r"/forks/([0-9]{1,9})(?=/)")
 
 MakeApp = Callable[[ClusterView], "ASGIApp"]

@@ -4,6 +4,7 @@ import asyncio
 import json
 from collections.abc import Sequence
 from contextlib import aclosing
+from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +21,7 @@ from tests.support.cluster_lab import (
     run,
     until,
 )
+from tests.support.recorder import run_virtually
 from tfraft.clusters.trace.feed import Feed, TraceBatch
 from tfraft.clusters.trace.history import StepHistory
 from tfraft.clusters.trace.recording import Recording
@@ -91,6 +93,48 @@ def test_nodes_are_traced_only_while_the_feed_has_a_follower() -> None:
             assert watched() == {False}
 
     run(story())
+
+
+class WatchedCluster:
+    """A cluster that reports one step to each new observer."""
+
+    members = ()
+    is_traced = False
+
+    def observe(self, on_event):
+        pass
+
+    def watch(self, on_step):
+        self.is_traced = True
+        on_step(Step(0.0, "Look", "n1"))
+        return lambda: setattr(self, "is_traced", False)
+
+
+@pytest.mark.parametrize(
+    ("linger_s", "absences_s", "is_traced"),
+    [(60, [59], True), (60, [61], False), (60, [40, 40], True), (inf, [86_400], True)],
+)
+def test_nodes_are_traced_for_a_while_after_the_last_follower(linger_s, absences_s, is_traced):
+    async def story():
+        cluster = WatchedCluster()
+        feed = Feed(cluster, linger_s=linger_s)
+        for absence_s in absences_s:
+            await follow_until(feed, "Look")
+            await asyncio.sleep(absence_s)
+        assert cluster.is_traced == is_traced
+
+    run_virtually(story(), limit_s=100_000)
+
+
+def test_closed_feed_does_not_trace_for_an_absent_follower():
+    async def story():
+        cluster = WatchedCluster()
+        feed = Feed(cluster, linger_s=inf)
+        await follow_until(feed, "Look")
+        feed.close()
+        assert not cluster.is_traced
+
+    run_virtually(story())
 
 
 def test_late_follower_receives_the_history_then_the_current_states() -> None:

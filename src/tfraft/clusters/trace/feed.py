@@ -8,6 +8,7 @@ import asyncio
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
+from math import inf
 from operator import attrgetter
 from typing import Final, Protocol
 
@@ -56,9 +57,10 @@ class Watchable(Protocol):
 class Feed:
     """The trace of a cluster. Create the feed before the cluster is entered.
 
-    Nodes are traced only while the feed has followers. At other times, only the events of the nodes are recorded."""
+    Nodes are traced only while the feed has followers, and for `linger_s` after the last one has left, so that it
+    misses nothing if it returns. At other times, only the events of the nodes are recorded."""
 
-    def __init__(self, cluster: Watchable, title: str = "") -> None:
+    def __init__(self, cluster: Watchable, title: str = "", linger_s: float = 0.0) -> None:
         self._cluster = cluster
         self._title = title
         self.started_at = time.time()
@@ -68,6 +70,8 @@ class Feed:
         self._timer: asyncio.TimerHandle | None = None
         self._has_new_lines = asyncio.Event()
         self._followers = 0
+        self._linger_s = linger_s
+        self._linger_timer: asyncio.TimerHandle | None = None
         self._stop_watching: Callable[[], None] | None = None
         self._traced_nodes: set[ServerId] = set()
         """The nodes that send their steps. For the others, events are all we get."""
@@ -90,7 +94,8 @@ class Feed:
 
         With `after`, start after the line with this number, if the later lines are still available. A follower that is
         too slow gets the whole trace again."""
-        self._count_followers(+1)
+        self._followers += 1
+        self._update_tracing()
         try:
             number = after if after is not None and self._history.has(after) else None
             while True:
@@ -104,7 +109,8 @@ class Feed:
                 else:
                     await self._has_new_lines.wait()
         finally:
-            self._count_followers(-1)
+            self._followers -= 1
+            self._update_tracing()
 
     def _after(self, number: int | None) -> TraceBatch | None:
         """The lines after this number, or the whole trace if some of them are gone. None if there are no new lines."""
@@ -119,13 +125,14 @@ class Feed:
         """Publish the steps that are held back, then end all followers."""
         self._closed = True
         self._publish(self._now())
+        self._update_tracing()
 
     @asynccontextmanager
     async def keeping_state_of(self, server_id: ServerId) -> AsyncIterator[None]:
         """Record the state and the log of a node during the block, even without followers.
 
         A node that is down cannot report them to a follower that arrives later."""
-        if self._followers:
+        if self._stop_watching is not None:
             yield
             return
         has_reported = asyncio.Event()
@@ -144,12 +151,20 @@ class Feed:
         finally:
             stop_watching()
 
-    def _count_followers(self, change: int) -> None:
-        """Add or remove a follower. The nodes are traced while there is at least one."""
-        self._followers += change
-        if self._followers and self._stop_watching is None:
-            self._stop_watching = self._cluster.watch(self._on_step)
-        elif not self._followers and self._stop_watching is not None:
+    def _update_tracing(self) -> None:
+        """Trace the nodes if there is a follower; otherwise stop, now or after `linger_s`."""
+        if self._linger_timer is not None:
+            self._linger_timer.cancel()
+        if self._followers:
+            if self._stop_watching is None:
+                self._stop_watching = self._cluster.watch(self._on_step)
+        elif self._closed or not self._linger_s:
+            self._stop_tracing()
+        elif self._linger_s < inf:
+            self._linger_timer = asyncio.get_running_loop().call_later(self._linger_s, self._stop_tracing)
+
+    def _stop_tracing(self) -> None:
+        if self._stop_watching is not None:
             self._stop_watching()
             self._stop_watching = None
             self._traced_nodes.clear()

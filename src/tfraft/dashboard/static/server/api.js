@@ -43,7 +43,8 @@ export async function ask(method, path, body) {
   });
   const answer = await response.json().catch(() => {
     if (signal.aborted) throw new Refused({ detail: ABANDONED });
-    return { detail: `The server answers ${response.status}, without an explanation.` };
+    // Even with status 200, this is no success: a proxy may have sent its own page.
+    throw new Refused({ detail: `The server answers ${response.status}, without an explanation.` });
   });
   if (!response.ok) throw new Refused(answer);
   return answer;

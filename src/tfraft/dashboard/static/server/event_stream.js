@@ -8,19 +8,35 @@ import { addressOf } from "./api.js";
 
 /** Maximum correction of the clock per event. */
 const DRIFT_S = 0.0001;
+const CHECK_EVERY_MS = 1000;
+/** A stream without events for this long is replaced: a proxy may keep it open although its server is gone. */
+const SILENCE_S = 5;
+/** Well below `SERVER_LINGER_S` in `cluster_view.py`, since the timers of a hidden page can be a minute late. */
+const HIDDEN_VISIT_EVERY_S = 60;
 
-/** Receives events, and reconnects automatically: the browser then sends the id of the last event.
+/** Receives events, and replaces a stream that ends, fails or stays silent. The browser's own retries are not enough:
+ * they end with the first response that is not a stream, such as the 503 of a proxy.
+ *
+ * A new stream asks for the last event again. So one that works always delivers an event, even in a quiet cluster.
  *
  * A browser opens only six connections to a server, for all its tabs. So a hidden page closes its stream, and continues
- * after the last event when it is shown again. */
+ * when it is shown again. Meanwhile it connects for a moment now and then, so that the server keeps recording. */
 export class EventStream {
+  /** Whether the latest attempt to connect has failed. */
+  isDisconnected = false;
   /** The difference between the cluster's clock and ours, based on the event with the shortest delay. */
   #ahead = -Infinity;
   /** The time at which the connection was lost; the clock stops until it is restored. @type {number | null} */
   #stopped = 0;
   /** @type {EventSource | null} */
   #source = null;
+  /** Whether the current stream has delivered an event. */
+  #hasDelivered = false;
+  #silentSince = 0;
   #lastId = "";
+  #idBeforeLast = "";
+  /** Undefined for the stream of a worker. */
+  #timer;
   #begin;
   #add;
 
@@ -31,39 +47,69 @@ export class EventStream {
   constructor(begin, add) {
     this.#begin = begin;
     this.#add = add;
-    document.addEventListener("visibilitychange", this.#followVisibility);
-    this.#followVisibility();
+    this.#source = this.#connect();
+    if ("isFromWorker" in this.#source) return; // It uses no connection, and ends only with its cluster.
+    this.#timer = setInterval(this.#check, CHECK_EVERY_MS);
+    document.addEventListener("visibilitychange", this.#check);
   }
 
   close() {
-    document.removeEventListener("visibilitychange", this.#followVisibility);
-    this.#source?.close();
+    clearInterval(this.#timer);
+    document.removeEventListener("visibilitychange", this.#check);
+    this.#disconnect();
   }
 
-  #followVisibility = () => {
-    if (!document.hidden) this.#source ??= this.#connect();
-    else if (this.#source && !("isFromWorker" in this.#source)) {
-      this.#source.close();
-      this.#source = null;
-    }
+  #check = () => {
+    const silentS = here() - this.#silentSince;
+    if (this.#source && silentS > SILENCE_S) this.#giveUp();
+    if (!document.hidden || silentS > HIDDEN_VISIT_EVERY_S) this.#source ??= this.#connect();
+    else if (this.#hasDelivered) this.#disconnect();
   };
 
+  #giveUp() {
+    this.isDisconnected = !this.#hasDelivered;
+    this.#disconnect();
+  }
+
+  #disconnect() {
+    this.#source?.close();
+    this.#source = null;
+  }
+
   #connect() {
-    const query = this.#lastId && `?after=${this.#lastId}`;
+    this.#hasDelivered = false;
+    this.#silentSince = here();
+    const query = this.#idBeforeLast && `?after=${this.#idBeforeLast}`;
     const source = new EventSource(addressOf(`v1/events${query}`));
     source.addEventListener("open", () => (this.#stopped = null));
-    source.addEventListener("error", () => (this.#stopped ??= this.present));
+    source.addEventListener("error", () => {
+      this.#stopped ??= this.present;
+      this.#giveUp();
+    });
     source.addEventListener("pause", () => this.#setRunning(false));
     source.addEventListener("resume", () => this.#setRunning(true));
-    source.addEventListener("header", (message) => this.#begin(checkedHeader(JSON.parse(message.data))));
-    source.addEventListener("message", (message) => {
-      const event = JSON.parse(message.data);
-      // Events arrive in batches, with a small delay. The correction follows a clock that runs at another speed.
-      this.#ahead = Math.max(event.t - here(), this.#ahead - DRIFT_S);
-      this.#lastId = message.lastEventId;
-      this.#add(event);
+    source.addEventListener("header", (message) => {
+      this.#lastId = "";
+      this.#idBeforeLast = "";
+      this.#begin(checkedHeader(JSON.parse(message.data)));
     });
+    source.addEventListener("message", (message) => this.#receive(message));
     return source;
+  }
+
+  /** @param {MessageEvent<string>} message */
+  #receive({ data, lastEventId }) {
+    this.isDisconnected = false;
+    this.#hasDelivered = true;
+    this.#silentSince = here();
+    if (document.hidden && this.#timer) this.#disconnect();
+    if (lastEventId && lastEventId === this.#lastId) return;
+    this.#idBeforeLast = this.#lastId;
+    this.#lastId = lastEventId;
+    const event = JSON.parse(data);
+    // Events arrive in batches, with a small delay. The correction follows a clock that runs at another speed.
+    this.#ahead = Math.max(event.t - here(), this.#ahead - DRIFT_S);
+    this.#add(event);
   }
 
   /** Stop the clock, or let it continue from there, for a cluster whose own time does the same. @param {boolean} isRunning */

@@ -6,17 +6,24 @@
 import { addressOf } from "./api.js";
 
 const ROLE = "X-Tfraft-Role";
+const RETRY_MS = 1000;
 
 /**
  * The user's role, null if there is no access control; and the permitted operations, from the server's own description:
  * "POST /v1/nodes/{id}:kill", and so on, with the buttons of those that are faults.
  *
+ * @param {() => void} onFailure  Called after each failed request, which is then repeated.
  * @returns {Promise<{role: string | null, offered: Set<string>, faultButtons: FaultButton[]}>}
  */
-export async function permissions() {
-  const response = await fetch(addressOf("openapi.json"));
+export async function permissions(onFailure) {
+  const response = await fetch(addressOf("openapi.json")).catch(() => Response.error());
   /** @type {{paths?: Record<string, Record<string, {"x-button"?: FaultButton}>>}} */
-  const { paths = {} } = await response.json();
+  const { paths } = await response.json().catch(() => ({}));
+  if (!paths) {
+    onFailure();
+    await new Promise((done) => setTimeout(done, RETRY_MS));
+    return permissions(onFailure);
+  }
   const role = response.headers.get(ROLE);
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
     Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),

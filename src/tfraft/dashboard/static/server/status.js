@@ -89,6 +89,7 @@ export class StatusPoller {
   async refresh() {
     try {
       const { cluster, nodes } = await withTimeout(ask("GET", "v1/status"), TIMEOUT_MS);
+      if (!nodes) return; // The answer of a proxy.
       this.latest = { ...cluster, nodes };
       this.heardAt = performance.now();
       this.onStatus(/** @type {Status} */ (this.latest));

@@ -45,7 +45,7 @@ function inPicture(quorumState, led) {
  * @param {Status | null} status  The last known status.
  */
 export function silenceOf(age, status) {
-  const text = `The server does not answer. This is the state of ${age} ago. The page keeps trying.`;
+  const text = `The server does not answer. This is the state of ${age} ago. The page is disconnected, and keeps trying.`;
   const others = status?.can_break === false ? status.nodes.filter(({ state }) => state === "running") : [];
   if (others.length < 2) return text;
   const places = others.map(({ id, address }) => `${id} at ${address}`).join(", ");

@@ -82,9 +82,9 @@ export class Page {
   /**
    * @param {RecordedSession | LiveSession} session
    * @param {Status | null} status
-   * @param {{age: number | null, rate: number | null}} server  `age` is null without a server.
+   * @param {{age: number | null, rate: number | null, isDisconnected: boolean}} server  `age` is null without a server.
    */
-  show(session, status, { age, rate }) {
+  show(session, status, { age, rate, isDisconnected }) {
     const { history, player } = session;
     const isRecorded = session instanceof RecordedSession;
     const count = history.countAt(player.at);
@@ -117,7 +117,7 @@ export class Page {
     };
     this.#scene = scene;
     this.more.show(scene, { isRecorded, hasSelection: this.selection !== null });
-    this.health.show(scene, age, rate);
+    this.health.show(scene, age, rate, isDisconnected);
     for (const part of this.parts) part.show(scene);
   }
 
