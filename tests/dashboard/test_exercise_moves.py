@@ -207,3 +207,31 @@ def test_menu_of_a_link_works_with_the_keyboard(lessons_url):
             assert await menu_of(reader.page, ".node[data-node=s3]") == ["Connect s3"]
 
     run(story(), limit_s=LIMIT_S)
+
+
+@pytest.mark.process
+def test_exercise_explains_the_terms_of_a_server_that_was_cut_off(lessons_url):
+    async def story():
+        url = f"{lessons_url}/#lesson=2&step=6"
+        async with browsing(url, "term-jump", PHONE, site=lessons_url) as page:
+            reader = Reader(page)
+            for _ in range(3 * MAX_STEPS):
+                await reader.go_on()
+                if await page.locator(".exercise").is_visible():
+                    break
+            await wait_for_turn(page)
+            report = await ask(page, "status")
+            term = report["cluster"]["term"]
+            follower = next(node["id"] for node in report["nodes"] if node["id"] != report["cluster"]["leader"])
+            state = page.locator(".exercise .state")
+            await press(page, f"Cut off {follower}")
+            for value in range(1, 20):
+                await press(page, f"Send SET b {value}")
+                if value >= 3 and "failed election" in await state.inner_text():
+                    break
+            await expect(state).to_contain_text(f"{follower} is in term")
+            await press(page, f"Connect {follower}")
+            await expect(state).to_contain_text(f"jumped from {term} to")
+            await expect(state).to_be_in_viewport()
+
+    run(story(), LIMIT_S)

@@ -111,7 +111,7 @@ export class ExerciseView {
     if (isReached) this.#reached += 1;
     const waiting = turn.request && turn.answer === null && "The client is waiting.";
     const hint = !isReached && goal?.hint?.(turn);
-    const state = [stateOf(turn.after), waiting, hint].filter(Boolean).join(" ");
+    const state = [stateOf(turn.after), noteOnTerms(turn), waiting, hint].filter(Boolean).join(" ");
     this.#update(state);
     this.#state.scrollIntoView({ block: "nearest" });
     if (!isReached) announce(state);
@@ -174,6 +174,18 @@ function rowItem({ caption }) {
 function reasonOf(error) {
   if (error instanceof Refused) return `That was refused: ${error.message}`;
   throw error;
+}
+
+/** Why a term is higher than one election would explain; empty if none is. @param {Turn} turn */
+function noteOnTerms({ before, after }) {
+  if (!after.leader) return "";
+  const { term } = after.nodes[after.leader];
+  const ahead = after.running.find((id) => after.nodes[id].term > term);
+  if (ahead) return `${ahead} is in term ${after.nodes[ahead].term}: each failed election raises its term.`;
+  const lowest = Math.min(...before.running.map((id) => before.nodes[id].term));
+  const earlier = before.leader ? before.nodes[before.leader].term : lowest;
+  if (term <= earlier + 1) return "";
+  return `The term jumped from ${earlier} to ${term}: failed elections raise it, too, and all servers adopt the highest.`;
 }
 
 /** @param {Cluster} now */

@@ -49,7 +49,8 @@ export const CATCHING_UP = {
       },
     ],
   },
-  result: "The majority carried on without the third server, and the leader later sent it everything that it lacked.",
+  result:
+    "The majority carried on without the third server, and the leader later sent it everything that it lacked. A server that returns with a higher term forces an election; lesson 9 prevents that.",
 };
 
 /** @type {Step} */
