@@ -110,3 +110,24 @@ def test_two_swapped_letters_suggest_the_command_among_all_that_exist():
 def test_the_error_for_an_unknown_command_has_a_suggestion() -> None:
     assert unknown_command("SETT", USAGES) == "unknown command SETT. Did you mean SET key value?"
     assert unknown_command("BAD", USAGES) == "unknown command BAD. HELP lists the commands."
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("sget", "SHAS or SMEMBERS"),
+        ("SGETALL", "SMEMBERS"),
+        ("SLEN", "SCARD"),
+        ("HHAS", "HEXISTS"),
+        ("HREM", "HDEL"),
+        ("HADD", "HSET"),
+        ("LGET", "LINDEX or LRANGE"),
+        ("LDEL", "LREM"),
+        ("ZGET", "ZSCORE or ZRANGE"),
+        ("ZSET", "ZADD"),
+        ("GEOGET", "GEOPOS"),
+    ],
+)
+def test_word_of_another_type_suggests_the_same_operation_of_the_named_type(typed, meant):
+    usages = {command.name: command.name for command in COMMANDS.values()}
+    assert unknown_command(typed, usages) == f"unknown command {typed}. Did you mean {meant}?"
