@@ -135,6 +135,8 @@ def complete(context: Context, shell: Shell, text: str) -> list[str]:
         ("TRA", ["TRANSFER"]),
         ("TRANSFER n", ["n1", "n2", "n3"]),
         ("CHANGE n1,n2,n", ["n1", "n2", "n3"]),
+        ("KILL ", ["n1", "n2", "n3", "leader"]),
+        ("PARTITION n2,LE", ["leader"]),
         ("UPDATE n2", ["n2"]),
         ("CONSISTENCY ", ["linearizable", "lease", "follower", "stale"]),
         ("CONSISTENCY l", ["linearizable", "lease"]),

@@ -20,7 +20,7 @@ from tfraft.store import COMMANDS
         ("PARTITION |", "each side of a partition needs a node: PARTITION n1,n2 | n3"),
         ("PARTITION n1 n2 n3", "each side of a partition needs a node: PARTITION n1,n2 | n3"),
         ("PARTITION n1 | n9", "there is no node n9. The nodes are n1 n2 n3."),
-        ("KILL leader", "there is no node leader. The nodes are n1 n2 n3."),
+        ("KILL laeder", "there is no node laeder. The nodes are n1 n2 n3. Did you mean leader?"),
         ("KILL \x1b[2J", r"there is no node \x1b[2J. The nodes are n1 n2 n3."),
         ("STOP n10", "there is no node n10. The nodes are n1 n2 n3. Did you mean n1?"),
         ("SLOW n1 fast", "SLOW needs a delay in milliseconds from 0 to 60000, not fast: SLOW n2 200"),

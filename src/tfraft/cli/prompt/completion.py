@@ -12,6 +12,7 @@ from tfraft.cli.prompt.known_keys import KnownKeys
 from tfraft.cli.prompt.tokens import BLANKS, split, word_at_end
 from tfraft.cli.prompt.verb import Context, Verb
 from tfraft.cli.prompt.verbs.help import TOPICS
+from tfraft.cli.prompt.verbs.nodes import LEADER
 from tfraft.errors import CommandError
 from tfraft.store import COMMANDS
 from tfraft.terminal.escapes import as_word, quoted
@@ -56,7 +57,12 @@ class LineCompleter(Completer):
             yield from (Completion(keyword, -len(word)) for keyword in keywords)
         if verb.takes_nodes:
             node = re.split(r"[,|]", word)[-1]
-            yield from _starting_with(node, (member.server_id for member in self._context.cluster.members))
+            ids = [member.server_id for member in self._context.cluster.members]
+            if node or len(ids) > 1:  # Otherwise TAB inserts the only node.
+                ids.append(LEADER)
+            for name in dict.fromkeys(ids):
+                if name.lower().startswith(node.lower()):
+                    yield Completion(name, -len(node))
 
     def _known_keys(self, name: str, word: str, position: int) -> Iterator[Completion]:
         command = COMMANDS.get(name.encode())

@@ -16,6 +16,7 @@ from tfraft.cli.prompt.suggestions import unknown_command
 from tfraft.cli.prompt.tokens import split
 from tfraft.cli.prompt.translate import StoreCommand, hset_note, to_store_command
 from tfraft.cli.prompt.verb import Context, Verb
+from tfraft.cli.prompt.verbs.nodes import NODE_NAME, find_named_leader, resolve_leader
 from tfraft.clusters import health
 from tfraft.errors import CommandError, TfRaftError
 from tfraft.store import COMMANDS, replies
@@ -93,6 +94,8 @@ class UserSession:
     async def _run_verb(self, verb: Verb, args: list[str]) -> None:
         if not verb.takes(len(args)):
             raise CommandError(f"{verb.name} has wrong arguments. Usage: {verb.usage}   (such as {verb.example})")
+        # Only once, so that the verb acts on the node that the user has confirmed, even after an election.
+        self.context.named_leader = await find_named_leader(self.context, args) if verb.takes_nodes else None
         if not await self._is_confirmed(verb, args):
             self.context.output.say(f"{verb.name} was cancelled.")
             return
@@ -104,9 +107,8 @@ class UserSession:
         context = self.context
         if not verb.asks_first or context.confirm is None or context.cluster.info.data_dir is None:
             return True
-        return await context.confirm(
-            f"{' '.join([verb.name, *args])}: this changes a cluster with stored data. Continue?"
-        )
+        line = NODE_NAME.sub(lambda name: resolve_leader(context, name[0]), " ".join([verb.name, *args]))
+        return await context.confirm(f"{line}: this changes a cluster with stored data. Continue?")
 
     async def _run_store_command(self, command: StoreCommand) -> None:
         started = perf_counter()

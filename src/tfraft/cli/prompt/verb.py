@@ -7,6 +7,7 @@ from tfraft.cli.output.answers import Output
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.client.watchers import AsyncWatcher
 from tfraft.clusters.cluster import Cluster
+from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Consistency
 from tfraft.record import record
 
@@ -32,6 +33,8 @@ class Context:
     consistency: Consistency = Consistency.LINEARIZABLE
     max_staleness_s: float = 0.0
     ended: bool = False
+    named_leader: ServerId | None = None
+    """The node for which the word `leader` stands in the current line."""
 
 
 @record

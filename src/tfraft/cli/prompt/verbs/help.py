@@ -30,7 +30,7 @@ _FIRST_SCREEN: Final = {
     "SDEL set value …": "Remove values from a set.",
     "STATUS": "Show the leader, and the state of each node.",
     "LOG n1": "Show the log of a node, and what is committed.",
-    "KILL n1": "Crash a node. START n1 brings it back.",
+    "KILL n1": "Crash a node (or: KILL leader). START n1 undoes it.",
     "PARTITION n1,n2 | n3": "Split the network.",
     "SLOW n2 200": "Delay the messages of a node by 200 ms.",
     "HEAL": "Repair the network.",
@@ -80,6 +80,8 @@ async def help_(context: Context, args: list[str]) -> None:
     elif command is not None:
         for sentence in (command.usage, command.summary, f"Example: {command.example}", _kind_of_command(command)):
             context.output.say(sentence)
+        if isinstance(command, Verb) and command.takes_nodes:
+            context.output.say("Name a node by its id, or write leader for the current leader.")
         if sections:
             context.output.say(f"WHY {words.lower()} explains the term in Raft.")
     elif topic:

@@ -1,6 +1,7 @@
-"""STOP, START, RESTART and KILL: stop and start single nodes."""
+"""STOP, START, RESTART and KILL: stop and start single nodes. Also finds the node that an argument names."""
 
 import asyncio
+import re
 
 from tfraft.cli.prompt.suggestions import most_similar
 from tfraft.cli.prompt.verb import Context
@@ -9,16 +10,51 @@ from tfraft.clusters import health
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.faults import NodeFault
 from tfraft.core.configuration import ServerId
-from tfraft.errors import CommandError
+from tfraft.errors import CommandError, Unavailable
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.terminal.escapes import safe
 
+LEADER = "leader"
+NODE_NAME = re.compile(r"[^\s,|]+")
+
+_ELECTION_WAIT_S = 2.0
 _CATCH_UP_TIMEOUT_S = 5.0
 _POLL_INTERVAL_S = 0.02
 
 
+async def find_named_leader(context: Context, args: list[str]) -> ServerId | None:
+    """The node for which the word `leader` in `args` stands: one with that id, or else the leader.
+
+    None if the word does not occur. Waits briefly for an election, and raises Unavailable if there is no leader."""
+    if LEADER not in NODE_NAME.findall(" ".join(args).lower()):
+        return None
+    cluster = context.cluster
+    ids = [member.server_id for member in cluster.members]
+    for server_id in ids:
+        if server_id.lower() == LEADER:
+            return server_id
+    # Ask the nodes: `cluster.leader` may still be the previous one.
+    found = await health.query_while(cluster, await health.request_health(cluster), _is_electing, _ELECTION_WAIT_S)
+    if found.leader is None:
+        raise Unavailable(f"there is no leader at the moment. Name one of the nodes: {' '.join(ids)}")
+    return found.leader.server_id
+
+
+def _is_electing(found: health.ClusterHealth) -> bool:
+    return found.leader is None and health.quorum_in(found).holds
+
+
+def resolve_leader(context: Context, name: str) -> str:
+    """The id for which `name` stands if it is the word `leader`; otherwise `name` itself."""
+    is_id = any(member.server_id == name for member in context.cluster.members)
+    if context.named_leader is not None and name.lower() == LEADER and not is_id:
+        return context.named_leader
+    return name
+
+
 def node_named(context: Context, name: str) -> Member:
-    """The node with this id, in any case. Raises CommandError, which lists the existing ones."""
+    """The node with this id, in any case, or the leader. Raises CommandError, which lists the existing ones."""
+    name = resolve_leader(context, name)
     members = {member.server_id: member for member in context.cluster.members}
     candidates = [name, name.lower()]
     if context.cluster.info.kind == "memory":
@@ -27,8 +63,9 @@ def node_named(context: Context, name: str) -> Member:
     for candidate in candidates:
         if candidate in members:
             return members[candidate]
-    meant = most_similar(name, [server_id.upper() for server_id in members])
-    advice = f" Did you mean {meant.lower()}?" if meant and meant.lower() in members else ""
+    spellings = {known.upper(): known for known in (LEADER, *members)}
+    meant = most_similar(name, spellings)
+    advice = f" Did you mean {spellings[meant]}?" if meant else ""
     raise CommandError(f"there is no node {safe(name)}. The nodes are {' '.join(members)}.{advice}")
 
 
