@@ -17,7 +17,7 @@ WELL = {"current_term": 1, "last_index": 1, "is_behind": False, "leader_id": "a"
 def test_a_voter_in_trouble_is_missing_if_its_leader_gets_no_answers(trouble, silent_s, spare):
     own = trouble and SimpleNamespace(role="follower", **WELL | trouble, saving_s=0, lag_s=0, election_timeout_s=0.5)
     peers = [PeerStatus("b", 1, 2, 0, 0.1), PeerStatus("c", 1, 2, 0, silent_s)]
-    leader = SimpleNamespace(role="leader", **WELL, voters=dict.fromkeys("abc"), peers=peers)
+    leader = SimpleNamespace(server_id="a", role="leader", **WELL, voters=dict.fromkeys("abc"), peers=peers)
     follower = SimpleNamespace(role="follower", **WELL)
     members = tuple(Member(name, name, NodeState.RUNNING) for name in "abc")
     assert quorum_in(ClusterHealth(members, {"a": leader, "b": follower, "c": own}, Network())).spare == spare
@@ -28,7 +28,7 @@ def test_a_voter_in_trouble_is_missing_if_its_leader_gets_no_answers(trouble, si
     [(0.7, 0.7, False, 1), (0.0, 0.0, True, 1), (9.0, 0.0, True, 0), (0.0, 9.0, True, 0)],
 )
 def test_a_voter_whose_disk_hangs_or_that_does_not_keep_up_is_missing(saving_s, lag_s, is_behind, spare):
-    leader = SimpleNamespace(role="leader", **WELL, voters=dict.fromkeys("abc"), peers=[])
+    leader = SimpleNamespace(server_id="a", role="leader", **WELL, voters=dict.fromkeys("abc"), peers=[])
     slow = SimpleNamespace(
         role="follower", **WELL | {"is_behind": is_behind}, saving_s=saving_s, lag_s=lag_s, election_timeout_s=0.5
     )

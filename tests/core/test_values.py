@@ -177,3 +177,8 @@ def test_an_empty_configuration_has_no_quorum() -> None:
 def test_an_entry_without_data_has_empty_data() -> None:
     """This applies to a no-op."""
     assert Entry(1, EntryKind.NO_OP) == Entry(1, EntryKind.NO_OP, b"")
+
+
+@pytest.mark.parametrize(("voters", "majority"), [(0, 1), (1, 1), (2, 2), (4, 3), (51, 26)])
+def test_majority_is_more_than_half_of_the_voters(voters, majority):
+    assert Configuration.of(map(str, range(voters))).majority == majority

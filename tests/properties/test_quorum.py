@@ -2,11 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 from itertools import chain, combinations
+from unittest.mock import patch
 
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tfraft.core.configuration import Configuration
+from tfraft.core.configuration import Configuration, quorum_size
 
 SERVERS = "abcdefg"
 clusters = st.sets(st.sampled_from(SERVERS), min_size=1, max_size=7).map(sorted).map("".join)
@@ -103,3 +104,17 @@ def test_the_agreed_index_is_the_highest_that_a_quorum_has_reached(servers: str,
 def test_the_agreed_time_is_the_latest_since_which_a_quorum_has_replied(servers: str, heard: dict[str, float]) -> None:
     """§6.2: the same calculation, with times."""
     assert Configuration.of(servers).quorum_value(heard) == agreed_by_trying(servers, heard)
+
+
+@given(clusters, indexes, st.lists(st.integers(1, 4), min_size=7, max_size=7))
+def test_agreed_index_and_quorum_size_follow_a_rule_with_weights(servers, reached, weights):
+    weight_of = dict(zip(SERVERS, weights, strict=True))
+
+    def is_heavy(members, voters=()):
+        return 2 * sum(map(weight_of.get, members)) > sum(map(weight_of.get, servers))
+
+    agreed = max(min(reached.get(member, 0) for member in members) for members in filter(is_heavy, subsets(servers)))
+    size = 1 + max(len(members) for members in subsets(servers) if not is_heavy(members))
+    configuration = Configuration.of(servers)
+    with patch("tfraft.core.configuration.is_commit_quorum", is_heavy):
+        assert (configuration.quorum_value(reached), quorum_size(configuration.can_commit, servers)) == (agreed, size)

@@ -7,9 +7,9 @@ from textwrap import dedent
 from tests.support.project import ROOT, SOURCE, from_root, project_files
 
 
-def section(heading):
+def section(heading, page="CONTRIBUTING.md"):
     """The text below `heading`, up to the next heading of its level."""
-    return (ROOT / "CONTRIBUTING.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return (ROOT / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
 def diffs(heading):

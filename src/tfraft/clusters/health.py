@@ -1,11 +1,11 @@
 """The health of a cluster: the status of each node, the voters, and which of them can reach each other."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Container
 from dataclasses import replace
 
 from tfraft.clusters.cluster import Cluster, Member, NodeState
-from tfraft.core.configuration import ServerId
+from tfraft.core.configuration import Configuration, ServerId, quorum_size
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
 from tfraft.server.health.cluster_status import awaits_first_contact, entries_to_replay, shortages_among
@@ -79,21 +79,31 @@ class Quorum:
     voters: tuple[ServerId, ...]
     connected: tuple[ServerId, ...]
     cut: bool
+    has_leader: bool = False
+    """Whether one of the connected voters leads, so that they need no election."""
+
+    def _is_enough(self, servers: Container[ServerId]) -> bool:
+        configuration = Configuration.of(self.voters)
+        return configuration.can_commit(servers) if self.has_leader else configuration.can_serve(servers)
 
     @property
     def majority(self) -> int:
         """The number of voters in a quorum."""
-        return len(self.voters) // 2 + 1
+        return quorum_size(self._is_enough, self.voters)
 
     @property
     def spare(self) -> int:
-        """How many more connected voters may fail; negative if there is no quorum."""
-        return len(self.connected) - self.majority
+        """How many more connected voters may fail, the leader included; negative if they could not replace it."""
+        return self.spare_among(self.connected)
+
+    def spare_among(self, servers: Collection[ServerId]) -> int:
+        """Like `spare`, for any servers."""
+        return len(servers) - quorum_size(Configuration.of(self.voters).can_serve, servers)
 
     @property
     def holds(self) -> bool:
         """Whether the connected voters are a quorum."""
-        return self.spare >= 0
+        return self._is_enough(self.connected)
 
     def sentence(self) -> str:
         """How many voters are left, and whether they are a quorum, as a sentence for the user."""
@@ -159,7 +169,10 @@ def quorum_in(health: ClusterHealth) -> Quorum:
         tuple(other for other in running_voters if are_connected(health.network, voter, other))
         for voter in running_voters
     ]
-    return Quorum(health.voters, max(groups, key=len, default=()), cut=health.network != Network())
+    cut = health.network != Network()
+    leader = health.leader.server_id if health.leader else None
+    quorums = [Quorum(health.voters, group, cut, has_leader=leader in group) for group in groups or [()]]
+    return max(quorums, key=lambda quorum: (quorum.holds, len(quorum.connected)))
 
 
 def _can_acknowledge(health: ClusterHealth, server: ServerId) -> bool:
@@ -225,7 +238,7 @@ def tolerated_losses(health: ClusterHealth, quorum: Quorum) -> int:
         return 0
     at_risk = undependable_servers([status for status in health.statuses.values() if status is not None])
     dependable = [voter for voter in quorum.connected if voter not in at_risk and not _is_recovering(health, voter)]
-    return max(0, len(dependable) - quorum.majority)
+    return max(0, quorum.spare_among(dependable))
 
 
 def _is_recovering(health: ClusterHealth, server: ServerId) -> bool:

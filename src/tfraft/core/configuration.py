@@ -1,13 +1,15 @@
-"""The cluster configuration (chapter 4): its members, the changes to them, and majorities."""
+"""The cluster configuration (chapter 4): its members, the changes to them, and its quorums."""
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from dataclasses import replace
+from itertools import combinations, islice
 from typing import Final, TypeVar
 
 from tfraft.record import record
 
 ServerId = str
+Voters = tuple[tuple[ServerId, str], ...]
 T = TypeVar("T")
 Number = TypeVar("Number", int, float)
 
@@ -15,6 +17,10 @@ MAX_NAME_BYTES: Final = 1024
 """Maximum size of an id or address. They are sent in every message, and in gRPC metadata, which is limited to 8 KiB."""
 NEVER_LOST: Final[Mapping[ServerId, int]] = {}
 """The incarnations of a cluster in which no disk has lost its data."""
+_MAX_SUBSETS: Final = 126
+"""To find the size of a quorum, this many sets of each size are tried. With up to nine voters, these are all sets.
+
+A rule that only counts the voters would need just one."""
 
 
 @record
@@ -167,21 +173,26 @@ class Configuration:
         incarnations = without(self.incarnations, *removed)
         return replace(self, removed=tuple(sorted(removed)), incarnations=incarnations)
 
-    # --- Majorities ---
+    # --- Quorums; their rules are `is_election_quorum` and `is_commit_quorum`, below this class ---
 
-    @property
-    def majority(self) -> int:
-        """The size of a quorum of the (new) voters. Any two quorums share a voter. 1 for an empty configuration."""
-        return len(self.voters) // 2 + 1
+    def can_elect(self, servers: Container[ServerId]) -> bool:
+        """Whether the votes of `servers` elect a leader. Servers that are not voters are ignored."""
+        if self.old_voters and not is_election_quorum(servers, self.old_voters):
+            return False
+        return is_election_quorum(servers, self.voters)
 
-    def has_quorum(self, servers: Iterable[ServerId]) -> bool:
-        """Whether `servers` contain a majority of the voters, and of the old voters if joint. Others are ignored."""
-        granted = set(servers)
-        return all(is_majority(granted, voters) for voters in self._sets_of_voters())
+    def can_commit(self, servers: Container[ServerId]) -> bool:
+        """Whether `servers` are enough for a leader to commit an entry, confirm a read, and remain the leader."""
+        if self.old_voters and not is_commit_quorum(servers, self.old_voters):
+            return False
+        return is_commit_quorum(servers, self.voters)
+
+    def can_serve(self, servers: Container[ServerId]) -> bool:
+        """Whether `servers` can both elect a leader and commit."""
+        return self.can_elect(servers) and self.can_commit(servers)
 
     def quorum_value(self, reached: Mapping[ServerId, Number]) -> Number:
-        """The highest number that a majority of the voters (of both sets, if joint) has reached. Voters that are
-        missing from `reached` count as 0.
+        """The highest number that enough voters for a commit have reached. Voters missing from `reached` count as 0.
 
         Used to compute the index stored by a quorum (§3.6.2), the last heartbeat round that a quorum has answered
         (§6.4), and the time of the last contact with a quorum (§6.2). 0 for an empty configuration."""
@@ -189,16 +200,38 @@ class Configuration:
             among_new = Configuration(self.voters).quorum_value(reached)
             among_old = Configuration(self.old_voters).quorum_value(reached)
             return min(among_new, among_old)
-        if not self.voters:
-            return 0
-        values = [reached.get(voter, 0) for voter, _ in self.voters]
-        values.sort(reverse=True)
-        return values[len(values) // 2]
+        ranking = []
+        for voter, _ in self.voters:
+            ranking.append((reached.get(voter, 0), voter))
+        ranking.sort()
+        servers_ahead = set()
+        while ranking:
+            value, voter = ranking.pop()
+            servers_ahead.add(voter)
+            if is_commit_quorum(servers_ahead, self.voters):
+                return value
+        return 0
 
-    def _sets_of_voters(self) -> tuple[tuple[tuple[ServerId, str], ...], ...]:
-        return (self.voters, self.old_voters) if self.old_voters else (self.voters,)
+    def min_commit_size(self) -> int:
+        """The size of the smallest commit quorum of the (new) voters. 1 for an empty configuration."""
+        ids = [voter for voter, _ in self.voters]
+        for size in range(1, len(ids) + 1):
+            if any(is_commit_quorum(servers, self.voters) for servers in _subsets(ids, size)):
+                return size
+        return 1
 
-    # The names of `is_voter` and `quorum_value` in earlier releases.
+    @property
+    def majority(self) -> int:
+        """For reports: how many of the (new) voters elect a leader. 1 for an empty configuration."""
+        new = Configuration(self.voters)
+        return quorum_size(new.can_elect, new.ids)
+
+    # --- Names from earlier releases ---
+
+    def has_quorum(self, servers: Iterable[ServerId]) -> bool:
+        """The same as `can_serve`."""
+        return self.can_serve(set(servers))
+
     speaks = is_voter
     agreed = quorum_value
 
@@ -227,10 +260,39 @@ class Configuration:
 EMPTY = Configuration()
 
 
-def is_majority(servers: set[ServerId], voters: tuple[tuple[ServerId, str], ...]) -> bool:
+# An election quorum must share a voter with every other one, so that a term has only one leader (§3.4). It must also
+# share a voter with every commit quorum, so that a new leader has all committed entries (§3.6.1).
+
+
+def is_election_quorum(servers: Container[ServerId], voters: Voters) -> bool:
+    """The rule for elections."""
+    return is_majority(servers, voters)
+
+
+def is_commit_quorum(servers: Container[ServerId], voters: Voters) -> bool:
+    """The rule for commits and reads."""
+    return is_majority(servers, voters)
+
+
+def is_majority(servers: Container[ServerId], voters: Voters) -> bool:
     """Whether more than half of `voters` are among `servers`."""
-    included = [voter for voter, _ in voters if voter in servers]
-    return 2 * len(included) > len(voters)
+    count = 0
+    for voter, _ in voters:
+        if voter in servers:
+            count += 1
+    return 2 * count > len(voters)
+
+
+def quorum_size(is_enough: Callable[[Container[ServerId]], bool], servers: Collection[ServerId]) -> int:
+    """For reports: how many of `servers` are enough, whichever they are. One more than all if even all are too few."""
+    for size in range(len(servers), 0, -1):
+        if not all(map(is_enough, _subsets(servers, size))):
+            return size + 1
+    return 1
+
+
+def _subsets(servers: Iterable[ServerId], size: int) -> Iterable[set[ServerId]]:
+    return map(set, islice(combinations(servers, size), _MAX_SUBSETS))
 
 
 def sorted_members(members: Mapping[ServerId, str] | Iterable[ServerId]) -> tuple[tuple[ServerId, str], ...]:

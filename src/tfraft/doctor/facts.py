@@ -4,7 +4,7 @@ from collections.abc import Collection
 from dataclasses import field
 from typing import Final
 
-from tfraft.core.configuration import ServerId
+from tfraft.core.configuration import Configuration, ServerId, quorum_size
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
 from tfraft.server.health.cluster_status import ClusterStatus, entries_to_replay
@@ -114,7 +114,6 @@ def tolerated_failures(status: NodeStatus, servers: Collection[ServerId]) -> int
     margins = []
     for voters in (status.voters, status.old_voters):
         if voters:
-            present = len(voters.keys() & set(servers))
-            majority = len(voters) // 2 + 1
-            margins.append(present - majority)
+            present = [voter for voter in voters if voter in servers]
+            margins.append(len(present) - quorum_size(Configuration.of(voters).can_serve, present))
     return min(margins, default=-1)

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from tfraft.core.configuration import ServerId
+from tfraft.core.configuration import Configuration, ServerId, quorum_size
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts, tolerated_failures
 from tfraft.doctor.formatting import join_names, with_verb
@@ -88,7 +88,8 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     if tolerated_failures(latest, working) < 0 <= tolerated_failures(latest, facts.available_voters):
         return  # Enough servers are running, so the broken connections are more informative (see `leadership.py`).
     missing = [server for server in voters if server not in working]
-    needed = len(latest.voters) // 2 + 1
+    configuration = Configuration.of(latest.voters, old_voters=latest.old_voters)
+    needed = quorum_size(Configuration.of(latest.voters).can_serve, latest.voters)
     verb = "works" if len(working) == 1 else "work"
     why = f"{len(working)} of {len(voters)} voters {verb} together, and {needed} must"
     if missing:
@@ -103,7 +104,10 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     else:
         action = "Solve the other problems of"
     restore = f"{action} {join_names(missing)}" if missing else ""
-    match tolerated_failures(latest, working):
+    spare = tolerated_failures(latest, working)
+    if facts.cluster.leader is not None and configuration.can_commit(working):
+        spare = max(spare, 0)  # While their leader lives, they need not be enough for an election.
+    match spare:
         case 0:
             if missing:
                 remedy = f"{restore}, or replace lost servers."

@@ -253,3 +253,9 @@ def test_seed_with_scripts_runs_without_them_if_lua_is_missing(without_lua, seed
 def test_plan_with_scripts_is_refused_if_lua_is_missing(without_lua):
     with pytest.raises(PackageMissing, match="pip install lupa"):
         run_plan(replace(draw_plan(1), script_clients=1), Trace())
+
+
+def test_fixed_membership_changes_no_voter_and_loses_no_disk(plans_of):
+    for plan in plans_of("--fixed-membership"):
+        assert plan.change_every_s is None
+        assert FaultKind.LOSE_DISK not in {*plan.allowed, *plan.fault_every_s}

@@ -32,6 +32,7 @@ from tfraft.testing.simulator.plan import (
     Workload,
     draw_plan,
     limited,
+    with_fixed_membership,
     with_locks,
     with_long_commands,
     with_overlap,
@@ -104,6 +105,7 @@ Shard = Annotated[str | None, _option("--shard", "I/N", "Run every N-th seed, st
 AtMost = Annotated[str | None, _option("--at-most", "TIME", "Start no seed after this time, such as 90s, 15m or 2h.")]
 Shrink = Annotated[int, _option("--shrink", "RUNS", "Maximum number of runs for shortening one that fails.")]
 TraceTo = Annotated[str | None, _option("--trace", "FILE", "Write every event to this file; for a single seed.")]
+Fixed = Annotated[bool, _option("--fixed-membership", None, "Never add or remove a server, and lose no disk.")]
 ReplayOf = Annotated[str | None, _option("--replay", "FILE", "Run only the plan in this file.")]
 
 PROGRESS_EVERY: Final = 10
@@ -135,6 +137,7 @@ def command(
     watch: Watching = False,
     as_json: AsJson = False,
     basic: Basic = False,
+    fixed_membership: Fixed = False,
 ) -> int:
     """This uses the real node, store, sessions and snapshots, with a simulated network, disks and clocks that fail at
     random."""
@@ -161,6 +164,7 @@ def command(
         at_most_s=None if at_most is None else seconds_in(at_most),
         shrink_runs=shrink,
         basic=basic,
+        fixed_membership=fixed_membership,
     )
     if dask is not None and workers is not None:
         raise SettingError("--workers is for local processes; with --dask, the scheduler provides the workers")
@@ -235,6 +239,7 @@ class CampaignSettings:
     at_most_s: float | None
     shrink_runs: int
     basic: bool = False
+    fixed_membership: bool = False
 
     def plan(self, seed: int) -> Plan:
         """The plan of one seed."""
@@ -260,6 +265,8 @@ class CampaignSettings:
             plan = with_overlap(plan)
         if self.watch:
             plan = with_watch(plan)
+        if self.fixed_membership:
+            plan = with_fixed_membership(plan)
         return plan if self.faults is None else limited(plan, self.faults)
 
     def run(self, seed: int) -> SeedResult:
@@ -269,7 +276,8 @@ class CampaignSettings:
 
 def simulate(settings: CampaignSettings, trace: Path | None, *, as_json: bool) -> ExitCode:
     """Run the seeds and print the result. Returns VIOLATION if any check has failed."""
-    campaign = Campaign(is_limited=settings.faults is not None or settings.workloads is not None)
+    is_limited = settings.faults is not None or settings.workloads is not None or settings.fixed_membership
+    campaign = Campaign(is_limited=is_limited)
     if not settings.basic:
         campaign.full_coverage_seeds = FULL_COVERAGE_MIXED_SEEDS
         if not has_lua():

@@ -10,7 +10,7 @@ from typing import Final
 from tfraft.client.background import handle_outside_the_loop
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.leadership import Leadership
-from tfraft.core.configuration import ServerId
+from tfraft.core.configuration import Configuration, ServerId, quorum_size
 from tfraft.errors import SettingError
 from tfraft.node.reporting.status import Event, EventKind
 
@@ -95,20 +95,24 @@ class Roster:
         number = server_id.removeprefix(self.prefix)
         return int(number) if number.isdecimal() else 0
 
+    @property
+    def configuration(self) -> Configuration:
+        """All nodes as voters, since the roster does not know which are learners."""
+        return Configuration.of(list(self._members))
+
     def describe_missing(self, *, is_partitioned: bool = False) -> str:
         """Which nodes are not running, and whether the rest is a quorum; empty if all are running.
 
-        All nodes count as voters here, since the roster does not know the configuration. If the network
-        `is_partitioned`, a running majority may still not be a quorum, so the text does not claim one."""
+        If the network `is_partitioned`, the running nodes may still be no quorum, so the text does not claim one."""
         absent = [member.server_id for member in self.members if member.state is not NodeState.RUNNING]
         if not absent:
             return ""
         total = len(self._members)
-        majority = len(self._members) // 2 + 1
+        can_serve = self.configuration.can_serve
         remaining = total - len(absent)
         text = f"{' '.join(absent)} not running, {remaining} of {total} left"
-        if remaining < majority:
-            return f"{text}: no quorum, which is {majority}"
+        if not can_serve(self.running):
+            return f"{text}: no quorum, which is {quorum_size(can_serve, self._members)}"
         return text if is_partitioned else f"{text}: still a quorum"
 
     # --- State changes ---

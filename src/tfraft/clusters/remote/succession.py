@@ -16,6 +16,7 @@ from typing import Final
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.tcp.requester import TcpRequester
 from tfraft.adapters.network.wire.identity import Claim, Identification, are_related, refusing_cluster
+from tfraft.core.configuration import Configuration
 from tfraft.errors import Unavailable
 
 PROBE_TIMEOUT_S: Final = 1.5
@@ -69,7 +70,8 @@ class Succession:
             return inf
         if other not in self._copies:
             return REQUIRED_SILENCE_S if other in ids_at_members else REQUIRED_SILENCE_WITH_COPY_S
-        may_have_quorum = ids_at_members.count(UNREACHABLE) > len(members) // 2
+        unreachable = [address for address in members if found.get(address) == UNREACHABLE]
+        may_have_quorum = Configuration.of(list(members)).can_commit(unreachable)
         return inf if may_have_quorum else REQUIRED_SILENCE_WITH_COPY_S
 
 

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.core.causes import cause_of
-from tfraft.core.configuration import ServerId
+from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Cause
 from tfraft.node.reporting.status import NodeStatus
@@ -178,7 +178,7 @@ def _master(name: str, status: NodeStatus, servers: list[ClusterNode]) -> bytes:
         "config-epoch": status.current_term,
         "num-slaves": others,
         "num-other-sentinels": others,
-        "quorum": len(status.voters) // 2 + 1,
+        "quorum": Configuration.of(status.voters).majority,
         "failover-timeout": 0,
         "parallel-syncs": 1,
     }

@@ -1,9 +1,9 @@
 """Bugs in changes of several voters by joint consensus (§4.3)."""
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 
 from tfraft.core import membership
-from tfraft.core.configuration import Configuration, ServerId
+from tfraft.core.configuration import Configuration, ServerId, is_majority
 from tfraft.core.requests import ChangeServers
 from tfraft.core.state import RaftState, Role
 from tfraft.testing.museum.exhibit import CLASSIC, Chapter
@@ -45,11 +45,11 @@ def two_of_three_are_replaced(cluster: ScriptedCluster) -> None:
 # --- Bugs ---
 
 
-@exhibit(Configuration, "_sets_of_voters", "§4.3", "openraft 1802", script=two_of_three_are_replaced)
-def one_majority_decides_for_both(self: Configuration) -> tuple[Members, ...]:
+@exhibit(Configuration, "can_elect", "§4.3", "openraft 1802", script=two_of_three_are_replaced)
+def one_majority_decides_for_both(self: Configuration, servers: Container[ServerId]) -> bool:
     """During a change of several voters, each decision needs a majority of the old and of the new ones. If only the new
     voters count, the old ones, which may not know the change yet, can elect their own leader."""
-    return (self.voters,)
+    return is_majority(servers, self.voters)
 
 
 @also(one_majority_decides_for_both, Configuration, "quorum_value")

@@ -11,6 +11,7 @@ from tfraft.core.config import RaftConfig
 from tfraft.node.settings import MIN_SCRIPT_MEMORY_BYTES, NodeSettings
 from tfraft.resp.gateway.gateway import ANSWER_WAIT_S
 from tfraft.store.scripting.runtime import has_lua
+from tfraft.testing.simulator.checks.quorum import tolerates_a_failure
 from tfraft.testing.simulator.plan import (
     FaultKind,
     Overload,
@@ -255,7 +256,7 @@ def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, 
     if not draws_faults:
         return plan
     plan = replace(plan, has_rare_cases=draws_clients and has(plan, "rare cases"))
-    if may_drill and plan.servers >= 3 and has(plan, "drills"):
+    if may_drill and tolerates_a_failure(plan.servers) and has(plan, "drills"):
         return with_drills(plan)
     has_overload = has(plan, "overload") or has(plan, "overload of commands")
     if may_drill and has_overload and plan.has_rare_cases:

@@ -445,6 +445,12 @@ def limited(plan: Plan, kinds: frozenset[FaultKind]) -> Plan:
     return limited_plan if kinds else calm(limited_plan)
 
 
+def with_fixed_membership(plan: Plan) -> Plan:
+    """`plan` without changes of the voters. So no disk is lost: its repair removes a voter, and adds it again."""
+    remaining = {kind: every_s for kind, every_s in plan.fault_every_s.items() if kind is not FaultKind.LOSE_DISK}
+    return replace(plan, change_every_s=None, fault_every_s=remaining, allowed=plan.allowed - {FaultKind.LOSE_DISK})
+
+
 def draw_config(streams: RandomStreams, timeout_s: float) -> RaftConfig:
     """Random settings of the core, often with minimal batches and windows."""
 

@@ -2,7 +2,7 @@
 
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs import election_progress
-from tfraft.cli.prompt.verbs.nodes import node_named
+from tfraft.cli.prompt.verbs.nodes import node_named, resolve_leader
 from tfraft.clusters import health
 from tfraft.clusters.answer_check import raise_unless_ok
 from tfraft.clusters.health import Quorum
@@ -31,14 +31,14 @@ async def add(context: Context, args: list[str]) -> None:
 async def change(context: Context, args: list[str]) -> None:
     """Replace the voters in one step: starts new nodes, and removes those that are not named (§4.3)."""
     existing = {member.server_id for member in context.cluster.members}
-    names = [name for arg in args for name in arg.split(",") if name]
+    names = [resolve_leader(context, name) for arg in args for name in arg.split(",") if name]
     if not names:
         raise CommandError("CHANGE needs a node: CHANGE n1,n4,n5")
     voters = []
     for name in names:
         differs_in_case = name not in existing and name.lower() in existing
         voters.append(name.lower() if differs_in_case else name)
-    answer = await context.cluster.change(voters, context.timeout_s)
+    answer = await context.cluster.change(list(dict.fromkeys(voters)), context.timeout_s)
     raise_unless_ok(answer, "the voters were not changed")
     quorum = await health.quorum_of(context.cluster)
     now = "is now the only voter" if len(quorum.voters) == 1 else "are now the voters"
@@ -82,7 +82,7 @@ def _voters(quorum: Quorum) -> str:
 def _size(quorum: Quorum) -> str:
     """The size of the cluster, with a remark if it tolerates fewer failures than one might expect."""
     count = len(quorum.voters)
-    tolerated = count - quorum.majority
+    tolerated = quorum.spare_among(quorum.voters)
     voters = "1 voter" if count == 1 else f"{count} voters"
     size = f"{voters}, quorum {quorum.majority}"
     if tolerated <= 0:

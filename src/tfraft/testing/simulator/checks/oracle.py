@@ -17,7 +17,7 @@ from tfraft.core.effects import Save
 from tfraft.core.entry import EntryKind
 from tfraft.core.invariants import ClusterInvariants
 from tfraft.core.state import RaftState, Role
-from tfraft.testing.simulator.checks.quorum import is_quorum
+from tfraft.testing.simulator.checks.quorum import can_commit, can_elect
 from tfraft.testing.simulator.machine.disk import VirtualDisk
 from tfraft.testing.simulator.violation import Violation, listed
 
@@ -181,7 +181,7 @@ class Oracle:
         configuration = next(used for commit_index, used in self.quorums if commit_index >= index)
         term = self.invariants.committed[index - 1].term
         stored = [voter for voter in self._stored_by(configuration, index, term) if voter != loser]
-        if not is_quorum(configuration, stored):
+        if not can_commit(configuration, stored):
             raise Violation(
                 "committed entries are never lost",
                 f"{loser} drops the committed entry {index} of term {term}, "
@@ -218,7 +218,7 @@ class Oracle:
         # Use the configuration of the previous turn: entries added since then were appended after the commit.
         configuration = view.configurations[-1][1]
         stored = self._stored_by(configuration, commit, term)
-        if not is_quorum(configuration, stored):
+        if not can_commit(configuration, stored):
             raise Violation(
                 "committed entries are on a quorum of disks",
                 f"{raft.server_id} commits {commit} of term {term}, which only {listed(stored)} have of "
@@ -234,7 +234,7 @@ class Oracle:
         name = raft.server_id
         configuration = self.views[name].configurations[-1][1]
         voted = [voter for voter, disk in self._voting(configuration) if disk.votes.get(term) == name]
-        if not is_quorum(configuration, voted):
+        if not can_elect(configuration, voted):
             raise Violation(
                 "a leader has the durable votes of a quorum",
                 f"{name} leads term {term}, but only the disks of {listed(voted)} hold that vote, of {configuration}",

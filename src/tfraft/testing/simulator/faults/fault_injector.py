@@ -9,6 +9,7 @@ from typing import Final
 
 from tfraft.core.busy import leader_is_busy
 from tfraft.core.configuration import ServerId
+from tfraft.testing.simulator.checks.quorum import tolerates_a_failure
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
 from tfraft.testing.simulator.plan import FaultKind, Plan, PlannedFault, Trigger
@@ -47,8 +48,6 @@ MAX_DURATION_S: Final = 4.0
 """Maximum duration of a fault, so that each minute contains several, and time between them."""
 LEADERLESS_S: Final = 10.0
 """After this time without a leader, there are no new faults until one is elected: the run would test nothing."""
-MIN_SERVERS_FOR_LOSS: Final = 3
-"""Minimum number of servers for the loss of a disk."""
 SLOW_DISK: Final = (10.0, 60.0)
 """The range of the slowdown factor for slow disks."""
 CLOCK_STEPS_S: Final = (-7200.0, -60.0, -1.0, 1.0, 60.0, 7200.0)
@@ -258,7 +257,7 @@ class FaultInjector:
         fewest = self._plan.servers if self._plan.change_every_s is None else self._plan.fewest_voters
         is_voter = host.running and host.server_id in host.raft.configuration
         is_any_repairing = any(other.disk.repairing for other in self._hosts.values())
-        if is_voter and fewest >= MIN_SERVERS_FOR_LOSS and not is_any_repairing:
+        if is_voter and tolerates_a_failure(fewest) and not is_any_repairing:
             host.lose_disk()
             self._repair_later(fault, host.start)
 
