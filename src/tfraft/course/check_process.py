@@ -23,39 +23,39 @@ from tfraft.course.final.verdict import OnProgress
 from tfraft.course.own_modules import allow_imports_beside
 from tfraft.course.student import ENDS, Mistake
 from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS, AnyStep, check_step, seeds_of, step_named, time_factor_of
-from tfraft.course.time_limit import HANGS, IS_FAST_ENOUGH, TOO_SLOW, WHAT_TAKES_TIME, TimeLimit, is_stuck
+from tfraft.course.time_limit import CALL_SHARE, HANGS, IS_FAST_ENOUGH, TOO_SLOW, WHAT_TAKES_TIME, TimeLimit, is_stuck
 from tfraft.system.workers import running_worker
 
-RUN_TIMEOUT_S: Final = 5.0
-"""The CPU time for one run, which needs some milliseconds. Time in which the code sleeps counts, too."""
+CALL_TIMEOUT_S: Final = 5.0
+"""The CPU time for one call of the student's code. Time in which the code sleeps counts, too."""
 TIMEOUT_S: Final = 90.0
 """The CPU time for all runs together, with the default number of random clusters. They need a few seconds."""
 _POLL_S: Final = 0.25
 NEVER_RETURNS: Final = "one call was still running when the time was up"
-RUN_SHARE: Final = 0.1
-"""The fraction of `--time-limit` that one run may use, so that an endless loop does not use up the whole limit."""
 
 
 def check_apart(
     step: AnyStep,
     path: Path,
     seeds: int,
-    run_timeout_s: float = RUN_TIMEOUT_S,
+    run_timeout_s: float = CALL_TIMEOUT_S,
     first_seed: int = 1,
     time_limit_s: float | None = None,
     on_progress: OnProgress = lambda text: None,
     needs_grade: bool = True,
 ) -> Report:
-    """Check a student's file in a separate process. With `time_limit_s`, one run may use a tenth of that limit."""
+    """Check a student's file in a separate process.
+
+    `run_timeout_s` is for how long one call may run. With `time_limit_s`, that is a tenth of the limit instead."""
     if time_limit_s is None:
-        run_s = time_factor_of(step) * run_timeout_s
+        call_s = time_factor_of(step) * run_timeout_s
         time_limit_s = time_factor_of(step) * TIMEOUT_S * max(seeds / seeds_of(step), 1)
     else:
-        run_s = time_limit_s * RUN_SHARE
+        call_s = time_limit_s * CALL_SHARE
     with tempfile.TemporaryDirectory(prefix="tf-raft-learn-", ignore_cleanup_errors=True) as name:
         # -P keeps the current directory off sys.path, because a student's file may be called random.py.
         command = [sys.executable, "-P", "-m", "tfraft.course.check_process"]
-        arguments = [step.name, str(path.absolute()), str(seeds), name, str(run_s), str(time_limit_s), str(first_seed)]
+        arguments = [step.name, str(path.absolute()), str(seeds), name, str(call_s), str(time_limit_s), str(first_seed)]
         if step is NODE_WITH_SNAPSHOTS:
             arguments.append("snapshots")
         if needs_grade:
@@ -125,7 +125,7 @@ def _stopped_report(step: AnyStep, seeds: int, title: str, mistake: Mistake) -> 
 
 
 def main(
-    step: str, path: str, seeds: str, directory: str, run_s: str, total_s: str, first_seed: str, *flags: str
+    step: str, path: str, seeds: str, directory: str, call_s: str, total_s: str, first_seed: str, *flags: str
 ) -> None:
     """Check the file, and write the report into the directory."""
     chosen = step_named(step, "snapshots" in flags)
@@ -140,12 +140,11 @@ def main(
         Path(directory, "stacks").open("wb", buffering=0) as stacks,
         Path(directory, "progress").open("w", buffering=1, encoding="utf-8") as progress,
     ):
-        limit = TimeLimit(float(run_s), float(total_s), stacks)
+        TimeLimit(float(call_s), float(total_s), stacks)
         report = check_step(
             chosen,
             Path(path),
             int(seeds),
-            limit.begin_run,
             first_seed=int(first_seed),
             on_progress=partial(print, file=progress),
             on_failure=None if "grade" in flags else save,

@@ -4,6 +4,7 @@ import hashlib
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 from typing import Final
 
@@ -41,6 +42,9 @@ NODE: Final = FinalStep(
 )
 NODE_WITH_SNAPSHOTS: Final = replace(NODE, scenes=(*SCENES, *SNAPSHOT_SCENES, *COST_SCENES))
 SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}
+_CALLS_OF_A_PART: Final = 20
+"""The page of the course takes 5 s without `before_run` for an endless loop, but a correct node can need a minute for
+one run. Parts are counted in calls, because the page repeats a check to find the line, and needs the same parts."""
 
 
 def step_named(name: str, snapshots: bool = False) -> AnyStep:
@@ -112,8 +116,16 @@ def check_step(
     on_progress: OnProgress = lambda text: None,
     on_failure: OnFailure | None = None,
 ) -> Report:
-    """Check a student's file in this process. `before_run` is called before each run, which takes some milliseconds."""
+    """Check a student's file in this process.
+
+    `before_run` is called before each run, and for a whole node also before each part of a run."""
+    calls = count(1)
+
+    def before_call() -> None:
+        if next(calls) % _CALLS_OF_A_PART == 0:
+            before_run()
+
     if isinstance(step, FinalStep):
-        program = FileProgram(path, before_run)
+        program = FileProgram(path, before_run, before_call)
         return check_node(program, seeds, on_result, first_seed, step.scenes, on_progress, on_failure)
     return check(step, path, seeds, before_run, on_result, first_seed)

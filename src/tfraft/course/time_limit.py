@@ -9,7 +9,8 @@ That second is CPU time where the system has such a timer. A timer in real time 
 process, and `faulthandler` can then crash, because it reads the stack while the main thread changes it.
 
 A call that never returns needs other advice than calls that are only slow. So the thread also notes for how long the
-same call of the student's code has been on the stack, and the exit code tells the two apart.
+same call of the student's code has been on the stack, and the exit code tells the two apart. A single run has
+no limit of its own: some runs have a thousand times the work of others.
 """
 
 import faulthandler
@@ -18,7 +19,6 @@ import signal
 import sys
 import threading
 import time
-from math import inf
 from pathlib import Path
 from types import FrameType
 from typing import IO, Final
@@ -34,7 +34,11 @@ WHAT_TAKES_TIME: Final = (
     "The code or this machine is slow. Most time usually goes into printing, copying or sending the whole log."
 )
 _MAX_CALL_S: Final = 10.0
-"""The time after which a single call counts as endless, however much is left for its run."""
+"""The time after which a single call counts as endless, however much is left for the check."""
+CALL_SHARE: Final = 0.1
+"""The fraction of a short `--time-limit` that one call may use, so that an endless loop does not use up all of it."""
+GRACE_S: Final = 2
+"""How much later than `TimeLimit` the system ends a process. Only `TimeLimit` can tell slow code from a hang."""
 _PACKAGE: Final = f"{Path(__file__).parents[1]}{os.sep}"
 _POLL_S: Final = 0.1
 _STUCK_S: Final = 10
@@ -43,29 +47,25 @@ _HAS_CPU_TIMER: Final = hasattr(signal, "setitimer") and hasattr(faulthandler, "
 
 
 class TimeLimit:
-    """Allows this process `run_s` seconds for each run, and `total_s` for all. Create it in the main thread.
+    """Allows this process `call_s` seconds for each call, and `total_s` in all. Create it in the main thread.
 
-    When the time is up, it writes the stack to `stacks`, if that is given, and exits with HANGS or TOO_SLOW."""
+    When the time is up, it writes the stack to `stacks`, if that is given, and exits with HANGS or TOO_SLOW.
+    Without `stacks`, SIGPROF ends a loop in C."""
 
-    def __init__(self, run_s: float, total_s: float, stacks: IO[bytes] | None = None) -> None:
-        self._run_s = run_s
+    def __init__(self, call_s: float, total_s: float, stacks: IO[bytes] | None = None) -> None:
+        self._call_s = min(call_s, _MAX_CALL_S)
         self._stacks = stacks
         self._waited_s = 0.0
         self._ends_s = self._used_s() + total_s
-        self._run_ends_s = inf
         if stacks is not None and _HAS_CPU_TIMER:
             faulthandler.register(signal.SIGPROF, stacks)
-        self._postpone_stack_dump()
+        self._postpone_alarm()
         threading.Thread(target=self._watch, args=(threading.get_ident(),), daemon=True).start()
-
-    def begin_run(self) -> None:
-        """Start the time of the next run."""
-        self._run_ends_s = self._used_s() + self._run_s
 
     def _used_s(self) -> float:
         return time.process_time() + self._waited_s
 
-    def _postpone_stack_dump(self) -> None:
+    def _postpone_alarm(self) -> None:
         if self._stacks is not None:
             if _HAS_CPU_TIMER:
                 signal.setitimer(signal.ITIMER_PROF, 1.0, 1.0)
@@ -73,6 +73,9 @@ class TimeLimit:
                 faulthandler.dump_traceback_later(1.0, repeat=True, file=self._stacks)
             self._stacks.seek(0)
             self._stacks.truncate()
+        elif _HAS_CPU_TIMER:
+            # Without a handler, this signal ends the process, even inside a call that never returns to Python.
+            signal.setitimer(signal.ITIMER_PROF, self._call_s + GRACE_S)
 
     def _watch(self, main_thread: int) -> None:
         last_instruction = None
@@ -80,9 +83,9 @@ class TimeLimit:
         last_call = None
         call_began_s = 0.0
         call_s = 0.0
-        while self._used_s() <= min(self._run_ends_s, self._ends_s) and call_s < _MAX_CALL_S:
+        while self._used_s() <= self._ends_s and call_s < self._call_s:
             time.sleep(_POLL_S)
-            self._postpone_stack_dump()
+            self._postpone_alarm()
             frame = sys._current_frames()[main_thread]
             cpu_s = time.process_time()
             instruction = frame.f_code, frame.f_lasti
@@ -97,7 +100,7 @@ class TimeLimit:
             call_s = self._used_s() - call_began_s
         if self._stacks is not None:
             faulthandler.dump_traceback(self._stacks)
-        is_hanging = call_s >= min(self._run_s / 2, _MAX_CALL_S)
+        is_hanging = call_s >= self._call_s / 2
         os._exit(HANGS if is_hanging else TOO_SLOW)
 
 

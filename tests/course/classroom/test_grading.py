@@ -55,13 +55,13 @@ os._exit(0)""",
 }
 
 
-def graded(folder, files, step="election", *options, **environ):
+def graded(folder, files, step="election", *options, timeout_s=280, **environ):
     for name, content in files.items():
         (folder / "class" / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / "class" / name).write_bytes(content if isinstance(content, bytes) else content.encode())
     command = [sys.executable, "-m", "tfraft", "learn", "grade", step, "class", "--seeds", "5", "--json", *options]
     done = subprocess.run(
-        command, cwd=folder, env=os.environ | environ, capture_output=True, text=True, timeout=280, check=True
+        command, cwd=folder, env=os.environ | environ, capture_output=True, text=True, timeout=timeout_s, check=True
     )
     rows = csv.DictReader(io.StringIO((folder / f"grades-{step}.csv").read_text(encoding="utf-8-sig")))
     page = ElementTree.parse(folder / f"grades-{step}.html").getroot()

@@ -6,7 +6,6 @@ process gets that transcript, and writes the report.
 
 import os
 import shutil
-import signal
 import sys
 import threading
 from collections.abc import Callable
@@ -18,7 +17,6 @@ from typing import IO, Final
 import msgspec
 
 from tfraft.course.check import FailedRun, Report
-from tfraft.course.check_process import RUN_SHARE
 from tfraft.course.classroom.runtimes import LimitedProgram, environment_for, reserved_bytes
 from tfraft.course.classroom.sandbox import GO_CACHE, leave_root
 from tfraft.course.classroom.transcript import (
@@ -35,13 +33,11 @@ from tfraft.course.runs import random_run, run_actions, run_scene
 from tfraft.course.steps import CourseStep
 from tfraft.course.student import Student
 from tfraft.course.syllabus import FinalStep, program_of, step_named
-from tfraft.course.time_limit import TimeLimit
+from tfraft.course.time_limit import CALL_SHARE, GRACE_S, TimeLimit
 from tfraft.record import inspected, record
 
 MAX_FILE_BYTES: Final = 256 * 2**20
 """Maximum size of a file that a process writes, including the transcript, which needs about 16 MB with snapshots."""
-_GRACE_S: Final = 2
-"""How much later than `TimeLimit` the system ends a process. Only `TimeLimit` can tell slow code from a hang."""
 WALL_TIME_FACTOR: Final = 60
 """A process may take this many times its CPU time in real time. Only code that defeats its `TimeLimit` does."""
 
@@ -107,25 +103,18 @@ def verdict(step: CourseStep, student: Student, settings: GradingSettings) -> Re
     return Report(passed, titles, passed_seeds, settings.seeds, failure, tuple(rules))
 
 
-def record_transcript(
-    path: Path, settings: GradingSettings, write: Callable[[str], object], on_run: Callable[[], None] = lambda: None
-) -> None:
+def record_transcript(path: Path, settings: GradingSettings, write: Callable[[str], object]) -> None:
     """Run a student's file in this process, and write the line of each run."""
     step = step_named(settings.step, settings.snapshots)
     writer = TranscriptWriter(write)
-
-    def before_run() -> None:
-        writer.next_run()
-        on_run()
-
     if isinstance(step, FinalStep):
-        with program_of(path, settings.command, settings.build, before_run) as program:
+        with program_of(path, settings.command, settings.build, writer.next_run) as program:
             limited = LimitedProgram(program, settings.memory_bytes) if settings.command else program
             check_node(
                 RecordedProgram(limited, writer), settings.seeds, first_seed=settings.first_seed, scenes=step.scenes
             )
     else:
-        verdict(step, RecordedStudent(path, step.world.functions, writer, before_run), settings)
+        verdict(step, RecordedStudent(path, step.world.functions, writer, writer.next_run), settings)
     writer.next_run()
 
 
@@ -145,7 +134,7 @@ def _set_resource_limits(settings: GradingSettings, *, runs_command: bool = Fals
     import resource  # Not at the top: Windows lacks it, and `tf-raft learn` imports this module there, too.
 
     limits = {
-        resource.RLIMIT_CPU: settings.cpu_s + _GRACE_S,
+        resource.RLIMIT_CPU: settings.cpu_s + GRACE_S,
         resource.RLIMIT_AS: settings.memory_bytes,
         resource.RLIMIT_FSIZE: MAX_FILE_BYTES,
         resource.RLIMIT_NOFILE: 32,
@@ -196,15 +185,9 @@ def _run_files(assignment: Assignment, output: IO[bytes]) -> None:
     allow_imports_beside(path)
     threading.stack_size(2**18)
     # TimeLimit starts a thread, so it must come before the resource limits, which forbid new threads.
-    limit = TimeLimit(RUN_SHARE * settings.cpu_s, settings.cpu_s)
+    TimeLimit(CALL_SHARE * settings.cpu_s, settings.cpu_s)
     _set_resource_limits(settings)
-
-    def limit_run() -> None:
-        limit.begin_run()
-        # Without a handler, this signal ends the process, even inside a call that never returns to Python.
-        signal.setitimer(signal.ITIMER_PROF, RUN_SHARE * settings.cpu_s + _GRACE_S)
-
-    record_transcript(path, settings, lambda line: output.write(line.encode()), limit_run)
+    record_transcript(path, settings, lambda line: output.write(line.encode()))
 
 
 def main() -> None:

@@ -242,11 +242,16 @@ class BareNode:
 
 
 class FileProgram:
-    """The program in a student's file. `before_run` is called each time it begins a new run."""
+    """The program in a student's file. `before_run` is called each time it begins a new run.
 
-    def __init__(self, path: Path, before_run: Callable[[], None] = lambda: None) -> None:
+    `before_call` is called before each call of the student's code."""
+
+    def __init__(
+        self, path: Path, before_run: Callable[[], None] = lambda: None, before_call: Callable[[], None] = lambda: None
+    ) -> None:
         self._student = Student(path, FUNCTIONS)
         self._before_run = before_run
+        self._before_call = before_call
         self._servers: tuple[str, ...] = ()
         self._seeds = random.Random(0)
         self._running: dict[str, tuple[ModuleType, BareNode]] = {}
@@ -271,6 +276,7 @@ class FileProgram:
 
     def call(self, server_id: str, now_ms: int, function: str, *arguments: Any) -> NodeTurn:
         """See `NodeProgram`. Lines are not traced as in the other steps, because there are many more calls."""
+        self._before_call()
         if function == "on_start":
             module = self._student.own_module(self._seeds.getrandbits(64))
             self._running[server_id] = module, BareNode(server_id, self._servers, module)
