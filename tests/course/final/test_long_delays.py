@@ -1,13 +1,16 @@
 """The scenes with long delays catch mistakes that need time."""
 
+from dataclasses import replace
+
 import pytest
 
-from tests.course.final import late_mistakes
+from tests.course.final import late_mistakes, stalling_leaders
 from tests.course.final.nodes import failures_in
 from tfraft.course.check import Report
 from tfraft.course.final.advice import mistake_of
 from tfraft.course.final.network import NodeHost
 from tfraft.course.final.program import FileProgram
+from tfraft.course.final.scenarios.long_delays import late_refusals, lost_requests
 from tfraft.course.final.symptoms import AFTER_A_LONG_DELAY, LONG_TIMER, NO_ANSWER, NO_LEADER
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
 from tfraft.course.tried import meaning_of_a_pass
@@ -19,6 +22,14 @@ def failures(folder, code, step=NODE):
     program = FileProgram(path)
     scenes = [scene for scene in step.scenes if scene.advice == AFTER_A_LONG_DELAY]
     return (failure for scene in scenes for failure in failures_in(scene, program))
+
+
+def failures_under_one_leader(folder, code):
+    path = folder / "node.py"
+    path.write_text(code, encoding="utf-8")
+    plays = [lost_requests, late_refusals]
+    [scene] = [scene for scene in NODE.scenes if set(plays) <= set(scene.plays)]
+    return failures_in(replace(scene, plays=plays), FileProgram(path))
 
 
 def each_of(mistakes):
@@ -61,6 +72,18 @@ def test_late_reply_that_is_taken_for_the_latest_stalls_its_follower(tmp_path, c
 @each_of(late_mistakes.IGNORED_AT_REST)
 def test_retry_that_a_resting_leader_ignores_gets_no_answer(tmp_path, code):
     assert next(failures(tmp_path, code)).finding.symptom is NO_ANSWER
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", stalling_leaders.STALLING)
+def test_leader_that_stops_sending_new_entries_gives_no_answer(tmp_path, name):
+    assert next(failures_under_one_leader(tmp_path, stalling_leaders.STALLING[name])).finding.symptom is NO_ANSWER
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", stalling_leaders.RECOVERING)
+def test_leader_that_recovers_from_lost_requests_and_late_refusals_passes(tmp_path, name):
+    assert not any(failures_under_one_leader(tmp_path, stalling_leaders.RECOVERING[name]))
 
 
 @pytest.mark.slow

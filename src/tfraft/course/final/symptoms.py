@@ -311,7 +311,8 @@ ORDER_OF_ACTIONS: Final = (
 AFTER_A_LONG_DELAY: Final = (
     "In this scene, faults, messages and retries take up to minutes. Does anything in your node change with the time "
     "or with the number of requests, such as a timeout, the servers that count for a majority, or the requests that it "
-    "remembers? Does each reply say what it confirms, however late it arrives?"
+    "remembers? Does each reply say what it confirms, however late it arrives? Does a leader go on sending new "
+    "entries to a follower after many lost requests, and after an old refusal?"
 )
 
 # --- Progress ---

@@ -6,6 +6,10 @@ retries follow. Durations and numbers of writes are drawn on a logarithmic scale
 
 Minutes of heartbeats would take longer than all other scenes together. So the timers of a delay run only until a number
 of messages has been sent, which takes a silent node longer, and the clocks skip the rest.
+
+A new leader starts with new records of its followers, which hides any harm to the old ones. Even a skip of the clocks
+can cause an election. So `lost_requests` and `late_refusals` do without both: the same leader must be able to commit
+with the follower whose messages were held up.
 """
 
 import random
@@ -15,7 +19,7 @@ from itertools import product
 from typing import Final
 
 from tfraft.course.final.client_call import ClientCall
-from tfraft.course.final.network import TICK_MS, Packet
+from tfraft.course.final.network import MAX_MESSAGES_OF_A_TICK, TICK_MS, Packet
 from tfraft.course.final.scenarios.busy_plays import mix_in, next_append
 from tfraft.course.final.scenarios.long_logs import write
 from tfraft.course.final.scenarios.moves import ATTEMPT_MS, LONGEST_TIMEOUT_MS, RETRY_MS, DirectedNetwork
@@ -41,6 +45,12 @@ _MOST_WRITES: Final = 1_030
 _MOST_SAVED_BYTES: Final = 50_000
 """The writes end earlier if the leader saves this much, because each of its events costs time for the whole log."""
 _WRITES_AT_ONCE: Final = 10
+_MESSAGES_OF_A_MINUTE: Final = 3_600
+"""The usual heartbeats to two followers, and the replies of one."""
+_WRITES_BETWEEN_REFUSALS: Final = (8, 4, 16, 32, 72)
+"""Together they exceed a batch of 128 entries. The first steps are small, so that they come before a snapshot."""
+_COPIES_OF_A_REFUSAL: Final = 20
+"""Some leaders go back by only one entry for each."""
 
 
 class Affected(Enum):
@@ -108,6 +118,48 @@ def long_delays(world: DirectedNetwork, fault: LongFault, seed: int, write_more:
     second.require_progress()
     world.delayed(to_affected)
     second.repeat_requests()
+
+
+def lost_requests(world: DirectedNetwork) -> None:
+    """The leader sends to s3 in vain for up to a minute, while it keeps its majority. Then a write depends on s3."""
+    leader = _write_without_s3(world)
+    start_ms = world.now_ms
+    world.run_clocks([leader])
+    _run_briefly(world, _MINUTE_MS, _MESSAGES_OF_A_MINUTE)
+    world.narrate("Tell", None, f"for {(world.now_ms - start_ms) / 1000:.0f} s, no message to s3 has arrived")
+    world.restart("s3")
+    write(world, (leader, "s3"))
+
+
+def late_refusals(world: DirectedNetwork) -> None:
+    """s3 catches up with a new leader. Its replies of that time arrive again, each time after more writes."""
+    leader = _write_without_s3(world)
+    world.restart(leader)
+    world.elect(leader, "s1", "s2")
+    world.restart("s3")
+    names = (leader, "s3")
+    before = len(world.between("s3", leader))
+    write(world, names)
+    replies = world.between("s3", leader)[before:]
+    # The first reply is the refusal. It arrives last, because the others could make up for its harm.
+    late = replies[:0:-1] + replies[:1] * _COPIES_OF_A_REFUSAL
+    for writes in _WRITES_BETWEEN_REFUSALS:
+        _write_many(world, names, writes)
+        world.run(RETRY_MS // 2)
+        end_ms = world.now_ms + RETRY_MS
+        most_messages = len(world.sent) + MAX_MESSAGES_OF_A_TICK // 3
+        world.delayed(late)
+        write(world, names)
+        if world.now_ms > end_ms or len(world.sent) > most_messages:
+            return  # The leader has recovered batch by batch. With a longer log, that would look like a flood.
+
+
+def _write_without_s3(world: DirectedNetwork) -> str:
+    """Let s3 crash in a new cluster, and miss a write. Returns the leader."""
+    world.lead("s1", *world.names)
+    world.crash("s3")
+    write(world, ("s1", "s2"))
+    return world.require_leader(("s1", "s2"))
 
 
 def _delay_an_election(world: DirectedNetwork, ms: int) -> None:

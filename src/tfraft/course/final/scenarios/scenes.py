@@ -8,7 +8,14 @@ from typing import Final
 from tfraft.course.check import UNSCORED_SCENE
 from tfraft.course.final.network import TICK_MS
 from tfraft.course.final.scenarios import busy_plays, client_plays, past_plays, plays, repair_plays, replication
-from tfraft.course.final.scenarios.long_delays import FAULTS, Affected, LongFault, long_delays
+from tfraft.course.final.scenarios.long_delays import (
+    FAULTS,
+    Affected,
+    LongFault,
+    late_refusals,
+    long_delays,
+    lost_requests,
+)
 from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.symptoms import (
     AFTER_A_LONG_DELAY,
@@ -366,7 +373,7 @@ _CLIENTS: Final = (
     NodeScene(
         Milestone.CLIENTS,
         "delays last up to minutes",
-        _variants(long_delays, [(fault, seed) for seed, fault in enumerate(FAULTS)]),
+        [*_variants(long_delays, [(fault, seed) for seed, fault in enumerate(FAULTS)]), lost_requests, late_refusals],
         advice=AFTER_A_LONG_DELAY,
     ),
     NodeScene(
