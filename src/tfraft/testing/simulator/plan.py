@@ -447,7 +447,8 @@ def limited(plan: Plan, kinds: frozenset[FaultKind]) -> Plan:
 
 def with_fixed_membership(plan: Plan) -> Plan:
     """`plan` without changes of the voters. So no disk is lost: its repair removes a voter, and adds it again."""
-    remaining = {kind: every_s for kind, every_s in plan.fault_every_s.items() if kind is not FaultKind.LOSE_DISK}
+    remaining = dict(plan.fault_every_s)
+    remaining.pop(FaultKind.LOSE_DISK, None)
     return replace(plan, change_every_s=None, fault_every_s=remaining, allowed=plan.allowed - {FaultKind.LOSE_DISK})
 
 
