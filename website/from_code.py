@@ -1,5 +1,6 @@
 """What the website adds to the pages of the repository: the navigation, and links to the cluster in the browser."""
 
+import posixpath
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -9,16 +10,6 @@ from sphinx.application import Sphinx
 
 from website.frame import navigation, stylesheet
 
-TREE: Final = {
-    "Learn": "README lessons learn node-protocol tutorial/index prompt dashboard from-typescript teaching site systems",
-    "Build": "install client outcomes watch locks objects fields changing-a-class embedded library notebooks "
-    "redis queues commands",
-    "Run": "operations deploy replace security limits overload backup move upgrades",
-    "Reference": "index reference/index CHANGELOG",
-    "Internals": "reading-the-code architecture testing simulator chaos histories trace SECURITY benchmarks comparison "
-    "CONTRIBUTING",
-}
-"""The pages in the navigation, in order. Those in capitals are in the root, and the others in docs/."""
 ROOT: Final = Path(__file__).parents[1]
 TITLES: Final = {"README": "Start here"}
 """Titles in the navigation that differ from the headings."""
@@ -71,9 +62,13 @@ def with_links_to_the_tab(page: str, text: str) -> str:
 
 
 def tree() -> Iterator[str]:
-    """All guides, by section."""
-    for part, names in TREE.items():
-        yield from toctree([name if name.isupper() else f"docs/{name}" for name in names.split()], part)
+    """All guides, in the sections and the order of their index."""
+    yield from toctree(["docs/index"])
+    _, *sections = (ROOT / "docs" / "index.md").read_text(encoding="utf-8").split("\n## ")
+    for section in sections:
+        caption = section.splitlines()[0]
+        names = re.findall(r"\]\((.*?)\.md\)", section)
+        yield from toctree([posixpath.normpath(f"docs/{name}") for name in names], caption)
 
 
 def references() -> Iterator[str]:

@@ -44,7 +44,7 @@ jobs:
 
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 300 # `make check` takes over two hours on two cores.
     env:
       PYTHON: python
     steps:

@@ -48,11 +48,11 @@ def typed_in(lesson: Path) -> list[Typed]:
     return found
 
 
-def play(lesson: Path, directory: Path, environ: dict[str, str]) -> None:
-    """Type all of a lesson; fails where it shows something else than the lesson says."""
+def play(lesson: Path, directory: Path, environ: dict[str, str], only: str = "") -> None:
+    """Type the lines of a lesson that contain `only`; fails where it shows something else than the lesson says."""
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     shell = Shell(directory, {**environ, "PATH": path})
-    lines = typed_in(lesson)
+    lines = [typed for typed in typed_in(lesson) if only in typed.line]
     while lines:
         typed, at_the_prompt = lines.pop(0), list(taken_at_the_prompt(lines))
         if at_the_prompt:

@@ -26,8 +26,7 @@ from tfraft.trace.step import read_header
 SHOWN = {
     "README.md": ("n2★ t1> ",),
     "docs/architecture.md": ("┌",),
-    "docs/chaos.md": ("run  ",),
-    "docs/dashboard.md": ("$ token=",),
+    "docs/dashboard.md": ("$ token=", "$ printf"),
     "docs/histories.md": ("$ tf-raft check",),
     "docs/learn.md": ("What happened",),
     "docs/operations.md": ("$ printf", "$ tf-raft doctor"),
@@ -40,7 +39,7 @@ SHOWN = {
     "docs/security.md": ("$ tf-raft cert", "$ export", "$ (umask", "$ mv"),
     "docs/simulator.md": ("seed 0 FAILS",),
     "docs/teaching.md": ("$ tf-raft learn grade",),
-    "docs/trace.md": ("$ printf",),
+    "docs/testing.md": ("run  ",),
 }
 """How the blocks begin that show what a program says: `test_shown.py` or the test of the page compares it."""
 ELSEWHERE = {"curl", "dask", "docker", "kubectl", "redis-cli", "systemctl", "useradd"}

@@ -34,7 +34,7 @@ def test_the_readme_shows_what_a_prompt_shows(tmp_path: Path, environ: dict[str,
 
 
 def test_traces_are_made_and_played_as_the_page_says(tmp_path: Path, environ: dict[str, str]) -> None:
-    play(ROOT / "docs" / "trace.md", tmp_path, environ)
+    play(ROOT / "docs" / "dashboard.md", tmp_path, environ, only=".trace")
 
 
 @needs_program("curl")
@@ -80,6 +80,6 @@ def test_a_seed_that_fails_is_told_as_the_page_says(
 @pytest.mark.slow
 def test_faults_strike_real_servers_and_it_is_told_as_the_page_says(shell: Shell) -> None:
     """The line of each figure, whatever it is here."""
-    last = the_block("docs/chaos.md", "tf-raft chaos").text.splitlines()[-1]
-    told = [line for line in the_block("docs/chaos.md", "run ").text.splitlines() if line[:1].strip()]
+    last = the_block("docs/testing.md", "tf-raft chaos").text.splitlines()[-1]
+    told = [line for line in the_block("docs/testing.md", "run ").text.splitlines() if line[:1].strip()]
     shell.run(Typed("$", last, [f"{line[:16]}…" for line in told]), failure_is_told=False)

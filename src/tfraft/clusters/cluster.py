@@ -199,7 +199,7 @@ class Cluster(Protocol):
         """The injected network faults."""
 
     def watch(self, on_step: OnStep) -> Callable[[], None]:
-        """Pass every step of every node to `on_step` (docs/trace.md), beginning with one per node that describes its
+        """Pass every step of every node to `on_step`, beginning with one per node that describes its
         complete state, until the returned function is called. Tracing has a cost only meanwhile.
 
         Step times are in seconds since 1970. A loaded node omits routine steps that are too many to display."""

@@ -1,4 +1,4 @@
-"""Records a run as a story for the explanation, and as a trace for `tf-raft replay` (docs/trace.md).
+"""Records a run as a story for the explanation, and as a trace for `tf-raft replay`.
 
 In this file, a step is one line of a trace, not a step of the course.
 """

@@ -1,4 +1,4 @@
-"""A record of what happens in a cluster, step by step, in one format for files and live events (docs/trace.md).
+"""A record of what happens in a cluster, step by step, in one format for files and live events.
 
 step            the format: the header and the steps, as JSON
 reported_state  the state and log of a node, and what has changed since the last step

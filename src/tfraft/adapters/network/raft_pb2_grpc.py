@@ -879,7 +879,7 @@ class AdminServicer:
         raise NotImplementedError('Method not implemented!')
 
     def steps(self, request, context):
-        """The current state of the node, then each of its steps (docs/trace.md), in batches.
+        """The current state of the node, then each of its steps (docs/reference/trace-format.md), in batches.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -265,7 +265,7 @@ class AdminStub:
     watch: _grpc.UnaryStreamMultiCallable[_raft_pb2.Json, _raft_pb2.Json]
     """The latest events, then new ones as they happen."""
     steps: _grpc.UnaryStreamMultiCallable[_raft_pb2.Json, _raft_pb2.Json]
-    """The current state of the node, then each of its steps (docs/trace.md), in batches."""
+    """The current state of the node, then each of its steps (docs/reference/trace-format.md), in batches."""
     backup: _grpc.UnaryStreamMultiCallable[_raft_pb2.Json, _raft_pb2.Backup]
     """A snapshot of the current state: first its description, then its bytes."""
 
@@ -280,7 +280,7 @@ class AdminAsyncStub(AdminStub):
     watch: _aio.UnaryStreamMultiCallable[_raft_pb2.Json, _raft_pb2.Json]  # type: ignore[assignment]
     """The latest events, then new ones as they happen."""
     steps: _aio.UnaryStreamMultiCallable[_raft_pb2.Json, _raft_pb2.Json]  # type: ignore[assignment]
-    """The current state of the node, then each of its steps (docs/trace.md), in batches."""
+    """The current state of the node, then each of its steps (docs/reference/trace-format.md), in batches."""
     backup: _aio.UnaryStreamMultiCallable[_raft_pb2.Json, _raft_pb2.Backup]  # type: ignore[assignment]
     """A snapshot of the current state: first its description, then its bytes."""
 
@@ -322,7 +322,7 @@ class AdminServicer(metaclass=_abc_1.ABCMeta):
         request: _raft_pb2.Json,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_raft_pb2.Json], _abc.AsyncIterator[_raft_pb2.Json]]:
-        """The current state of the node, then each of its steps (docs/trace.md), in batches."""
+        """The current state of the node, then each of its steps (docs/reference/trace-format.md), in batches."""
 
     @_abc_1.abstractmethod
     def backup(

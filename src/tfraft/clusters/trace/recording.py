@@ -23,7 +23,7 @@ from tfraft.trace.watch import watch
 
 
 class Recording:
-    """Writes the steps of a cluster or a node to `path` (docs/trace.md) while it is entered.
+    """Writes the steps of a cluster or a node to `path` while it is entered.
 
     Steps appear in the file a moment after they happen. To record everything, enter it before the cluster and leave it
     after. The trace contains the commands of clients, with values if they are short. Entering raises OSError if the

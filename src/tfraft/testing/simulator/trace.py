@@ -1,4 +1,4 @@
-"""The trace of a run: a checksum of all events and, if requested, a file with all steps (docs/trace.md).
+"""The trace of a run: a checksum of all events and, if requested, a file with all steps.
 
 Both are the same for the same seed and version of Python. The checksum covers one line per event:
 

@@ -1,5 +1,5 @@
 /**
- * The values that the page is made of, as docs/trace.md gives them. Only types: nothing here runs.
+ * The values that the page is made of, as in the format of traces. Only types: nothing here runs.
  *
  * @typedef {object} Header  The first line of a trace.
  * @property {string} trace
