@@ -40,8 +40,8 @@ def command(
     as_json: AsJson = False,
 ) -> int:
     """This is the last resort when a majority of the servers is permanently lost. Committed entries that this server
-    has not received are lost, so choose the server with the longest log (see tf-raft log verify), and copy its
-    directory first. The server must not be running."""
+    has not received are lost, so choose the server whose last entry has the highest term, and among those the highest
+    index (see tf-raft log verify). Copy its directory first. The server must not be running."""
     path, name = directory_and_id(data_dir, server_id, "tf-raft recover --force-new-cluster --id n1 --data-dir ./n1")
     address = checked_setting("advertise", advertise)
     if not force_new_cluster:
