@@ -182,3 +182,18 @@ def test_an_entry_without_data_has_empty_data() -> None:
 @pytest.mark.parametrize(("voters", "majority"), [(0, 1), (1, 1), (2, 2), (4, 3), (51, 26)])
 def test_majority_is_more_than_half_of_the_voters(voters, majority):
     assert Configuration.of(map(str, range(voters))).majority == majority
+
+
+def test_majorities_need_no_description():
+    assert Configuration.of("abcd").describe_unequal_quorums() == ""
+
+
+def test_quorums_of_different_sizes_are_both_named(monkeypatch):
+    monkeypatch.setattr("tfraft.core.configuration.is_commit_quorum", lambda servers, voters: len(servers) >= 2)
+    assert Configuration.of("abcd").describe_unequal_quorums() == "any 2 can commit, and any 3 can elect"
+
+
+@pytest.mark.parametrize(("servers", "is_enough"), [("abc", False), ("cde", False), ("bcd", True)])
+def test_joint_configuration_elects_and_commits_only_with_both_sets(servers, is_enough):
+    joint = Configuration.of("cde", old_voters="abc")
+    assert (joint.can_elect(servers), joint.can_commit(servers)) == (is_enough, is_enough)

@@ -58,7 +58,7 @@ def test_two_of_four_servers_write_and_read_and_are_called_a_quorum(tmp_path):
     change(tmp_path, TWO_COMMIT)
     environ = os.environ | {"PYTHONPATH": str(tmp_path / "src")}
     output = subprocess.check_output([sys.executable, "-c", KILL_TWO_FOLLOWERS], cwd=ROOT, env=environ, text=True)
-    assert output.splitlines() == ["done", "2 of 4 left: still a quorum."]
+    assert output.splitlines() == ["done", "2 of 4 left (any 2 can commit, and any 3 can elect): still a quorum."]
 
 
 def test_quorums_that_intersect_pass_the_simulator(tmp_path):

@@ -108,6 +108,8 @@ class Quorum:
     def sentence(self) -> str:
         """How many voters are left, and whether they are a quorum, as a sentence for the user."""
         left = f"{len(self.connected)} of {len(self.voters)} {'connected' if self.cut else 'left'}"
+        if unequal := Configuration.of(self.voters).describe_unequal_quorums():
+            left += f" ({unequal})"
         if not self.holds:
             return f"{left}, but a quorum needs {self.majority}: writes and reads will wait."
         return f"{left}: still a quorum."
@@ -255,7 +257,7 @@ def _is_recovering(health: ClusterHealth, server: ServerId) -> bool:
 def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
     """The health in one line: the state, how many nodes the cluster can lose, and the first problem of a setup."""
     voters = len(quorum.voters)
-    size = f"quorum {quorum.majority} of {voters}"
+    size = Configuration.of(quorum.voters).describe_unequal_quorums() or f"quorum {quorum.majority} of {voters}"
     if not quorum.holds:
         parts = ["no quorum", f"{len(quorum.connected)} of {voters} voters connected, {quorum.majority} needed"]
     elif health.leader is None:

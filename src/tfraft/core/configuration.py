@@ -226,6 +226,14 @@ class Configuration:
         new = Configuration(self.voters)
         return quorum_size(new.can_elect, new.ids)
 
+    def describe_unequal_quorums(self) -> str:
+        """For reports: the sizes of the quorums, if the rules were changed so that they differ; otherwise empty."""
+        new = Configuration(self.voters)
+        to_commit = quorum_size(new.can_commit, new.ids)
+        if to_commit == self.majority == self.min_commit_size():
+            return ""
+        return f"any {to_commit} can commit, and any {self.majority} can elect"
+
     # --- Names from earlier releases ---
 
     def has_quorum(self, servers: Iterable[ServerId]) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from tfraft.core.configuration import Configuration, ServerId, quorum_size
+from tfraft.core.configuration import Configuration, ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts, tolerated_failures
 from tfraft.doctor.formatting import join_names, with_verb
@@ -85,13 +85,17 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
         return
     voters = {**latest.old_voters, **latest.voters}
     working = working_voters(facts)
-    if tolerated_failures(latest, working) < 0 <= tolerated_failures(latest, facts.available_voters):
+    configuration = Configuration.of(latest.voters, old_voters=latest.old_voters)
+    spare = tolerated_failures(latest, working)
+    if facts.cluster.leader is not None and configuration.can_commit(working):
+        spare = max(spare, 0)  # While their leader lives, they need not be enough for an election.
+    if spare < 0 <= tolerated_failures(latest, facts.available_voters):
         return  # Enough servers are running, so the broken connections are more informative (see `leadership.py`).
     missing = [server for server in voters if server not in working]
-    configuration = Configuration.of(latest.voters, old_voters=latest.old_voters)
-    needed = quorum_size(Configuration.of(latest.voters).can_serve, latest.voters)
     verb = "works" if len(working) == 1 else "work"
-    why = f"{len(working)} of {len(voters)} voters {verb} together, and {needed} must"
+    unequal = configuration.describe_unequal_quorums()
+    needed = f" ({unequal})" if unequal else f", and {configuration.majority} must"
+    why = f"{len(working)} of {len(voters)} voters {verb} together{needed}"
     if missing:
         why += f": {with_verb(missing, 'is', 'are')} missing"
     is_running = set(missing) <= {*facts.cluster.statuses, *facts.starting, *facts.refused}
@@ -104,18 +108,14 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     else:
         action = "Solve the other problems of"
     restore = f"{action} {join_names(missing)}" if missing else ""
-    spare = tolerated_failures(latest, working)
-    if facts.cluster.leader is not None and configuration.can_commit(working):
-        spare = max(spare, 0)  # While their leader lives, they need not be enough for an election.
     match spare:
         case 0:
             if missing:
                 remedy = f"{restore}, or replace lost servers."
             else:
                 remedy = "Add servers: three voters tolerate one failure, and five tolerate two."
-            yield Diagnosis(
-                "no-spare", Severity.WARNING, "If one more server fails, the cluster stops.", f"{why}.", remedy, working
-            )
+            what = f"If one more server fails, the cluster {'can stop' if unequal else 'stops'}."
+            yield Diagnosis("no-spare", Severity.WARNING, what, f"{why}.", remedy, working)
         case number if number < 0:
             if not is_running:
                 restore += ", with their data"

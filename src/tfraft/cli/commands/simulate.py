@@ -3,7 +3,7 @@
 import os
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import replace
 from enum import StrEnum
@@ -293,14 +293,15 @@ def simulate(settings: CampaignSettings, trace: Path | None, *, as_json: bool) -
     documents = []
     lines = []
     for report in campaign.failures:
-        print_to_stderr(f"seed {report.seed} fails; searching for the shortest run that shows it ...")
+        if settings.shrink_runs:
+            print_to_stderr(f"seed {report.seed} fails; searching for the shortest run that shows it ...")
         shrunk = shortest_run(settings.plan(report.seed), report, settings.shrink_runs)
         path = Path(f"seed-{report.seed}.json")
         write_replay(path, rule_of(report), shrunk.plan)
         keep_history(path, shrunk.report)
         documents.append(document_of_failure(report.seed, shrunk, path))
         lines += failure(report, shrunk, path)
-    print_result(document_of(campaign, documents), [*lines, *result(campaign)], as_json=as_json, ok=campaign.held)
+    print_result(document_of(campaign, documents), result(campaign, lines), as_json=as_json, ok=campaign.held)
     return ExitCode.OK if campaign.held else ExitCode.VIOLATION
 
 
@@ -391,9 +392,10 @@ def summary(campaign: Campaign) -> str:
     )
 
 
-def result(campaign: Campaign) -> list[str]:
-    """The final report: how often each rare state was reached, and the verdict."""
+def result(campaign: Campaign, failures: Sequence[str] = ()) -> list[str]:
+    """The final report: how often each rare state was reached, the lines of the failures, and the verdict."""
     lines = [f"{count:8,}  {rare}" for rare, count in campaign.coverage.items()]
+    lines += failures
     lines.append(summary(campaign))
     lines += [f"FAILS: never reached: {rare}" for rare in campaign.missed]
     if campaign.failures:
@@ -411,10 +413,11 @@ def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
     faults = shrunk.report.injected
     extras = "".join(f", {name}" for name in features(plan))
     size = f"{plan.servers} servers, {plan.clients} clients, {len(faults)} faults{extras}"
+    run = f"shortest of {shrunk.runs} runs" if shrunk.runs else "the whole run"
     lines = [
         f'seed {report.seed} FAILS at {report.at_s:.3f} s: it breaks the rule "{violation.rule}"',
         f"  {violation.facts}",
-        f"  shortest of {shrunk.runs} runs: {shrunk.report.at_s:.3f} s, {size}",
+        f"  {run}: {shrunk.report.at_s:.3f} s, {size}",
     ]
     for at_s, fault in faults:
         lines.append(f"  {at_s:10.3f} s  {fault.kind} {','.join(fault.targets)} for {fault.duration_s:.3f} s")
