@@ -44,7 +44,7 @@ jobs:
 
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300 # `make check` takes over two hours on two cores.
+    timeout-minutes: 300 # `make check` can take two hours on two cores.
     env:
       PYTHON: python
     steps:

@@ -39,6 +39,9 @@ class Rounds(Generic[T]):
         Returns when all requests have ended, when `is_enough()`, or after ROUND_S."""
         loop = asyncio.get_running_loop()
         end_at = loop.time() + ROUND_S
+        # A server can have two addresses. An answer that is never renewed would hide its newer ones.
+        for address in self.answers.keys() - set(addresses()):
+            del self.answers[address]
         asked = set(self._open_requests)
         while not is_enough():
             for address in set(addresses()) - asked:
