@@ -2,8 +2,11 @@
 
 import pytest
 
+from tests.support.recorder import run_virtually
+from tfraft import MemoryCluster
 from tfraft.doctor.facts import Facts
-from tfraft.doctor.facts_from_cluster import may_change
+from tfraft.doctor.facts_from_cluster import collect_settled, facts_of, may_change
+from tfraft.doctor.quorum import working_voters
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.server.health.cluster_status import ClusterStatus
 
@@ -21,3 +24,14 @@ def test_doctor_waits_for_a_follower_only_if_it_has_had_no_contact_since_its_sta
         "c": status("c", "follower", None, heard_s),
     }
     assert may_change(Facts(ClusterStatus({}, statuses))) is waits
+
+
+def test_restarted_voter_of_a_minority_is_not_called_missing():
+    async def story():
+        async with MemoryCluster(5, seed=1) as cluster:
+            for server in ("n1", "n2", "n3", "n4"):
+                await cluster.kill_node(server)
+            await cluster.start_node("n1")
+            return await collect_settled(lambda: facts_of(cluster))
+
+    assert working_voters(run_virtually(story())) == ("n1", "n5")

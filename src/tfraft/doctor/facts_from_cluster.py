@@ -9,6 +9,7 @@ from typing import Final
 from tfraft.adapters.network.absence import StillStarting
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
+from tfraft.doctor.quorum import working_voters
 from tfraft.errors import NotLetIn, Unavailable
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
@@ -83,11 +84,15 @@ def may_change(facts: Facts) -> bool:
 
     * there is no leader yet,
     * the leader has not yet connected to a restarted follower, or
-    * a follower's replies are late, but not yet for long enough to call it unreachable."""
+    * a follower's replies are late, but not yet for long enough to call it unreachable.
+
+    With too few voters, it is so until they have heard from each other, which takes up to two election timeouts."""
     latest = facts.cluster.latest
     leader = facts.cluster.leader
-    if latest is None or tolerated_failures(latest, facts.available_voters) < 0:
+    if latest is None:
         return False
+    if tolerated_failures(latest, facts.available_voters) < 0:
+        return len(working_voters(facts)) < len(facts.available_voters)
     if leader is None or any(awaits_first_contact(status, leader) for status in facts.cluster.statuses.values()):
         return True
     followers = [server for server in facts.available_voters if server != leader.server_id]
