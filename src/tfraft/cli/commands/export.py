@@ -42,7 +42,9 @@ def command(
     as_json: AsJson = False,
 ) -> int:
     """The export is one consistent state, with every write acknowledged before it began. A Redis is compared with that
-    state afterwards, and a file appears when it is complete. Needs the role admin, and room for a backup in TMPDIR."""
+    state afterwards, and a file appears when it is complete. Needs the role admin, and room for a backup in TMPDIR.
+
+    With --replace or --flush, an existing file is overwritten as a whole."""
     settings = MoveSettings(
         addresses_in(connect),
         credentials,
