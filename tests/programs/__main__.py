@@ -19,7 +19,7 @@ from random import Random
 
 from tests.programs.failures import FAILURES
 from tests.programs.jobs.small import SMALL
-from tests.programs.matrix import run_matrix, table_of
+from tests.programs.matrix import Cell, run_matrix, table_of
 from tests.programs.patroni import check_patroni, postgresql_programs
 from tests.programs.proxy import haproxy_program
 from tests.programs.queues import QUEUES
@@ -41,6 +41,8 @@ SENTINEL_FAILURES = ("killed", "frozen", "cut-off", "no-quorum", "rolling")
 """The columns of the second table."""
 NEED_A_SUPERVISOR = {("proxy", "arq"), ("proxy", "celery"), ("sentinel", "celery"), ("sentinel", "rq")}
 """The page says that these workers can exit. Such a cell shows as failed, but only another problem fails the run."""
+RESUMES_LATE = ("sentinel", "celery", "leader frozen")
+"""The same for this worker's pause: it is the sum of its own timeouts at the frozen server."""
 
 
 def environment(name: str) -> Path:
@@ -112,9 +114,16 @@ async def check_way(way: str, chosen: set[str]) -> bool:
     print(*table_of(columns), sep="\n")
     if programs == rows and failures == usual:
         write_table("reference/queues.md", table_of(columns), f"make programs: {way}")
-    cells = [(name, cell) for column in columns.values() for name, cell in column.items() if cell.problems]
-    exits = (["worker exits"], ["worker can exit"])
-    return all((way, name) in NEED_A_SUPERVISOR and cell.problems in exits for name, cell in cells)
+    cells = [(name, title, cell) for title, column in columns.items() for name, cell in column.items()]
+    return all(is_documented(way, name, title, cell) for name, title, cell in cells if cell.problems)
+
+
+def is_documented(way: str, queue: str, failure: str, cell: Cell) -> bool:
+    """Whether the only problem of this cell is a limit of the queue that the page describes."""
+    if cell.problems in (["worker exits"], ["worker can exit"]):
+        return (way, queue) in NEED_A_SUPERVISOR
+    is_only_late = cell.has_started and not cell.lost and cell.resumed_s is not None
+    return is_only_late and (way, queue, failure) == RESUMES_LATE
 
 
 async def check_small(chosen: set[str]) -> bool:
