@@ -4,6 +4,7 @@ import asyncio
 import os
 import re
 from contextlib import asynccontextmanager
+from urllib.request import urlopen
 
 import pytest
 from playwright.async_api import expect
@@ -37,11 +38,18 @@ async def served_by_windows(folder, *arguments):
     merged = asyncio.subprocess.STDOUT
     process = await asyncio.create_subprocess_exec(*command, cwd=folder, stdin=pipe, stdout=pipe, stderr=merged)
     try:
-        yield await address_in(process.stdout)
+        url = await address_in(process.stdout)
+        await asyncio.to_thread(wait_for_web_server, url)
+        yield url
     finally:
         if process.returncode is None:
             process.kill()
         await process.communicate(b"")
+
+
+def wait_for_web_server(url):
+    """The first request imports it. Under Wine, that can use up the browser's time for a page."""
+    urlopen(url, timeout=LIMIT_S).close()
 
 
 async def address_in(output):
@@ -77,6 +85,7 @@ def test_dashboard_writes_a_key_and_reads_it_after_killing_the_leader(tmp_path, 
 
 def test_lesson_can_be_completed(tmp_path):
     with started_tf_raft(tmp_path, ("wine", WINDOWS_PYTHON)) as started:
+        wait_for_web_server(f"{started.lessons_url}/")
         take_lesson(started.lessons_url, 3)
 
 
