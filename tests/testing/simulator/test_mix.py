@@ -220,6 +220,16 @@ def test_leader_with_a_late_wall_clock_can_be_ahead_of_a_predecessor_that_has_re
 
 
 @pytest.mark.slow
+def test_confirmed_read_stays_valid_when_its_leader_is_deposed():
+    assert run_plan(plan_of(16100954), Trace()).violation is None
+
+
+@pytest.mark.slow
+def test_retried_command_stays_refused_if_a_later_one_of_its_pipeline_was_executed():
+    assert run_plan(plan_of(16100788), Trace()).violation is None
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [8, 10, 18])
 def test_mixed_seed_gives_the_same_run_each_time(seed):
     assert len({run_plan(plan_of(seed, 8.0), Trace()).checksum for _ in range(2)}) == 1

@@ -262,7 +262,7 @@ class PythonClient(ABC):
     ) -> Any:
         """Retry once. A retry has the default timeout, so a short timeout of the first attempt is no excuse for it.
 
-        If `error` is that of a pipeline, `commands` are its commands."""
+        `commands` are those of a pipeline that may keep an earlier refusal."""
         earlier_outcomes = [command.outcome for command in commands]
         what = f"the retry of {what}"
         sent_at = self._world.loop.now

@@ -198,9 +198,11 @@ class PythonPrograms(PythonClient):
             for step, command in zip(steps, queued, strict=True):
                 self._check_cause(f"{step.words} in a pipeline", command.outcome, sent_at, timeout_s)
             await self._retry_while_unknown("a pipeline", result, sent_at, queued)
-            for step, command in zip(steps, queued, strict=True):
+            for position, (step, command) in enumerate(zip(steps, queued, strict=True)):
                 if not is_retried_whole and isinstance(command.outcome, TfRaftError) and command.outcome.can_retry:
-                    await self._retry(step.words, command.outcome, sent_at)
+                    rest = queued[position + 1 :]
+                    may_be_overtaken = any(isinstance(later.outcome, OutcomeUnknown) for later in rest)
+                    await self._retry(step.words, command.outcome, sent_at, [command] if may_be_overtaken else [])
             self._record_pipeline(steps, [command.outcome for command in queued])
 
     def _record_pipeline(self, steps: list[_Step], results: list[Any]) -> None:
