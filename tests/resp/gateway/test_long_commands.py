@@ -118,3 +118,16 @@ def test_a_follower_pauses_while_it_lacks_its_own_large_writes(monkeypatch):
                 assert queue._forwarder.next_batch_at(None, now) == now
 
     run_virtually(scenario())
+
+
+def test_a_batch_leaves_the_window_at_the_moment_of_its_answer():
+    async def scenario():
+        async with follower() as lab:
+            queue = lab.gateway._writes
+            counted = asyncio.Queue()
+            queue.request(ClientRequest(b"write"), lambda _: counted.put_nowait(queue._forwarder._bytes_in_flight()))
+            await lab.sent("b", 0)
+            lab.answer("b", Answer(AnswerStatus.OK, b"done"), 0)
+            return await counted.get()
+
+    assert run_virtually(scenario()) == 0

@@ -230,6 +230,11 @@ def test_retried_command_stays_refused_if_a_later_one_of_its_pipeline_was_execut
 
 
 @pytest.mark.slow
+def test_answer_just_before_the_next_batch_does_not_double_the_window_of_a_follower():
+    assert run_plan(plan_of(16101249), Trace()).violation is None
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [8, 10, 18])
 def test_mixed_seed_gives_the_same_run_each_time(seed):
     assert len({run_plan(plan_of(seed, 8.0), Trace()).checksum for _ in range(2)}) == 1
