@@ -4,6 +4,7 @@ from math import inf
 from unittest.mock import Mock
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
+from tfraft.node.admission.held_writes import RECALLED
 from tfraft.resp.gateway.local_requests import LocalRequests
 from tfraft.resp.gateway.write_session import PendingRequest, WriteSession
 
@@ -23,7 +24,10 @@ class ThreeWrites:
         self._requests = LocalRequests(node, Mock(), Mock(due_at=-inf))
         self.session.renew()
         for pending in self.writes.values():
-            self._requests.submit(pending, self.session, 0.0)
+            self.submit(pending)
+
+    def submit(self, pending):
+        self._requests.submit(pending, self.session, 0.0)
 
     def recall(self):
         return [pending.number for pending in self._requests.recall(self.session)]
@@ -47,3 +51,12 @@ def test_writes_stay_if_a_later_write_has_its_number_and_would_overtake_them():
     lab = ThreeWrites()
     lab.session.request_for(write(4))
     assert lab.recall() == []
+
+
+def test_late_answer_to_a_recall_does_not_fail_the_next_attempt():
+    lab = ThreeWrites(begun=2)
+    pending = lab.writes[3]
+    lab.recall()
+    lab.submit(pending)
+    pending(RECALLED)
+    pending.on_failure.assert_not_called()

@@ -235,6 +235,11 @@ def test_answer_just_before_the_next_batch_does_not_double_the_window_of_a_follo
 
 
 @pytest.mark.slow
+def test_client_never_sees_that_its_write_was_recalled():
+    assert run_plan(plan_of(16101408), Trace()).violation is None
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [8, 10, 18])
 def test_mixed_seed_gives_the_same_run_each_time(seed):
     assert len({run_plan(plan_of(seed, 8.0), Trace()).checksum for _ in range(2)}) == 1
