@@ -267,7 +267,9 @@ class PythonClient(ABC):
         what = f"the retry of {what}"
         sent_at = self._world.loop.now
         result = await self._attempt(what, error.retry(TIMEOUT_S))
-        if first_sent_at > self._replaced_at and not _repeats_earlier_refusals(commands, earlier_outcomes):
+        has_other_error = len(commands) == 1 and not _is_late(result)
+        keeps_refusals = not has_other_error and _repeats_earlier_refusals(commands, earlier_outcomes)
+        if first_sent_at > self._replaced_at and not keeps_refusals:
             self._check_cause(what, result, sent_at, TIMEOUT_S)
         return result
 
