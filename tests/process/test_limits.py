@@ -100,7 +100,7 @@ def overfill(client):
 def leave_free(balloon, size_mib):
     """Fill the disk, except for this many MiB. It is never fuller: the server would remember that for a while."""
     disk = shutil.disk_usage(balloon.parent)
-    with balloon.open("wb", buffering=0) as file:
+    with balloon.open("ab", buffering=0) as file:
         for _ in range(disk.total // MIB):  # In steps, since the server may be writing a snapshot meanwhile.
             excess = shutil.disk_usage(balloon.parent).free - size_mib * MIB
             if excess <= 0:
@@ -270,8 +270,14 @@ def test_deletes_free_a_disk_that_another_program_has_nearly_filled(site, small_
     server, client = start(site)
     for number in range(100):
         eventually(lambda: accepts(client, number, VALUE), "room")  # noqa: B023
-    leave_free(balloon, 12)
-    eventually(lambda: server.says("could not take a snapshot"), "a snapshot to fail")
+
+    def has_snapshot_failed():
+        """An earlier snapshot may still end and free its old files. The next one then needs a change of the data."""
+        leave_free(balloon, 12)
+        client.expire(0, 3600)
+        return server.says("could not take a snapshot")
+
+    eventually(has_snapshot_failed, "a snapshot to fail")
     eventually(lambda: not accepts(client), "writes to be refused")
     server.end()
     _, client = start(site)
