@@ -16,8 +16,8 @@ from contextlib import aclosing, closing
 from functools import partial
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.backups import PART_TIMEOUT_S
 from tfraft.adapters.network.grpc.admin import AdminClient
-from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S
 from tfraft.adapters.network.grpc.server import Identification, identify
 from tfraft.adapters.state.backup_file import Backup
 from tfraft.adapters.state.backup_places import BackupPlace, BackupSink

@@ -26,7 +26,7 @@ from grpc import StatusCode
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.absence import LOADING, STILL_STARTING, StillStarting
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
-from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S, BackupHandler, receive_backup, send_backup
+from tfraft.adapters.network.backups import PART_TIMEOUT_S, BackupHandler, receive_backup, send_backup
 from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import Context, GrpcChannel, cancelled_from_outside
 from tfraft.adapters.network.grpc.interceptor import GrpcGate

@@ -7,7 +7,7 @@ from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Final, TypeVar
 
-from tfraft.adapters.network.grpc.backups import PART_TIMEOUT_S, receive_backup, send_backup
+from tfraft.adapters.network.backups import PART_TIMEOUT_S, receive_backup, send_backup
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CorruptSnapshot, Unavailable
