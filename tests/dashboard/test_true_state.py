@@ -36,6 +36,25 @@ def test_refused_write_is_marked_wherever_it_is_shown(command, error):
     run(story(), LIMIT_S)
 
 
+@pytest.mark.slow
+def test_command_line_reads_its_input_as_the_prompt_does():
+    answers = {
+        r"SET p C:\Users\tom": "OK",
+        "GET p": r"C:\Users\tom",
+        "DEL p # old": "# was read as an argument",
+        'SET j {"a": 1}': """needs quotes around it: '{"a": 1}'""",
+    }
+
+    async def story():
+        async with dashboard() as (_, url), browsing(url, "as-typed") as page:
+            await expect(leader_in(page)).to_be_visible()
+            for line, answer in answers.items():
+                row = await send(page, line)
+                await expect(row.locator("output")).to_contain_text(answer)
+
+    run(story(), LIMIT_S)
+
+
 def test_unknown_command_gets_no_advice_about_the_prompt():
     async def story():
         async with dashboard() as (_, url), browsing(url, "unknown-command", may_complain=True) as page:

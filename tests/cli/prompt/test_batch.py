@@ -196,3 +196,13 @@ def test_an_ambiguous_hset_is_explained_on_standard_error(tmp_path):
         'note line 1: Read as field "name:Ada" = "Lovelace". Quote a field:value pair with spaces.\n'
         'note line 2: Read as fields "user" = "1", "http" = "//a.b". HMSET does not split at colons.\n',
     )
+
+
+def test_a_note_belongs_to_its_own_line_even_if_that_fails(tmp_path):
+    _, _, errors = run(b"DEL a # old\nGET a\nGET a # old\n", tmp_path)
+    assert [line.partition(":")[0] for line in errors.splitlines()] == ["note line 1", "error line 3", "note line 3"]
+
+
+def test_json_output_has_the_notes_of_its_line(tmp_path):
+    _, output, _ = run(b"DEL a # old\nGET a\n", tmp_path, as_json=True)
+    assert ["notes" in json.loads(line) for line in output.splitlines()] == [True, False]

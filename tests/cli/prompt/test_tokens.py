@@ -1,62 +1,74 @@
 """The syntax of a line at the prompt."""
 
+import json
+import re
+import shlex
+from pathlib import Path
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tfraft.cli.prompt.tokens import split, word_at_end
+from tfraft.cli.prompt.tokens import split, split_with_notes, word_at_end
 from tfraft.errors import CommandError
 from tfraft.terminal.escapes import as_word, quoted
 
-
-@pytest.mark.parametrize(
-    ("line", "words"),
-    [
-        ("", []),
-        (" \t ", []),
-        ("GET a", [b"GET", b"a"]),
-        ("  GET \t a  ", [b"GET", b"a"]),
-        ("GET a\r", [b"GET", b"a"]),
-        ('SET k "two words"', [b"SET", b"k", b"two words"]),
-        ("SET k 'two words'", [b"SET", b"k", b"two words"]),
-        ('SET k ""', [b"SET", b"k", b""]),
-        ("SET k ''", [b"SET", b"k", b""]),
-        ("""SET k "it's" """, [b"SET", b"k", b"it's"]),
-        ("""SET k 'say "hi"'""", [b"SET", b"k", b'say "hi"']),
-        ('HSET u name:"Ada Lovelace"', [b"HSET", b"u", b"name:Ada Lovelace"]),
-        ("""a"b"'c'd""", [b"abcd"]),
-        (r'"\n\r\t\\\""', [b'\n\r\t\\"']),
-        (r'"\x00\xff\xC3\xa9"', [b"\x00\xff\xc3\xa9"]),
-        (r'"\d \x4 \u0041"', [rb"\d \x4 \u0041"]),
-        (r"C:\new 'C:\new'", [rb"C:\new", rb"C:\new"]),
-        ("SET url http://a:8080/?b=c", [b"SET", b"url", b"http://a:8080/?b=c"]),
-        ("SET ключ 值🦊", [b"SET", "ключ".encode(), "值🦊".encode()]),
-        ("a\xa0b", ["a\xa0b".encode()]),
-        ("\udcff\udc80", [b"\xff\x80"]),
-    ],
-)
-def test_a_line_is_split_into_words(line: str, words: list[bytes]) -> None:
-    assert split(line) == words
+CASES = json.loads(Path(__file__).with_name("lines.json").read_text("utf-8"))
+"""The dashboard has to pass them, too: see `tests/dashboard/page/words.test.js`."""
+TEXTS = st.text(max_size=8) | st.text("ab '\"\\[]{}#:,\n", max_size=8)
 
 
-@pytest.mark.parametrize(
-    ("line", "told"),
-    [
-        ('SET k "two words', 'the quote at column 7 is not closed: "two words'),
-        ('SET k "a" "', 'the quote at column 11 is not closed: "'),
-        (r'SET k "a\"', r'the quote at column 7 is not closed: "a\"'),
-        ('"' + "x" * 30, 'the quote at column 1 is not closed: "xxxxxxxxxxxxxxxxxxxxxxx…'),
-    ],
-)
-def test_an_unclosed_quote_is_an_error_with_its_column(line: str, told: str) -> None:
+def containers_of(values):
+    return st.lists(values, max_size=3) | st.dictionaries(TEXTS, values, max_size=3)
+
+
+DOCUMENTS = containers_of(st.recursive(st.none() | st.integers() | TEXTS, containers_of, max_leaves=4))
+
+
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case["line"])
+def test_a_line_is_read_as_the_table_says(case):
+    result = {"line": case["line"]}
+    try:
+        words, notes = split_with_notes(case["line"])
+    except CommandError as error:
+        result["error"] = str(error)
+    else:
+        result["words"] = [word.decode() for word in words]
+        if notes:
+            result["note"] = re.split("[.,]", notes[0])[0]
+    assert result == case
+
+
+def test_a_word_can_have_bytes_that_are_not_utf_8():
+    assert split('"\\x00\\xff" \udcff\udc80 ["\udcff"]') == [b"\x00\xff", b"\xff\x80", b'["\xff"]']
+
+
+@given(DOCUMENTS, st.booleans())
+def test_compact_json_arrives_unchanged(document, ensure_ascii):
+    text = json.dumps(document, separators=(",", ":"), ensure_ascii=ensure_ascii)
+    assert split_with_notes(f"SET j {text} NX") == ([b"SET", b"j", text.encode(), b"NX"], [])
+
+
+@given(TEXTS)
+def test_json_with_blanks_arrives_unchanged_if_it_is_quoted_as_advised(value):
+    text = json.dumps({"a": value}, ensure_ascii=False)
     with pytest.raises(CommandError) as error:
-        split(line)
-    assert str(error.value) == told
+        split(text)
+    _, _, advised = str(error.value).partition(": ")
+    assert split(advised) == [text.encode()]
 
 
-def test_an_apostrophe_gets_the_advice_to_use_double_quotes() -> None:
-    with pytest.raises(CommandError, match=r"column 9 is not closed: 's\. For an apostrophe, .*\"it's\""):
-        split("SET k it's.")
+@given(st.lists(TEXTS, max_size=4))
+def test_words_that_are_quoted_for_a_shell_arrive_unchanged(words):
+    assert split_with_notes(shlex.join(words)) == ([word.encode() for word in words], [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("first", "second"), [('["a",', "]"), ("[ ", "x,]"), ("a'a", '["a"]'), ("[", " ")])
+def test_splitting_is_not_quadratic(first, second):
+    """Otherwise it would take hours."""
+    line = first * 100_000 + second * 100_000
+    assert split(line) == line.encode().split()
 
 
 @given(st.lists(st.binary(max_size=20), max_size=5))

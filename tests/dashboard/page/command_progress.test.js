@@ -49,3 +49,9 @@ test("a write is not taken for one that said the same before it", () => {
   progress.update(nodesAfter(before));
   assert.equal(progress.entry, null);
 });
+
+test("a write with quotes, backslashes and line breaks is found", () => {
+  const progress = new CommandProgress(["SET", "C:\\tom", '{"a":1}\n'], []);
+  progress.update(nodesAfter(has("n1", 1, 1, [String.raw`SET C:\tom "{\"a\":1}\n"`], 0)));
+  assert.equal(progress.entry.index, 1);
+});

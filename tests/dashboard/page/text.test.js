@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { commandOf, hsetNote, wordsOf } from "../../../src/tfraft/dashboard/static/model/command_progress.js";
 import { bestReach, hasQuorum } from "../../../src/tfraft/dashboard/static/model/quorum.js";
 import { RoundTrips, percentile } from "../../../src/tfraft/dashboard/static/model/statistics.js";
 import { TraceError, readTrace } from "../../../src/tfraft/dashboard/static/model/trace.js";
@@ -129,16 +128,6 @@ test("what is wrong and what to do stand apart from each other", () => {
   assert.equal(said({ title: "it failed", hint: "" }), "it failed");
 });
 
-test("a command line is split as a shell would", () => {
-  const lines = {
-    'SET a "hello world"': ["SET", "a", "hello world"],
-    'SET a ""': ["SET", "a", ""],
-    "SET a it\\ is": ["SET", "a", "it is"],
-    "SET a 'x \"y'": ["SET", "a", 'x "y'],
-  };
-  for (const [line, words] of Object.entries(lines)) assert.deepEqual(wordsOf(line), words);
-});
-
 test("every section that is named has its title", () => {
   assert.deepEqual(
     sectionsIn("§3.6.2 / §6.4").map(({ number }) => number),
@@ -175,17 +164,4 @@ test("a percentile is read off the buckets as they grew", () => {
   assert.equal(percentile(buckets(0, 0, 9), buckets(0, 0, 0), name, 0.99), 0.01);
   assert.equal(percentile(buckets(5, 5, 5), buckets(5, 5, 5), name, 0.99), null);
   assert.equal(percentile({}, {}, name, 0.99), null);
-});
-
-test("HSET takes pairs with colons, as at the prompt", () => {
-  assert.deepEqual(commandOf("hset u name:Ada site:a://b none:"), "hset u name Ada site a://b none ".split(" "));
-  assert.deepEqual(commandOf("HSET u a:b c"), ["HSET", "u", "a:b", "c"]);
-});
-
-test("HSET gets a note only if its other form may have been meant", () => {
-  assert.match(hsetNote("HSET u name:Ada Lovelace"), /^Read as field "name:Ada" = "Lovelace"/);
-  assert.match(hsetNote("hset u user:1 http://a.b"), /^Read as fields "user" = "1", "http" = "..a.b"/);
-  assert.match(hsetNote("HSET u user:1 user:2"), /^Read as fields/);
-  for (const line of ["HSET u name:Ada born:1815", "HSET u url http://a.b", "HSET u a:b", "HMSET u a:b c"])
-    assert.equal(hsetNote(line), "");
 });

@@ -87,7 +87,7 @@ class Output(Protocol):
         """Advice on the previous answer, not part of it."""
 
     def fail(self, failure: Failure) -> None:
-        """The line has failed; only `end` follows."""
+        """The line has failed; only hints and `end` follow."""
 
     def end(self) -> None:
         """The answer is complete."""

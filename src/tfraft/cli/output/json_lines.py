@@ -6,6 +6,7 @@
     {"ok": true, "value": "…"}                          the message of a verb
     {"ok": false, "error": "…", "outcome": "…"}         refused or error: nothing was changed; unknown: it may have been
 
+Any of them can have "notes", a list of sentences on how the line was read.
 New keys may be added; these will not change.
 """
 
@@ -33,6 +34,7 @@ class JsonOutput:
         self._write = write
         self._document: Document = {}
         self._sentences: list[str] = []
+        self._notes: list[str] = []
 
     def reply(self, reply: Reply, took_s: float) -> None:
         self._document = document_of(reply)
@@ -48,7 +50,7 @@ class JsonOutput:
         pass
 
     def hint(self, sentence: str) -> None:
-        pass
+        self._notes.append(sentence)
 
     def fail(self, failure: Failure) -> None:
         self._document = {"ok": False, "error": failure.text, "outcome": failure.outcome.value}
@@ -60,6 +62,9 @@ class JsonOutput:
             self._document = {"ok": True, "value": text}
         elif text:
             self._document["text"] = text
+        if self._notes:
+            self._document["notes"] = self._notes
         self._write(json.dumps(self._document))
         self._document = {}
         self._sentences = []
+        self._notes = []

@@ -28,7 +28,10 @@ class LineCompleter(Completer):
     def get_completions(self, document: Document, complete_event: CompleteEvent) -> Iterator[Completion]:
         text = document.text_before_cursor
         word = word_at_end(text)
-        before = split(text[: len(text) - len(word)])
+        try:
+            before = split(text[: len(text) - len(word)])
+        except CommandError:
+            return
         if not before:
             yield from self._names(word)
             return

@@ -13,7 +13,7 @@ from tfraft.cli.output.answers import Failure, FailureOutcome
 from tfraft.cli.prompt import explain
 from tfraft.cli.prompt.known_keys import KnownKeys
 from tfraft.cli.prompt.suggestions import unknown_command
-from tfraft.cli.prompt.tokens import split
+from tfraft.cli.prompt.tokens import split_with_notes
 from tfraft.cli.prompt.translate import StoreCommand, hset_note, to_store_command
 from tfraft.cli.prompt.verb import Context, Verb
 from tfraft.cli.prompt.verbs.nodes import NODE_NAME, find_named_leader, resolve_leader
@@ -50,6 +50,7 @@ class UserSession:
         self._interactive = interactive
         self._pending: StoreCommand | Verb | None = None
         self._timeout_s = 0.0
+        self._notes: list[str] = []
 
     async def answer(self, line: str) -> Result:
         """Execute `line` and send its answer, or its failure, to the output. Never raises.
@@ -59,7 +60,8 @@ class UserSession:
             return Result.NOTHING
         self._pending = None
         try:
-            await self._execute(split(line))
+            words, self._notes = split_with_notes(line)
+            await self._execute(words)
         except TfRaftError as error:
             return self._failed(Failure.of(error))
         except TimeoutError:
@@ -68,7 +70,7 @@ class UserSession:
             logger.exception("unexpected error while executing a line")
             outcome = self._unfinished("").outcome
             return self._failed(Failure(outcome, f"internal: {error!r} (details in {state_files.log_file()})"))
-        self.context.output.end()
+        self._end_answer()
         return Result.EXIT if self.context.ended else Result.OK
 
     def interrupted(self) -> None:
@@ -172,8 +174,13 @@ class UserSession:
 
     def _failed(self, failure: Failure) -> Result:
         self.context.output.fail(failure)
-        self.context.output.end()
+        self._end_answer()
         return Result.FAILED
+
+    def _end_answer(self) -> None:
+        while self._notes:
+            self.context.output.hint(self._notes.pop(0))
+        self.context.output.end()
 
     def _unfinished(self, why: str) -> Failure:
         """The failure of a line that got no answer. Its outcome is unknown if it may have changed anything."""

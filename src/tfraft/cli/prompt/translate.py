@@ -57,7 +57,7 @@ def to_store_command(words: list[bytes]) -> StoreCommand | None:
 def hset_note(words: list[bytes]) -> str:
     """How a valid HSET was read, if the user may have meant its other form; otherwise empty.
 
-    The dashboard has the same rules in `model/command_progress.js`."""
+    The dashboard has the same rules in `model/words.js`."""
     args = words[2:]
     if words[0].upper() != b"HSET" or len(args) % 2:
         return ""

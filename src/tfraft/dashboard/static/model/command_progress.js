@@ -19,7 +19,7 @@ export class CommandProgress {
 
   /** @param {string[]} words @param {Node[]} nodes  The state when it is sent. */
   constructor(words, nodes) {
-    this.#text = words.join(" ");
+    this.#text = withoutQuoting(words.map((word) => JSON.stringify(word)).join(" "));
     this.#after = Math.max(0, ...nodes.map((node) => node.commit));
     this.#older = new Set(nodes.flatMap((node) => node.log.filter(({ index }) => index > this.#after).map(nameOf)));
   }
@@ -52,7 +52,7 @@ export class CommandProgress {
   /** @param {Entry} entry */
   #isIt(entry) {
     if (entry.index <= this.#after || !entry.command || this.#older.has(nameOf(entry))) return false;
-    const said = wordsOf(entry.command.replace(/…$/, "")).join(" ");
+    const said = withoutQuoting(entry.command.replace(/…$/, ""));
     // Long commands are shortened in the trace.
     return entry.command.endsWith("…") ? this.#text.startsWith(said) : this.#text === said;
   }
@@ -63,57 +63,7 @@ function nameOf({ index, term }) {
   return `${index} of ${term}`;
 }
 
-/**
- * Split a command line into words. Quotes group words, and a backslash escapes the next character.
- *
- * @param {string} line
- * @returns {string[]}
- */
-export function wordsOf(line) {
-  const words = line.match(/(?:"(?:\\.|[^"\\])*"?|'[^']*'?|\\.|[^\s"'\\])+/g) ?? [];
-  return words.map((word) =>
-    word.replace(
-      /"((?:\\.|[^"\\])*)"?|'([^']*)'?|\\(.)/g,
-      (_, double, single, escaped) => double?.replace(/\\(.)/g, "$1") ?? single ?? escaped,
-    ),
-  );
-}
-
-/**
- * The command that a line stands for. As at the prompt, `HSET hash field:value …` has pairs with colons.
- *
- * @param {string} line
- * @returns {string[]}
- */
-export function commandOf(line) {
-  const words = wordsOf(line);
-  const pairs = words.slice(2);
-  if (words[0]?.toUpperCase() !== "HSET" || !pairs.every((pair) => pair.includes(":"))) return words;
-  return [...words.slice(0, 2), ...pairs.flatMap((pair) => pair.split(/:(.*)/s, 2))];
-}
-
-/** Matches name:Ada, but not a value that has its own colon: a URL, an address, a time, a Windows path or JSON. */
-const PLAIN_PAIR = /^(?!localhost:|mailto:|tel:|urn:)[a-zA-Z_\x80-\uffff][\w\x80-\uffff -]*:(?!\/\/|\\|:)/;
-
-/**
- * How a valid HSET was read, if the user may have meant its other form. The prompt has the same rules in `hset_note`.
- *
- * @param {string} line
- */
-export function hsetNote(line) {
-  const [name, , ...args] = wordsOf(line);
-  if (name?.toUpperCase() !== "HSET" || args.length % 2) return "";
-  const isSplit = args.every((word) => word.includes(":"));
-  const repeatsAField = new Set(args.map((word) => word.split(":")[0])).size < args.length;
-  const assignment = (/** @type {string[]} */ pair) => pair.map((word) => JSON.stringify(word)).join(" = ");
-  for (let at = 0; at < args.length; at += 2) {
-    const [first, second] = args.slice(at, at + 2);
-    if (!isSplit && first.includes(":"))
-      return `Read as field ${assignment([first, second])}. Quote a field:value pair with spaces.`;
-    if (isSplit && (repeatsAField || !PLAIN_PAIR.test(second))) {
-      const fields = [first, second].map((word) => assignment(word.split(/:(.*)/s, 2)));
-      return `Read as fields ${fields.join(", ")}. HMSET does not split at colons.`;
-    }
-  }
-  return "";
+/** The trace writes some words as JSON strings, and may cut them off anywhere. @param {string} text */
+function withoutQuoting(text) {
+  return text.replace(/["\\]/g, "");
 }

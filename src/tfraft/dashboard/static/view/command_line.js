@@ -3,8 +3,9 @@
  * @import {Refusal, Scene} from "./scene.js"
  */
 
-import { CommandProgress, commandOf, hsetNote } from "../model/command_progress.js";
+import { CommandProgress } from "../model/command_progress.js";
 import { DELAY_S } from "../model/player.js";
+import { commandOf, hsetNote, split } from "../model/words.js";
 import { ENTRIES_KEPT } from "../model/world.js";
 import { Refused, ask } from "../server/api.js";
 import { formatDuration } from "../text/format.js";
@@ -71,7 +72,7 @@ export class CommandLineView {
     );
     form.addEventListener("submit", (event) => {
       event.preventDefault();
-      void this.send(this.#input.value.trim());
+      void this.send(this.#input.value);
     });
   }
 
@@ -120,8 +121,7 @@ export class CommandLineView {
    * @param {Promise<unknown>} [shownFirst]  The command is listed at once, but sent only after this.
    */
   async send(text, shownFirst) {
-    if (!text || !this.#scene) return;
-    const words = commandOf(text);
+    if (!text.trim() || !this.#scene) return;
     /** @type {Request} */
     const request = {
       key: (this.#key += 1),
@@ -133,15 +133,20 @@ export class CommandLineView {
       shownAt: Infinity,
       failed: false,
       refusal: "",
-      progress: new CommandProgress(words, Object.values(this.#scene.history.latest.nodes)),
+      progress: new CommandProgress([], []),
     };
     this.#requests = [...this.#requests, request].slice(-SHOWN);
-    this.#input.value = "";
-    await shownFirst;
+    const notes = [];
     try {
-      const { reply, took_ms } = await ask("POST", "v1/commands", { command: words });
-      const note = hsetNote(text);
-      request.answer = note ? `${shown(reply)}  · ${note}` : shown(reply);
+      const line = split(text);
+      notes.push(...line.notes);
+      const command = commandOf(line.words);
+      request.progress = new CommandProgress(command, Object.values(this.#scene.history.latest.nodes));
+      this.#input.value = "";
+      await shownFirst;
+      const { reply, took_ms } = await ask("POST", "v1/commands", { command });
+      notes.push(hsetNote(line.words));
+      request.answer = shown(reply);
       request.took = took_ms === undefined ? "" : `  · ${formatDuration(took_ms / 1000)}`;
     } catch (error) {
       request.failed = true;
@@ -151,6 +156,7 @@ export class CommandLineView {
         request.answer = `✗ refused: ${withAdvice(error.message)}`;
       }
     }
+    request.answer = [request.answer, ...notes.filter(Boolean)].join("  · ");
   }
 }
 
