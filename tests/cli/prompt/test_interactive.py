@@ -90,6 +90,39 @@ def test_pasted_lines_are_executed_one_by_one(shell: Shell) -> None:
     assert run(typing(paste, ENTER, CTRL_D), shell) == 'OK\n"1"'
 
 
+def test_a_pasted_value_is_not_split_at_a_line_separator_of_unicode(shell):
+    run(typing("\x1b[200~SET a x\u2028y\x1b[201~", ENTER, CTRL_D), shell)
+    assert shell.cluster.executed == [[b"SET", b"a", "x\u2028y".encode()]]
+
+
+@pytest.mark.parametrize("paste", ["\x1b[200~SET a 1\nSET b 1\x1b[201~\r", "SET a 1\rSET b 1\r"])
+def test_ctrl_c_drops_the_rest_of_a_paste(shell, paste):
+    async def play(keys, shell):
+        shell.cluster.holding = {"execute"}
+        keys.send_text(paste)
+        await shell.cluster.asked.wait()
+        shell.cluster.holding = set()
+        signal.raise_signal(signal.SIGINT)
+        await shell.wrote.wait()
+        keys.send_text("GET b" + ENTER + CTRL_D)
+
+    assert run(play, shell).endswith("(nil)")
+
+
+@needs_unix("SIGTSTP")
+def test_ctrl_z_suspends_the_program(shell, monkeypatch):
+    sent = []
+    monkeypatch.setattr("os.kill", lambda process, number: sent.append(number))
+
+    async def play(keys, shell):
+        keys.send_text("\x1a")
+        await eventually(lambda: sent)
+        keys.send_text(CTRL_D)
+
+    run(play, shell)
+    assert sent == [signal.SIGTSTP]
+
+
 def test_ctrl_c_stops_waiting_for_a_command_in_flight(shell: Shell) -> None:
     async def play(keys: PipeInput, shell: Shell) -> None:
         shell.cluster.holding = {"execute"}

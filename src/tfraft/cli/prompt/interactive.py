@@ -1,6 +1,7 @@
 """The interactive prompt: reads lines from the user and passes them to the session, one at a time."""
 
 import asyncio
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -9,6 +10,7 @@ from prompt_toolkit.application import in_terminal
 from prompt_toolkit.formatted_text import StyleAndTextTuples
 from prompt_toolkit.history import FileHistory, InMemoryHistory
 from prompt_toolkit.input import Input
+from prompt_toolkit.input.typeahead import clear_typeahead
 from prompt_toolkit.output import ColorDepth, Output
 from prompt_toolkit.shortcuts import CompleteStyle
 
@@ -53,6 +55,7 @@ class Prompt:
         self._session = session
         self._write = write
         self._changes_task: asyncio.Task[None] | None = None
+        self._is_interrupted = False
         context = session.context
         usages = {known.name: known.usage for known in COMMANDS.values()}
         usages.update((verb.name, verb.usage) for verb in context.verbs.values())
@@ -68,6 +71,7 @@ class Prompt:
             complete_style=CompleteStyle.MULTI_COLUMN,
             input_processors=[UsageHint(usages)],
             refresh_interval=1.0,
+            enable_suspend=True,
             interrupt_exception=LineCleared,
             eof_exception=EndOfInput,
             input=terminal_input,
@@ -75,6 +79,7 @@ class Prompt:
         )
         self._questions: PromptSession[str] = PromptSession(
             color_depth=depth,
+            enable_suspend=True,
             interrupt_exception=LineCleared,
             eof_exception=EndOfInput,
             input=terminal_input,
@@ -103,6 +108,7 @@ class Prompt:
             prompt: StyleAndTextTuples = [("ansiyellow", f"{question} [y/N] ")]
             answer = await self._questions.prompt_async(prompt, handle_sigint=False)
         except (LineCleared, EndOfInput):
+            self._is_interrupted = True
             return False
         return answer.strip().lower() in ("y", "yes")
 
@@ -114,18 +120,21 @@ class Prompt:
                 continue
             except EndOfInput:
                 return
-            # Pasted text may contain several lines.
-            for line in text.splitlines():
+            self._is_interrupted = False
+            # Pasted text may contain several lines. `splitlines` would also split a value, for example at U+2028.
+            for line in re.findall(r"[^\r\n]+", text):
+                if self._is_interrupted:
+                    self._write("The remaining lines were not executed.\n")
+                    break
                 if await self._answer(line, signals) is Result.EXIT:
                     return
 
     async def _answer(self, line: str, signals: Signals) -> Result:
-        """Answer a line; Ctrl-C stops waiting for the answer."""
-        stopped = False
+        """Answer a line; Ctrl-C stops waiting for the answer, and drops the lines that were pasted after it."""
 
         def stop_waiting() -> None:
-            nonlocal stopped
-            stopped = True
+            self._is_interrupted = True
+            clear_typeahead(self._prompt.input)  # Some terminals send pasted lines as if they were typed.
             answer_task.cancel()
 
         answer_task = asyncio.create_task(self._session.answer(line))
@@ -133,7 +142,7 @@ class Prompt:
             try:
                 return await answer_task
             except asyncio.CancelledError:
-                if not stopped:
+                if not self._is_interrupted:
                     raise
         self._session.interrupted()
         return Result.FAILED
