@@ -7,6 +7,7 @@ a node that is still catching up never starts an election.
 """
 
 import asyncio
+from glob import glob
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -27,17 +28,19 @@ async def main(directory: str) -> None:
     network = MemoryNetwork()
     peers = peer_factory("MEMORY", network)
     addresses = {"NODE": "NODE", "NODE0": "NODE0", "NODE1": "NODE1"}
+    is_first_run = not glob("NODE*.json", root_dir=directory)
 
     nodes = []
     for name, address in addresses.items():
         server = MemoryServer()
         network.add(address, server)
         state = LocalStateManager(name, directory)
-        nodes.append(await RaftNode.create(name, server, state, peers, leader=name == "NODE"))
+        nodes.append(await RaftNode.create(name, server, state, peers, leader=is_first_run and name == "NODE"))
 
+    voters = {voter for node in nodes for voter in node.status().voters}  # A later run finds them on disk.
     peer = peers("NODE", addresses["NODE"])
     for name, address in addresses.items():
-        if name not in nodes[0].status().voters:  # A second run finds its members on disk.
+        if name not in voters:
             answer = await peer.request(AddServer(name, address), timeout_s=10)
             print(f"AddServer {name}: {answer.status.name}", answer.reason)
 

@@ -98,6 +98,15 @@ def test_the_example_runs_again_on_its_directory(tmp_path, capsys):
     assert capsys.readouterr().out == "b'hello world'\n"
 
 
+@pytest.mark.ci
+def test_the_example_founds_no_second_cluster_if_the_founder_has_lost_its_file(tmp_path, capsys):
+    run(example(tmp_path))
+    capsys.readouterr()
+    (tmp_path / "NODE.json").unlink()
+    run(example(tmp_path))
+    assert capsys.readouterr().out == "b'hello world'\n"
+
+
 def test_a_state_file_shows_commands_as_words_by_default(tmp_path):
     run(example(tmp_path))
     texts = [path.read_text("utf-8") for path in tmp_path.glob("*.json")]  # Only a majority must have the entry.

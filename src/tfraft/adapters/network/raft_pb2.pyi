@@ -619,6 +619,8 @@ Global___TransferLeadership: _TypeAlias = TransferLeadership  # noqa: Y015
 
 @_typing.final
 class RegisterClient(_message.Message):
+    """The response is the client_id of a new session, in decimal digits."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
@@ -634,6 +636,10 @@ Global___RegisterClient: _TypeAlias = RegisterClient  # noqa: Y015
 
 @_typing.final
 class ClientRequest(_message.Message):
+    """For the store, a command or query is a MessagePack array of binary values (bin, not str), one for each word: GET a is
+    92 c4 03 47 45 54 c4 01 61. The response is a reply in RESP3, which can be an error even if the status is OK.
+    """
+
     DESCRIPTOR: _descriptor.Descriptor
 
     COMMAND_FIELD_NUMBER: _builtins.int
