@@ -1,7 +1,10 @@
 """Messages that gRPC cannot transport, and limits."""
 
 import asyncio
+import time
+from contextlib import ExitStack
 
+import grpc
 import pytest
 from grpc import StatusCode
 
@@ -13,6 +16,7 @@ from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import peer as peer_module
 from tfraft.adapters.network.grpc.channel import MAX_MESSAGE_BYTES
 from tfraft.adapters.network.grpc.server import GrpcServer, connect
+from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
 from tfraft.core.config import MAX_ENTRY_BYTES
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
@@ -128,6 +132,33 @@ def test_connection_beyond_the_limit_is_closed_and_a_later_one_accepted() -> Non
             assert await second.request(ClientRequest(b"2"), 20) == OK
             await second.close()
             await third.close()
+
+    run(story())
+
+
+@pytest.mark.slow
+def test_no_call_is_cancelled_when_several_connections_use_all_their_streams():
+    async def story():
+        async with serving(Recorder(answer=lambda _: OK)) as server:
+            with ExitStack() as stack:
+                calls = []
+                for _ in range(5):  # The event loop does not run meanwhile, so all calls wait for it.
+                    channel = grpc.insecure_channel(server.address, [("grpc.use_local_subchannel_pool", 1)])
+                    stub = RaftNodeStub(stack.enter_context(channel))
+                    calls += [stub.clientRequest.future(pb.ClientRequest(command=b"x")) for _ in range(1_000)]
+                assert await asyncio.to_thread(lambda: {call.code() for call in calls}) == {StatusCode.OK}
+
+    run(story())
+
+
+@pytest.mark.slow
+def test_no_call_is_cancelled_while_a_long_command_holds_the_event_loop():
+    async def story():
+        async with serving(Recorder(answer=lambda _: OK)) as server:
+            with grpc.insecure_channel(server.address) as channel:
+                calls = [RaftNodeStub(channel).clientRequest.future(pb.ClientRequest(command=b"x")) for _ in range(3)]
+                time.sleep(32)  # noqa: ASYNC251 - gRPC has its own clock, and by default gives up after 30 s.
+                assert await asyncio.to_thread(lambda: {call.code() for call in calls}) == {StatusCode.OK}
 
     run(story())
 

@@ -11,6 +11,7 @@ from grpc import ChannelConnectivity
 
 from tfraft.adapters.network import keep_after_fork, use_grpc
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.grpc import open_endpoints
 from tfraft.adapters.network.grpc.refusal_probe import RefusalProbe, was_refused
 from tfraft.adapters.network.grpc.resolver import LOOKUP_INTERVAL_S, needs_lookup, system_target
 from tfraft.adapters.network.raft_pb2_grpc import AdminStub, RaftNodeStub
@@ -33,6 +34,8 @@ BUSY_PING_TIMEOUT_MS: Final = int(1000 * LIMIT_S) + 5_000
 delays them. If the connection ended for that reason, the command would be sent again. TCP still notices a machine that
 has vanished."""
 
+_UNLIMITED: Final = 2**31 - 1
+
 _LIMITS: Final = (
     ("grpc.max_receive_message_length", MAX_MESSAGE_BYTES),
     ("grpc.max_send_message_length", MAX_MESSAGE_BYTES),
@@ -49,6 +52,11 @@ SERVER_OPTIONS: Final = (
     ("grpc.http2.max_ping_strikes", 0),
     # Limit per connection; further calls wait at the client. The default is unlimited.
     ("grpc.max_concurrent_streams", 1_000),
+    # The limits of streams and connections suffice. By default, calls get CANCELLED once 1,000 wait for the event loop.
+    ("grpc.server.max_pending_requests", _UNLIMITED),
+    ("grpc.server.max_pending_requests_hard_limit", _UNLIMITED),
+    # In seconds. By default, calls also get CANCELLED if a long command keeps them waiting for 30 s.
+    ("grpc.server_max_unrequested_time_in_server", BUSY_PING_TIMEOUT_MS // 1000),
     # Otherwise a connection keeps the read buffer that a large request has grown (grpc/grpc#42194).
     ("grpc.experimental.tcp_max_read_buffer_size", 64 * 1024),
     # Detects clients whose machine has failed, and ends their calls.
@@ -194,6 +202,7 @@ class GrpcChannel:
         if self._lookup is not None:
             self._lookup.cancel()
         await self._channel.close()
+        open_endpoints.discard(self)
         await self._probe.close()
         if self._lookup is not None:
             await asyncio.wait([self._lookup])
@@ -216,6 +225,7 @@ class GrpcChannel:
         self._tls_version = _refresh_tls_version(self._tls)
         self._channel = self._new_channel(self._target)
         keep_after_fork(self._channel)
+        open_endpoints.add(self)
         self.stub = RaftNodeStub(self._channel)
         self.admin_stub = AdminStub(self._channel)
 

@@ -6,6 +6,7 @@ from typing import Final, Self
 import grpc
 
 from tfraft.adapters.network import keep_after_fork, use_grpc
+from tfraft.adapters.network.grpc import open_endpoints
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.grpc.calls import Calls
 from tfraft.adapters.network.grpc.channel import SERVER_OPTIONS
@@ -47,6 +48,7 @@ class RunningGrpc:
         except RuntimeError as error:
             raise SettingError(f"cannot listen on {target}: {error}") from None
         await server.start()
+        open_endpoints.add(server)
         return cls(server, calls, port)
 
     async def stop(self) -> None:
@@ -54,3 +56,4 @@ class RunningGrpc:
         stopped = asyncio.create_task(self._server.stop(2 * _GRACE_S))  # Rejects new calls; active ones continue.
         await self._calls.end(_GRACE_S)
         await stopped
+        open_endpoints.discard(self._server)
