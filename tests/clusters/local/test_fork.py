@@ -14,6 +14,7 @@ from tfraft.clusters.local.fork import Fork
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import IN_PROCESS
 from tfraft.errors import OutcomeUnknown, SettingError
+from tfraft.node.settings import NodeSettings
 
 pytestmark = TAKES_SECONDS
 
@@ -155,5 +156,54 @@ def test_initial_pace_of_a_fork_is_a_round_number() -> None:
     async def story() -> None:
         async with QuickCluster(1, slow_motion=True) as cluster, Fork(cluster, cluster.moment()) as fork:
             assert fork.pace == 0.05
+
+    run(story())
+
+
+def compacting_cluster(data=None):
+    config = replace(IN_PROCESS, keep_entries=0)
+    return QuickCluster(3, data=data, slow_motion=True, config=config, settings=NodeSettings(snapshot_log_entries=3))
+
+
+async def count_until_compacted(cluster):
+    """Count until the running nodes have dropped all entries that they have now, and a later one."""
+    await caught_up(cluster)
+    last_index = (await cluster.status(leader_of(cluster)[0])).last_index
+    running = [member.server_id for member in cluster.members if member.state is NodeState.RUNNING]
+
+    async def is_compacted():
+        await cluster.as_client().incr("count")
+        return not any([await cluster.log(server_id, 1, last_index + 1) for server_id in running])
+
+    await until(is_compacted)
+
+
+async def assert_fork_has_the_count(cluster):
+    async with Fork(cluster, cluster.moment()) as fork:
+        await resume_normal_speed(fork)
+        assert await fork.get("count") == await cluster.get("count")
+
+
+def test_fork_works_after_a_restart_from_compacted_logs(tmp_path):
+    async def story():
+        async with compacting_cluster(tmp_path) as cluster:
+            await count_until_compacted(cluster)
+        async with compacting_cluster(tmp_path) as cluster:
+            await count_until_compacted(cluster)
+            await cluster.add()
+            await assert_fork_has_the_count(cluster)
+
+    run(story())
+
+
+def test_fork_works_after_each_node_has_installed_a_snapshot():
+    async def story():
+        async with compacting_cluster() as cluster:
+            for server_id in ("n1", "n2", "n3"):
+                await cluster.stop_node(server_id)
+                await count_until_compacted(cluster)
+                await cluster.start_node(server_id)
+                await caught_up(cluster)
+            await assert_fork_has_the_count(cluster)
 
     run(story())

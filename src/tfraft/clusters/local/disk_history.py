@@ -1,6 +1,7 @@
 """Records what the disks of a cluster contained at any recent moment (§3.8).
 
-A fork is a copy of the cluster that starts from such a moment (see `fork.py`).
+A fork is a copy of the cluster that starts from such a moment (see `fork.py`). A history ignores compaction, so
+it needs a snapshot only for the entries that an earlier run of the cluster has removed.
 """
 
 import time
@@ -11,12 +12,13 @@ from typing import Final, Generic, TypeVar
 
 from tfraft.adapters.state.replay import Replay
 from tfraft.adapters.state.state_manager_wrapper import StateManagerWrapper
-from tfraft.core.base import Base
+from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
+from tfraft.core.raft import log_reaches
 from tfraft.core.state import configurations_in
 from tfraft.errors import SettingError, TfRaftError
-from tfraft.ports import OnSaved, StateManager
+from tfraft.ports import OnSaved, SnapshotStore, StateManager
 from tfraft.record import record
 from tfraft.trace.step import Network
 
@@ -52,12 +54,21 @@ MAX_BYTES: Final = 64 * 1024 * 1024
 the history would keep it in memory."""
 
 
+@record
+class SnapshotCopy:
+    """A snapshot with its data."""
+
+    snapshot: Snapshot
+    data: bytes
+
+
 class DiskHistory:
     """The history of one disk, as a sequence of saves, and the times when its server was running."""
 
     def __init__(self) -> None:
         self.runs = Timeline(first=False)
         """Whether the server was running, at each time."""
+        self.first_snapshot: SnapshotCopy | None = None
         self._oldest_s = -inf
         """The earliest time for which the contents are known; infinite after the history has been dropped."""
         self._oldest = Save(0, None)
@@ -69,21 +80,33 @@ class DiskHistory:
     def started(self, saved: Saved) -> None:
         """Record a start of the server, with the state found on its disk."""
         recorded = self.at(time.time())
-        if recorded is not None and with_complete_log(saved, [recorded]) != recorded:
-            self.saved(save_of(saved))
+        if recorded is not None:
+            complete = with_complete_log(saved, [recorded]) or saved
+            if complete != recorded:
+                self.saved(save_of(complete))
         self.runs.change(value=True)
+
+    def keep_snapshot(self, snapshot: Snapshot | None, store: SnapshotStore) -> None:
+        """Copy the snapshot with which the server has started, if it is the first, before a later one replaces it."""
+        is_wanted = self.first_snapshot is None and self._oldest_s != inf
+        if is_wanted and snapshot is not None and snapshot.size_bytes <= MAX_BYTES:
+            self.first_snapshot = SnapshotCopy(snapshot, b"".join(store.pieces(snapshot)))
 
     def saved(self, save: Save) -> None:
         """Record a completed save."""
         if self._oldest_s == inf:
             return
         self._saves.append((time.time(), save))
+        if save.base is not None:  # It replaces the whole log.
+            self._entries = 0
+            self._bytes = 0
         self._entries += len(save.entries)
         self._bytes += sum(map(len, save.entries.data))
         if self._entries > MAX_ENTRIES or self._bytes > MAX_BYTES:
             self._oldest_s = inf
             self._oldest = Save(0, None)
             self._saves.clear()
+            self.first_snapshot = None
         elif len(self._saves) > MAX_SAVES:
             middle_s, _ = self._saves[MAX_SAVES // 2]
             self._forget_until(middle_s)
@@ -108,11 +131,12 @@ class DiskHistory:
 
 
 class RecordingStateManager(StateManagerWrapper):
-    """A state manager that records the contents of its disk in `history`."""
+    """A state manager that records the contents of its disk in `history`, which is one of `histories`."""
 
-    def __init__(self, state: StateManager, history: DiskHistory) -> None:
+    def __init__(self, state: StateManager, history: DiskHistory, histories: Iterable[DiskHistory]) -> None:
         super().__init__(state)
         self._history = history
+        self._histories = histories
 
     def load(self) -> Saved | None:
         saved = self._state.load()
@@ -122,10 +146,18 @@ class RecordingStateManager(StateManagerWrapper):
     def save(self, save: Save, on_saved: OnSaved) -> None:
         def on_done(error: TfRaftError | None) -> None:
             if error is None:
-                self._history.saved(save)
+                self._history.saved(self._completed(save))
             on_saved(error)
 
         self._state.save(save, on_done)
+
+    def _completed(self, save: Save) -> Save:
+        """If `save` installs the leader's snapshot, add the entries that it replaces, while other logs have them."""
+        if save.base is None or not save.base.index:
+            return save
+        saved = Saved(save.current_term, save.voted_for, save.base, save.entries)
+        others = [history.at(time.time()) or Saved() for history in self._histories]
+        return save_of(with_complete_log(saved, others) or saved)
 
     def trim(self, base: Base, on_trimmed: OnSaved) -> None:
         """Trim the disk, but not the history, which therefore needs no snapshot."""
@@ -145,17 +177,16 @@ def save_of(saved: Saved) -> Save:
 def with_complete_log(saved: Saved, others: Iterable[Saved]) -> Saved | None:
     """The state `saved`, with the entries that compaction has removed copied back from a log in `others`.
 
-    Returns None if no other log has these entries. Copying is safe because two logs that agree on the term of an entry
+    Returns None if no other log has any of them. Copying is safe because two logs that agree on the term of an entry
     are equal up to that entry (§3.5)."""
     base = saved.base
     if not base.index:
         return saved
-    for other in others:
-        beginning = other.entries.first(base.index)
-        has_beginning = other.base.index == 0 and len(beginning) == base.index
-        if has_beginning and beginning.terms[-1] == base.term:
+    for other in sorted(others, key=lambda other: other.base.index):
+        if other.base.index < base.index and log_reaches(other, base):
+            beginning = other.entries.first(base.index - other.base.index)
             replay = Replay(other.base)
-            replay.apply(Save(saved.current_term, saved.voted_for, 1, beginning))
+            replay.apply(Save(saved.current_term, saved.voted_for, other.base.index + 1, beginning))
             replay.apply(Save(saved.current_term, saved.voted_for, base.index + 1, saved.entries))
             return replay.saved()
     return None
@@ -163,13 +194,14 @@ def with_complete_log(saved: Saved, others: Iterable[Saved]) -> Saved | None:
 
 @record
 class ClusterMoment:
-    """The state of a cluster at a time in seconds since 1970: the disk of each server with its complete log, the
-    running servers, and the network faults."""
+    """The state of a cluster at a time in seconds since 1970: the disk of each server, the running servers, the
+    network faults, and a snapshot for each log that is not complete."""
 
     at_s: float
     disks: Mapping[ServerId, Saved]
     running: frozenset[ServerId]
     network: Network
+    snapshots: Mapping[ServerId, SnapshotCopy]
 
 
 def cluster_moment(histories: Mapping[ServerId, DiskHistory], network: Network, at_s: float) -> ClusterMoment:
@@ -188,16 +220,24 @@ def cluster_moment(histories: Mapping[ServerId, DiskHistory], network: Network, 
     if not present:
         raise SettingError("there was no cluster yet at that time")
     disks = {
-        server_id: with_complete_log(saved_states[server_id], saved_states.values())
-        for server_id in saved_states
+        server_id: with_complete_log(saved, saved_states.values()) or saved
+        for server_id, saved in saved_states.items()
         if server_id in present
     }
-    known = {server_id: saved for server_id, saved in disks.items() if saved is not None}
-    if lost := disks.keys() - known.keys():
-        raise SettingError(
-            f"the log of {min(lost)} starts after a snapshot, and earlier entries are no longer available"
-        )
-    return ClusterMoment(at_s, known, running, network)
+    copies = [history.first_snapshot for history in histories.values() if history.first_snapshot is not None]
+    snapshots = {
+        server_id: _snapshot_for(server_id, saved, copies) for server_id, saved in disks.items() if saved.base.index
+    }
+    return ClusterMoment(at_s, disks, running, network, snapshots)
+
+
+def _snapshot_for(server_id: ServerId, saved: Saved, copies: Iterable[SnapshotCopy]) -> SnapshotCopy:
+    """A snapshot that the log of `saved` continues. Raises SettingError if there is none."""
+    for copy in copies:
+        base = copy.snapshot.base
+        if base.index >= saved.base.index and log_reaches(saved, base):
+            return copy
+    raise SettingError(f"the log of {server_id} starts after a snapshot, and earlier entries are no longer available")
 
 
 def latest_members(saved_states: Mapping[ServerId, Saved]) -> frozenset[ServerId]:

@@ -36,6 +36,9 @@ class Fork(MemoryCluster):
         for server_id, saved in moment.disks.items():
             self._disks[server_id] = MemoryDisk()
             self._disks[server_id].write(save_of(saved))
+        for server_id, copy in moment.snapshots.items():
+            self._disks[server_id].snapshot = copy.snapshot
+            self._disks[server_id].snapshot_data = copy.data
         assert self._clock is not None, "it has slow motion"
         self._pace = max(SLOWEST, min(1.0, round(of._config.election_timeout_s / FIRST_ELECTION_DELAY_S, 3)))
         self._clock.set_rate(self._pace)
