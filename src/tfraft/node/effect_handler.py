@@ -16,6 +16,7 @@ from tfraft.errors import TfRaftError
 from tfraft.node.applying import Applier
 from tfraft.node.repair_monitor import RepairMonitor
 from tfraft.node.service.plain import Service
+from tfraft.node.short_log import LongLogWarning
 from tfraft.node.snapshotting.compaction import Compaction
 from tfraft.ports import StateManager, TimesSaves
 from tfraft.trace.watch import HasRaft
@@ -47,6 +48,7 @@ class EffectHandler:
         self._applier = applier
         self._repair = repair
         self._compaction = compaction
+        self._long_log = LongLogWarning(state, service.node.settings, has_snapshots=compaction is not None)
         self._after_save = after_save
         self._fail = fail
         self._is_stopped = False
@@ -116,6 +118,8 @@ class EffectHandler:
             self._peers.send(replies)
             self._after_save()
 
+        if self._long_log.is_pending:
+            self._long_log.check(self._node.raft.state)
         self._busy.on_save(save)
         self._state.save(save, on_saved)
         if replies:

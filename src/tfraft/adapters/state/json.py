@@ -55,6 +55,8 @@ class LocalStateManager:
     `codec` makes commands readable; the same codec is needed to read the file. An empty `cluster_id` accepts the file
     of any cluster. Directory and files are accessible to their owner only (0700, 0600)."""
 
+    rewrites_log = True  # See node/short_log.py.
+
     def __init__(
         self,
         server_id: ServerId,

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from tfraft.core.base import Base
 from tfraft.core.effects import Save, Saved
 from tfraft.node.reporting.counters import HasMetrics, Sample
+from tfraft.node.short_log import rewrites_log
 from tfraft.ports import OnSaved, Repairable, StateManager
 
 
@@ -13,6 +14,7 @@ class StateManagerWrapper(StateManager):
 
     def __init__(self, state: StateManager) -> None:
         self._state = state
+        self.rewrites_log = rewrites_log(state)
         if isinstance(state, Repairable):
             self.is_alone = state.is_alone
             self.set_aside = state.set_aside
