@@ -119,7 +119,7 @@ def test_cluster_does_not_start_if_most_nodes_lost_their_state(tmp_path: Path) -
     (tmp_path / "n2.json").unlink()
 
     async def main() -> None:
-        with pytest.raises(CorruptState, match=r"the state of n1 is lost.*; the state of n2 is lost"):
+        with pytest.raises(CorruptState, match=r"the state of n1 is lost.*; the state of n2 is lost.*Too few nodes"):
             async with make("memory", data=tmp_path):
                 pass
 
@@ -230,3 +230,22 @@ def test_invalid_settings_are_refused_by_the_constructor(
 ) -> None:
     with pytest.raises(SettingError, match=fault):
         kind(**settings)  # type: ignore[arg-type]
+
+
+def test_others_start_without_a_node_whose_file_is_empty(tmp_path):
+    run(with_one_value("memory", tmp_path))
+    (tmp_path / "n2.json").write_bytes(b"")
+
+    async def main():
+        async with make("memory", data=tmp_path) as cluster:
+            assert any("n2.json is empty" in remark for remark in cluster.info.remarks)
+            assert (await cluster.remove("n2")).status is AnswerStatus.OK
+
+    run(main())
+
+
+def test_refused_start_says_how_to_start_without_the_damaged_node(tmp_path):
+    run(with_one_value("memory", tmp_path))
+    (tmp_path / "n2.json").write_bytes(b"{")
+    with pytest.raises(CorruptState, match=r"they start once you have moved .*NODE\.json"):
+        run(with_one_value("memory", tmp_path))

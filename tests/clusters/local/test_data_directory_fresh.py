@@ -100,3 +100,22 @@ def test_fresh_removes_nothing_while_a_node_with_a_write_ahead_log_still_runs(pa
         pass
     assert {file for file in path.rglob("*") if file.suffix != ".lock"} == before
     node.close()
+
+
+def test_fresh_removes_the_damaged_state_and_the_snapshot_of_a_removed_node(path):
+    with opened(path, nodes=NODES) as directory:
+        run_nodes(directory, "n2")
+        directory.record_nodes(NODES[:1])
+    (path / "n2.json").write_bytes(b"")
+    (path / "n2.0000000000000007.snapshot").write_bytes(b"old")
+    with opened(path, fresh=True):
+        assert [file.name for file in path.glob("n2.*")] == ["n2.lock"]
+
+
+def test_fresh_removes_the_log_of_a_removed_node_that_lost_its_metadata(path):
+    with opened(path, kind=ClusterKind.RPC, nodes=NODES) as directory:
+        run_nodes_with_wal(directory, "n2")
+        directory.record_nodes(NODES[:1])
+        directory.state_path("n2").unlink()
+    with opened(path, fresh=True):
+        assert not (path / "n2").exists()

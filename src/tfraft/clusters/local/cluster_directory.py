@@ -143,6 +143,11 @@ class ClusterDirectory:
         if error := self._why_lost(server_id):
             raise error
 
+    def advice_for_damage(self) -> str:
+        """How to get a running cluster, in which a damaged node can be replaced."""
+        example = self._directory.state_path("NODE")
+        return f"If most nodes are intact, they start once you have moved {example} of each damaged NODE elsewhere"
+
     def _why_lost(self, server_id: ServerId) -> CorruptState | None:
         if self.kind is ClusterKind.MEMORY and self.state is StateKind.MEMORY:
             return None  # Its state is in a `MemoryDisk` of this process, and survives a restart of the node.
