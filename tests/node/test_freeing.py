@@ -1,5 +1,6 @@
 """Large values are freed in steps, and counted."""
 
+import asyncio
 from collections import deque
 from functools import partial
 
@@ -28,3 +29,12 @@ def test_few_values_wait_however_many_are_replaced_in_one_turn():
     for _ in range(11):
         store.apply(codec.encode([b"COPY", b"large", b"copy", b"REPLACE"]))
     assert (freeing.pending, freeing.done) == (MAX_PENDING, 10 - MAX_PENDING)
+
+
+def test_all_steps_run_at_once_if_the_loop_is_closed():
+    loop = asyncio.new_event_loop()
+    loop.close()
+    freeing = LazyFreeing(loop.call_soon)
+    steps = iter([None] * 3)
+    freeing.free(steps)
+    assert (list(steps), freeing.pending) == ([], 0)

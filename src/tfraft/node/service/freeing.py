@@ -1,6 +1,7 @@
 """Frees the memory of large values and flushed databases in steps, so that turns can run in between."""
 
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import Final
 
 MAX_PENDING: Final = 4
@@ -31,8 +32,10 @@ class LazyFreeing:
             self.done += 1
 
     def _advance(self, steps: Iterator[None]) -> bool:
-        """Run one step. Returns whether there may be more."""
+        """Run one step, or all if the loop is closed. Returns whether there may be more."""
         for _ in steps:
-            self._call_soon(self._continue, steps)
-            return True
+            # An unfinished fingerprint or snapshot frees its copy when it is collected, maybe after the loop is closed.
+            with suppress(RuntimeError):
+                self._call_soon(self._continue, steps)
+                return True
         return False
