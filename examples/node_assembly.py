@@ -15,6 +15,7 @@ from tfraft import (
     AddServer,
     AsyncClient,
     ClusterClient,
+    FileSnapshotStore,
     LocalStateManager,
     MemoryNetwork,
     MemoryServer,
@@ -35,7 +36,9 @@ async def main(directory: str) -> None:
         server = MemoryServer()
         network.add(address, server)
         state = LocalStateManager(name, directory)
-        nodes.append(await RaftNode.create(name, server, state, peers, leader=is_first_run and name == "NODE"))
+        snapshots = FileSnapshotStore(directory, name)
+        founds = is_first_run and name == "NODE"
+        nodes.append(await RaftNode.create(name, server, state, peers, leader=founds, snapshots=snapshots))
 
     voters = {voter for node in nodes for voter in node.status().voters}  # A later run finds them on disk.
     peer = peers("NODE", addresses["NODE"])

@@ -127,7 +127,7 @@ def _keep_bracketed_quotes(word: list[_Piece]) -> list[_Piece]:
     if len(word) == 1:
         return word
     spans = _bracketed(word)[::-1]
-    pieces = []
+    pieces: list[_Piece] = []
     for piece in word:
         while spans and spans[-1].stop <= piece.start():
             spans.pop()
