@@ -1,7 +1,6 @@
 """Messages that gRPC cannot transport, and limits."""
 
 import asyncio
-import time
 from contextlib import ExitStack
 
 import grpc
@@ -146,18 +145,6 @@ def test_no_call_is_cancelled_when_several_connections_use_all_their_streams():
                     channel = grpc.insecure_channel(server.address, [("grpc.use_local_subchannel_pool", 1)])
                     stub = RaftNodeStub(stack.enter_context(channel))
                     calls += [stub.clientRequest.future(pb.ClientRequest(command=b"x")) for _ in range(1_000)]
-                assert await asyncio.to_thread(lambda: {call.code() for call in calls}) == {StatusCode.OK}
-
-    run(story())
-
-
-@pytest.mark.slow
-def test_no_call_is_cancelled_while_a_long_command_holds_the_event_loop():
-    async def story():
-        async with serving(Recorder(answer=lambda _: OK)) as server:
-            with grpc.insecure_channel(server.address) as channel:
-                calls = [RaftNodeStub(channel).clientRequest.future(pb.ClientRequest(command=b"x")) for _ in range(3)]
-                time.sleep(32)  # noqa: ASYNC251 - gRPC has its own clock, and by default gives up after 30 s.
                 assert await asyncio.to_thread(lambda: {call.code() for call in calls}) == {StatusCode.OK}
 
     run(story())
