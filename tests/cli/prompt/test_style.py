@@ -12,6 +12,7 @@ from tfraft.cli.prompt.completion import missing_arguments
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import ClusterInfo, Member, NodeState
 from tfraft.node.reporting.status import Event, EventKind
+from tfraft.trace.step import InjectedFault, Network
 
 USAGES = {
     "SET": "SET key value",
@@ -61,6 +62,21 @@ def test_the_toolbar_shows_the_role_of_every_node(shell: Shell) -> None:
     assert fragment_list_to_text(style.toolbar(shell.context)) == (
         "n1 leader · n2 stopped · n3 follower · network partitioned: HEAL repairs it"
     )
+
+
+@pytest.mark.parametrize(
+    ("network", "shown"),
+    [
+        (Network(injected=[InjectedFault("slow", ("n2",), 0.005)]), "SLOW n2"),
+        (Network(injected=[InjectedFault("slow-link", ("n1", "n2"), 0.005)]), "SLOW n1 n2"),
+        (Network(injected=[InjectedFault("slow-disk", ("n2",), 0.005)]), "SLOWDISK n2"),
+        (Network(cuts=[("n1", "n2")]), "cut n1 → n2"),
+        (Network([["n3"]], injected=[InjectedFault("lose", ("n2",), 0.1)]), "network partitioned, LOSE n2"),
+    ],
+)
+def test_the_toolbar_names_the_faults(shell, monkeypatch, network, shown):
+    monkeypatch.setattr(FakeCluster, "network", network)
+    assert fragment_list_to_text(style.toolbar(shell.context)) == f"n1 ★ leader · n2 · n3 · {shown}: HEAL repairs it"
 
 
 def test_the_toolbar_marks_an_isolated_leader_as_an_old_one(shell: Shell) -> None:

@@ -9,6 +9,7 @@ from prompt_toolkit.styles import Style
 
 from tfraft.cli.prompt.verb import Context
 from tfraft.clusters.cluster import Member, NodeState
+from tfraft.clusters.faults import lasting_fault
 from tfraft.trace.step import Network
 
 # Consecutive terms have different colours. The number of the term is shown as well, for those who cannot see colours.
@@ -68,9 +69,16 @@ def toolbar(context: Context) -> StyleAndTextTuples:
         if fragments:
             fragments.append(("", " · "))
         fragments.append(_node(context, member))
-    if context.cluster.network != Network():
-        fragments.append(("class:bottom-toolbar.down", " · network partitioned: HEAL repairs it"))
+    if faults := _faults(context.cluster.network):
+        fragments.append(("class:bottom-toolbar.down", f" · {', '.join(faults)}: HEAL repairs it"))
     return fragments
+
+
+def _faults(network: Network) -> list[str]:
+    faults = ["network partitioned"] if network.groups else []
+    faults += [f"cut {source} → {target}" for source, target in network.cuts]
+    faults += [f"{lasting_fault(fault.name).verb} {' '.join(fault.nodes)}" for fault in network.injected]
+    return faults
 
 
 def _node(context: Context, member: Member) -> tuple[str, str]:
