@@ -155,6 +155,29 @@ def test_address_change_of_a_node_is_replicated() -> None:
     story(scenario)
 
 
+def test_request_that_changes_nothing_says_so():
+    async def scenario(cluster, browser):
+        leader = await cluster.wait_for_leader()
+        for path, body, text in [
+            ("/v1/leader:transfer", {"to": leader}, f"{leader} is already the leader"),
+            ("/v1/nodes", {"id": "n1"}, "n1 is already a member"),
+            ("/v1/voters", {"voters": ["n1", "n2", "n3"]}, "these are already the voters"),
+            ("/v1/nodes/n1:update", {"address": "n1"}, "n1 already has the address n1"),
+            ("/v1/network:partition", {"groups": [["n1", "n2", "n3"]]}, "all nodes are on the same side"),
+        ]:
+            assert (await browser.post(path, body)).document == {"text": text}
+
+    story(scenario)
+
+
+def test_answer_to_a_partition_names_the_side_of_the_unlisted_nodes():
+    async def scenario(cluster, browser):
+        heard = await browser.post("/v1/network:partition", {"groups": [["n1", "n2"]]})
+        assert heard.document == {"text": "n1,n2 and n3 can no longer reach each other"}
+
+    story(scenario)
+
+
 def test_blocking_pop_returns_null_at_once() -> None:
     async def scenario(cluster: MemoryCluster, browser: Browser) -> None:
         heard = await browser.post("/v1/commands", {"command": ["BLPOP", "none", "0"]})

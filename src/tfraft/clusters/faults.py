@@ -221,7 +221,11 @@ async def _restart(cluster: Cluster, node: ServerId) -> None:
 
 async def _partition(cluster: Cluster, body: Groups) -> str:
     await cluster.partition(body.groups)
-    groups = [",".join(group) for group in body.groups]
+    named = {node for group in body.groups for node in group}
+    rest = [member.server_id for member in cluster.members if member.server_id not in named]
+    groups = [",".join(group) for group in (*body.groups, rest) if group]
+    if len(groups) == 1:
+        return "all nodes are on the same side"
     return f"{' and '.join(groups)} can no longer reach each other"
 
 

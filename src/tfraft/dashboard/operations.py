@@ -121,7 +121,8 @@ async def _command(call: OperationCall) -> doc.ReplyDocument:
 async def _add(call: OperationCall) -> doc.Done:
     server_id, answer = await call.cluster.add(call.body.id, learner=call.body.learner)
     raise_unless_ok(answer, f"{server_id} was not added")
-    return doc.Done(f"{server_id} added as a learner" if call.body.learner else f"{server_id} added as a voter")
+    kind = "learner" if call.body.learner else "voter"
+    return doc.Done(answer.reason or f"{server_id} added as a {kind}")
 
 
 async def _remove(call: OperationCall) -> doc.Done:
@@ -131,15 +132,16 @@ async def _remove(call: OperationCall) -> doc.Done:
 
 
 async def _voters(call: OperationCall) -> doc.Done:
-    raise_unless_ok(await call.cluster.change(call.body.voters), "the voters were not changed")
-    return doc.Done(f"{' '.join(call.body.voters)} are now the voters")
+    answer = await call.cluster.change(call.body.voters)
+    raise_unless_ok(answer, "the voters were not changed")
+    return doc.Done(answer.reason or f"{' '.join(call.body.voters)} are now the voters")
 
 
 async def _update(call: OperationCall) -> doc.Done:
     reports.find_member(call.cluster, call.server_id)
     answer = await call.cluster.ask(UpdateServer(call.server_id, call.body.address))
     raise_unless_ok(answer, f"the address of {call.server_id} was not changed")
-    return doc.Done(f"{call.server_id} now has the address {call.body.address}")
+    return doc.Done(answer.reason or f"{call.server_id} now has the address {call.body.address}")
 
 
 async def _transfer(call: OperationCall) -> doc.Done:
@@ -147,7 +149,7 @@ async def _transfer(call: OperationCall) -> doc.Done:
         reports.find_member(call.cluster, call.body.to)
     answer = await call.cluster.ask(TransferLeadership(call.body.to or ""))
     raise_unless_ok(answer, "leadership was not transferred")
-    return doc.Done(f"{call.body.to or answer.leader_hint or 'another node'} is now the leader")
+    return doc.Done(answer.reason or f"{call.body.to or answer.leader_hint or 'another node'} is now the leader")
 
 
 async def _snapshot(call: OperationCall) -> doc.Done:

@@ -33,6 +33,20 @@ def test_transfer_to_the_leader_reports_that_it_leads_already(shell: Shell) -> N
     assert shell.type("TRANSFER n1") == "n1 is already the leader"
 
 
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        ("ADD n1", "n1 is already a member"),
+        ("ADD n4 LEARNER", "n4 is already a learner"),
+        ("CHANGE n1,n2,n3", "these are already the voters"),
+        ("UPDATE n1 here", "n1 already has the address here"),
+    ],
+)
+def test_membership_verb_that_changes_nothing_says_so(shell, line, reason):
+    shell.cluster.change_answer = Answer(AnswerStatus.OK, reason=reason)
+    assert shell.type(line).startswith(f"{reason}.")
+
+
 def test_a_failed_transfer_shows_the_reason(shell: Shell) -> None:
     shell.cluster.change_answer = Answer(AnswerStatus.REFUSED, reason="n2 did not take over in time")
     assert shell.type("TRANSFER n2") == "(error) leadership was not transferred: n2 did not take over in time"

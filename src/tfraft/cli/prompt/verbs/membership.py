@@ -20,7 +20,9 @@ async def add(context: Context, args: list[str]) -> None:
     server_id, answer = await context.cluster.add(names[0] if names else None, context.timeout_s, learner=learner)
     raise_unless_ok(answer, f"{safe(server_id)} was not added")
     quorum = await health.quorum_of(context.cluster)
-    if learner:
+    if answer.reason:  # There was nothing to do.
+        context.output.say(f"{safe(answer.reason)}. {_voters(quorum)}")
+    elif learner:
         context.output.say(
             f"{server_id} added as a learner: it receives all entries, but has no vote. {_voters(quorum)}"
         )
@@ -42,17 +44,17 @@ async def change(context: Context, args: list[str]) -> None:
     raise_unless_ok(answer, "the voters were not changed")
     quorum = await health.quorum_of(context.cluster)
     now = "is now the only voter" if len(quorum.voters) == 1 else "are now the voters"
-    context.output.say(f"{' '.join(quorum.voters)} {now}, by joint consensus (§4.3). {_voters(quorum)}")
+    outcome = safe(answer.reason) or f"{' '.join(quorum.voters)} {now}, by joint consensus (§4.3)"
+    context.output.say(f"{outcome}. {_voters(quorum)}")
 
 
 async def update(context: Context, args: list[str]) -> None:
     """Change the address of a node in the configuration."""
     node = node_named(context, args[0])
-    raise_unless_ok(
-        await context.cluster.ask(UpdateServer(node.server_id, args[1]), context.timeout_s),
-        f"the address of {node.server_id} was not changed",
-    )
-    context.output.say(f"{node.server_id} now has the address {safe(args[1])}.")
+    answer = await context.cluster.ask(UpdateServer(node.server_id, args[1]), context.timeout_s)
+    raise_unless_ok(answer, f"the address of {node.server_id} was not changed")
+    outcome = answer.reason or f"{node.server_id} now has the address {args[1]}"
+    context.output.say(f"{safe(outcome)}.")
 
 
 async def remove(context: Context, args: list[str]) -> None:
