@@ -19,6 +19,8 @@ const FREQUENT = new Set([
 const REPEATED = new Set(["ClientRequest", "AdvanceCommitIndex", "HandleAppendEntriesRequest"]);
 /** If one of these follows within this time, only the latest is kept, because a busy cluster has many requests. */
 const AGAIN_S = 2;
+/** The first screen omits these, as the prompt does. They would push an election out of sight. */
+export const DETAILS = new Set([...REPEATED, "HandlePreVoteRequest", "UpdateTerm", "Follow", "LeaderGone"]);
 
 /** The selected events, in order. */
 export class NotableEvents {

@@ -5,6 +5,7 @@
  */
 
 import { countUpTo } from "../model/binary_search.js";
+import { DETAILS } from "../model/notable_events.js";
 import { formatTime, hueOf } from "../text/format.js";
 import { arrange, change, make, showWholeRows, write } from "./dom.js";
 import { why } from "./why.js";
@@ -20,6 +21,7 @@ export class FeedView {
   #last = null;
   /** @type {unknown} */
   #lastRefusal;
+  #wasBrief = false;
 
   /** @param {HTMLElement} place */
   constructor(place) {
@@ -41,10 +43,12 @@ export class FeedView {
 
   /** @param {Scene} scene */
   show(scene) {
-    const told = this.#all.checked ? everyStep(scene) : notableEvents(scene);
+    const isBrief = document.body.dataset.view === "simple";
+    const told = this.#all.checked && !isBrief ? everyStep(scene) : notableEvents(scene, isBrief);
     const newest = told[told.length - 1];
     const lastRefusal = scene.refusals?.at(-1);
-    if (newest === this.#last && lastRefusal === this.#lastRefusal) return;
+    if (newest === this.#last && lastRefusal === this.#lastRefusal && isBrief === this.#wasBrief) return;
+    this.#wasBrief = isBrief;
     this.#lastRefusal = lastRefusal;
     this.#last = newest;
     arrange(
@@ -58,9 +62,10 @@ export class FeedView {
   }
 }
 
-/** @param {Scene} scene */
-function notableEvents({ history, player }) {
-  const { moments } = history.notableEvents;
+/** @param {Scene} scene @param {boolean} isBrief */
+function notableEvents({ history, player }, isBrief) {
+  let { moments } = history.notableEvents;
+  if (isBrief) moments = moments.filter(({ event }) => !DETAILS.has(event.action));
   const count = countUpTo(moments, player.at, (moment) => moment.at);
   return moments.slice(Math.max(0, count - SHOWN), count);
 }
@@ -83,7 +88,7 @@ function line(moment, { history, player, world }) {
   write(time, formatTime(event.t, history.header.started_at));
   const item = make(
     "li",
-    { "data-hue": hueOf(term), "data-action": event.action },
+    { "data-hue": hueOf(term), "data-action": event.action, "data-time": time.textContent },
     time,
     make("div", {}, event.text ?? "", make("span", { class: "refusal" }), why(event.section)),
   );

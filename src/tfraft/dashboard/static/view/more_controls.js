@@ -5,7 +5,7 @@
 
 import { change, make, write } from "./dom.js";
 
-/** A button that adds the details, the events and the timeline. A selection adds them, too. */
+/** A button that adds the details, further events and the timeline. A selection adds them, too. */
 export class MoreControls {
   #isRequested = false;
   #isShown = false;

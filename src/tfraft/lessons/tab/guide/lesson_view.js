@@ -93,6 +93,11 @@ export class LessonView {
     else void this.#returnTo(number);
   }
 
+  /** Let Enter continue the lesson. Its button comes after the navigation and the whole picture. */
+  focus() {
+    this.#next.focus({ preventScroll: true });
+  }
+
   close() {
     this.#lab.isClosed = true;
     this.#menu.close();

@@ -157,6 +157,7 @@ class Guide {
     this.#panel.replaceChildren(header, ...content);
     announce(title, this.#panel.querySelector(".text") ?? subtitle);
     change(this.#panel, "hidden", !part);
+    this.#lesson?.focus();
     change(document.body, "data-guide", part.toLowerCase() || null);
     for (const link of siteLinks()) change(link, "aria-current", link.textContent === (part || "Cluster") && "page");
     write(this.#heading, part === "Museum" ? "Simulated run" : "Live cluster");
