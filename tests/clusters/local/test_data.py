@@ -1,6 +1,7 @@
 """The data of a local cluster: storing, refusing and replacing it, and what happens after the loss of a state."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -244,8 +245,17 @@ def test_others_start_without_a_node_whose_file_is_empty(tmp_path):
     run(main())
 
 
-def test_refused_start_says_how_to_start_without_the_damaged_node(tmp_path):
-    run(with_one_value("memory", tmp_path))
-    (tmp_path / "n2.json").write_bytes(b"{")
-    with pytest.raises(CorruptState, match=r"they start once you have moved .*NODE\.json"):
-        run(with_one_value("memory", tmp_path))
+@pytest.mark.parametrize(("state", "file"), [("json", "n2.json"), ("wal", "n2/0000000001.wal")])
+def test_advice_of_a_refused_start_leads_to_a_running_cluster(tmp_path, state, file):
+    async def count_a_start():
+        async with make("memory", 3, tmp_path, state) as cluster:
+            return await cluster.incr("starts")
+
+    run(count_a_start())
+    with (tmp_path / file).open("r+b") as damaged:
+        damaged.write(b"x" * 60)
+    with pytest.raises(CorruptState) as error:
+        run(count_a_start())
+    named = re.search("without n2 once you have moved (.*) elsewhere", str(error.value))[1]
+    Path(named).rename(tmp_path / "moved")
+    assert run(count_a_start()) == 2

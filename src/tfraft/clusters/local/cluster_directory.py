@@ -143,10 +143,10 @@ class ClusterDirectory:
         if error := self._why_lost(server_id):
             raise error
 
-    def advice_for_damage(self) -> str:
+    def advice_for_damage(self, server_id: ServerId) -> str:
         """How to get a running cluster, in which a damaged node can be replaced."""
-        example = self._directory.state_path("NODE")
-        return f"If most nodes are intact, they start once you have moved {example} of each damaged NODE elsewhere"
+        path = self._directory.state_path(server_id)
+        return f"If most nodes are intact, they start without {server_id} once you have moved {path} elsewhere"
 
     def _why_lost(self, server_id: ServerId) -> CorruptState | None:
         if self.kind is ClusterKind.MEMORY and self.state is StateKind.MEMORY:
