@@ -221,7 +221,8 @@ def test_an_internal_error_shows_the_path_of_the_log_file(shell: Shell, state_ho
 
 
 @pytest.mark.parametrize(
-    "args", ["a:1 b:2 c:New York", "a 1 b:2 c:3", "day:1 12:30", "user:1 user:2", "db:1 a.b:80", "user:1 {a:1}"]
+    "args",
+    ["a:1 b:2 c:New York", "a 1 b:2 c:3", "day:1 12:30", "user:1 user:2", "db:1 a.b:80", "user:1 {a:1}", '{"a":1}'],
 )
 def test_an_ambiguous_hset_says_how_it_was_read(shell, args):
     assert shell.type(f"HSET u {args}").splitlines()[1].startswith("Read as field")

@@ -33,6 +33,7 @@ test("HSET gets a note only if its other form may have been meant", () => {
   assert.match(hsetNote(split("HSET u name:Ada Lovelace").words), /^Read as field "name:Ada" = "Lovelace"/);
   assert.match(hsetNote(split("hset u user:1 http://a.b").words), /^Read as fields "user" = "1", "http" = "..a.b"/);
   assert.match(hsetNote(split("HSET u user:1 user:2").words), /^Read as fields/);
+  assert.match(hsetNote(["HSET", "u", '{"a":1}']), /^Read as field/);
   for (const line of ["HSET u name:Ada born:1815", "HSET u url http://a.b", "HSET u a:b", "HMSET u a:b c"])
     assert.equal(hsetNote(split(line).words), "");
 });

@@ -35,6 +35,7 @@ _PIECE = re.compile(
 )
 _AS_TYPED = re.compile(r"(?P<plain>.+)", re.DOTALL)
 _BRACKET = re.compile(r"[\[\]{}]")
+_LIKE_A_COMMENT = re.compile(r"#(?![0-9A-Fa-f]{3,8}$)")  # A colour such as #fff needs no note.
 _ESCAPE = re.compile(rb"\\(?:x([0-9A-Fa-f]{2})|([nrt\\\"]))")
 _ESCAPED = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"\\": b"\\", b'"': b'"'}
 _SHOWN_CHARACTERS = 24
@@ -58,7 +59,7 @@ def split_with_notes(line: str) -> tuple[list[bytes], list[str]]:
     notes = []
     if any(_loses_inner_quotes(word, separator) for word in words):
         notes.append(_QUOTES_NOTE)
-    if any(len(word) == 1 and word[0].group() == "#" for word in words):
+    if any(_LIKE_A_COMMENT.match(word[0].group()) for word in words[1:]):
         notes.append(_COMMENT_NOTE)
     return [b"".join(map(_content, word)) for word in words], notes
 

@@ -13,6 +13,7 @@ IN_QUOTES = '(use quotes for an argument with spaces: "two words")'
 
 _PLAIN_PAIR = re.compile(rb"(?!localhost:|mailto:|tel:|urn:)[a-zA-Z_\x80-\xff][\w\x80-\xff -]*:(?!//|\\|:)")
 """Matches name:Ada, but not a value that has its own colon: a URL, an address, a time, a Windows path or JSON."""
+_JSON_AS_FIELD = re.compile(rb'[\[{][^:]*"')
 _SHOWN_LENGTH = 30
 
 
@@ -59,9 +60,14 @@ def hset_note(words: list[bytes]) -> str:
 
     The dashboard has the same rules in `model/words.js`."""
     args = words[2:]
-    if words[0].upper() != b"HSET" or len(args) % 2:
+    if words[0].upper() != b"HSET":
         return ""
     is_split = all(b":" in word for word in args)
+    for word in args:
+        if is_split and _JSON_AS_FIELD.match(word):
+            return f"Read as field {_assignment(word.split(b':', 1))}. HMSET does not split at colons."
+    if len(args) % 2:
+        return ""
     names = [word.partition(b":")[0] for word in args]
     repeats_a_field = len(set(names)) < len(names)
     for first, second in zip(args[::2], args[1::2], strict=True):

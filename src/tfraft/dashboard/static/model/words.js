@@ -3,6 +3,7 @@
 /** @typedef {{kind: string, text: string, start: number}} Piece  A quoted or plain part of a word, as typed. */
 
 const PIECE = /[ \t\r\n\v\f]+|(?<=[\p{L}\p{M}])'(?=[\p{L}\p{M}])|"(?:\\.|[^"\\])*"|'[^']*'|[^ \t\r\n\v\f"']+/gsuy;
+const LIKE_A_COMMENT = /^#(?![0-9A-Fa-f]{3,8}$)/;
 const PLAIN = "plain";
 /** @type {Record<string, string>} */
 const ESCAPED = { "\\n": "\n", "\\r": "\r", "\\t": "\t", "\\\\": "\\", '\\"': '"' };
@@ -16,7 +17,7 @@ export function split(line) {
   words.forEach(keepBracketedQuotes);
   const notes = [];
   if (words.some(losesInnerQuotes)) notes.push(QUOTES_NOTE);
-  if (words.some((word) => word.length === 1 && word[0].text === "#")) notes.push(COMMENT_NOTE);
+  if (words.slice(1).some((word) => LIKE_A_COMMENT.test(word[0].text))) notes.push(COMMENT_NOTE);
   return { words: words.map((word) => word.map(contentOf).join("")), notes };
 }
 
@@ -134,10 +135,13 @@ const PLAIN_PAIR = /^(?!localhost:|mailto:|tel:|urn:)[a-zA-Z_\x80-\uffff][\w\x80
  */
 export function hsetNote(words) {
   const [name, , ...args] = words;
-  if (name?.toUpperCase() !== "HSET" || args.length % 2) return "";
+  if (name?.toUpperCase() !== "HSET") return "";
   const isSplit = args.every((word) => word.includes(":"));
   const repeatsAField = new Set(args.map((word) => word.split(":")[0])).size < args.length;
   const assignment = (/** @type {string[]} */ pair) => pair.map((word) => JSON.stringify(word)).join(" = ");
+  const json = isSplit && args.find((word) => /^[[{][^:]*"/.test(word));
+  if (json) return `Read as field ${assignment(json.split(/:(.*)/s, 2))}. HMSET does not split at colons.`;
+  if (args.length % 2) return "";
   for (let at = 0; at < args.length; at += 2) {
     const [first, second] = args.slice(at, at + 2);
     if (!isSplit && first.includes(":"))
