@@ -195,6 +195,15 @@ def test_a_long_log_is_shown_in_parts_from_its_end(shell: Shell) -> None:
     assert shown[-1].endswith("; for more: LOG n1 501..")
 
 
+def test_log_says_which_entries_a_snapshot_has_replaced(shell, monkeypatch):
+    async def compacted(node, status=shell.cluster.status):
+        return replace(await status(node), first_index=2)
+
+    shell.type("SET a 1", "SET a 2")
+    monkeypatch.setattr(shell.cluster, "status", compacted)
+    assert shell.type("LOG 1").endswith("a snapshot has replaced those before 2")
+
+
 def test_a_long_value_is_truncated_in_the_log(shell: Shell) -> None:
     shell.type("SET a " + "x" * 100_000)
     assert len(shell.type("LOG")) < 1_000

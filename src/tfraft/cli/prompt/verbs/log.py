@@ -98,6 +98,8 @@ def _sentence(status: NodeStatus, entries: list[LogEntry], last: int) -> str:
     """A summary of the node's log, and how to see the entries that were left out."""
     node = f"{status.server_id}, {status.role} of term {status.current_term}"
     text = f"{node}: {status.last_index} entries, committed through {status.commit_index}"
+    if status.first_index > 1:
+        text += f"; a snapshot has replaced those before {status.first_index}"
     if entries and entries[-1].index < last:
         text += f"; for more: LOG {status.server_id} {entries[-1].index + 1}.."
     return text
