@@ -17,10 +17,29 @@ MAX_NAME_BYTES: Final = 1024
 """Maximum size of an id or address. They are sent in every message, and in gRPC metadata, which is limited to 8 KiB."""
 NEVER_LOST: Final[Mapping[ServerId, int]] = {}
 """The incarnations of a cluster in which no disk has lost its data."""
-_MAX_SUBSETS: Final = 126
-"""To find the size of a quorum, this many sets of each size are tried. With up to nine voters, these are all sets.
 
-A rule that only counts the voters would need just one."""
+
+# An election quorum must share a voter with every other one, so that a term has only one leader (§3.4). It must also
+# share a voter with every commit quorum, so that a new leader has all committed entries (§3.6.1).
+
+
+def is_election_quorum(servers: Container[ServerId], voters: Voters) -> bool:
+    """The rule for elections."""
+    return is_majority(servers, voters)
+
+
+def is_commit_quorum(servers: Container[ServerId], voters: Voters) -> bool:
+    """The rule for commits and reads."""
+    return is_majority(servers, voters)
+
+
+def is_majority(servers: Container[ServerId], voters: Voters) -> bool:
+    """Whether more than half of `voters` are among `servers`."""
+    count = 0
+    for voter, _ in voters:
+        if voter in servers:
+            count += 1
+    return 2 * count > len(voters)
 
 
 @record
@@ -173,7 +192,7 @@ class Configuration:
         incarnations = without(self.incarnations, *removed)
         return replace(self, removed=tuple(sorted(removed)), incarnations=incarnations)
 
-    # --- Quorums; their rules are `is_election_quorum` and `is_commit_quorum`, below this class ---
+    # --- Quorums; their rules are `is_election_quorum` and `is_commit_quorum`, above this class ---
 
     def can_elect(self, servers: Container[ServerId]) -> bool:
         """Whether the votes of `servers` elect a leader. Servers that are not voters are ignored."""
@@ -194,6 +213,8 @@ class Configuration:
     def quorum_value(self, reached: Mapping[ServerId, Number]) -> Number:
         """The highest number that enough voters for a commit have reached. Voters missing from `reached` count as 0.
 
+        With majorities, this is the median; for an even number of voters, the lower of the two middle numbers.
+
         Used to compute the index stored by a quorum (§3.6.2), the last heartbeat round that a quorum has answered
         (§6.4), and the time of the last contact with a quorum (§6.2). 0 for an empty configuration."""
         if self.old_voters:
@@ -211,6 +232,8 @@ class Configuration:
             if is_commit_quorum(servers_ahead, self.voters):
                 return value
         return 0
+
+    # --- For the extensions ---
 
     def min_commit_size(self) -> int:
         """The size of the smallest commit quorum of the (new) voters. 1 for an empty configuration."""
@@ -266,29 +289,10 @@ class Configuration:
 
 
 EMPTY = Configuration()
+_MAX_SUBSETS: Final = 126
+"""To find the size of a quorum, this many sets of each size are tried. With up to nine voters, these are all sets.
 
-
-# An election quorum must share a voter with every other one, so that a term has only one leader (§3.4). It must also
-# share a voter with every commit quorum, so that a new leader has all committed entries (§3.6.1).
-
-
-def is_election_quorum(servers: Container[ServerId], voters: Voters) -> bool:
-    """The rule for elections."""
-    return is_majority(servers, voters)
-
-
-def is_commit_quorum(servers: Container[ServerId], voters: Voters) -> bool:
-    """The rule for commits and reads."""
-    return is_majority(servers, voters)
-
-
-def is_majority(servers: Container[ServerId], voters: Voters) -> bool:
-    """Whether more than half of `voters` are among `servers`."""
-    count = 0
-    for voter, _ in voters:
-        if voter in servers:
-            count += 1
-    return 2 * count > len(voters)
+A rule that only counts the voters would need just one."""
 
 
 def quorum_size(is_enough: Callable[[Container[ServerId]], bool], servers: Collection[ServerId]) -> int:
