@@ -4,7 +4,9 @@ import asyncio
 import signal
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import FrameType
 from typing import Final
 
 if sys.platform == "win32":
@@ -43,6 +45,21 @@ def add_handler_if_available(name: str, handler: Callable[[], object]) -> None:
     """Like `add_signal_handler`, for a signal that only some systems have, such as `SIGUSR1`."""
     if hasattr(signal, name):
         add_signal_handler(signal.Signals[name], handler)
+
+
+@contextmanager
+def sampling(interval_s: float, on_sample: Callable[[FrameType | None], None]) -> Iterator[None]:
+    """During the block, pass the main thread's frame to `on_sample` at intervals of CPU time, except on Windows."""
+    if sys.platform == "win32":
+        yield
+    else:
+        signal.signal(signal.SIGVTALRM, lambda number, frame: on_sample(frame))
+        signal.siginterrupt(signal.SIGVTALRM, False)
+        signal.setitimer(signal.ITIMER_VIRTUAL, interval_s, interval_s)
+        try:
+            yield
+        finally:
+            signal.setitimer(signal.ITIMER_VIRTUAL, 0)
 
 
 def set_alarm(delay_s: float, handler: Callable[[], object]) -> None:

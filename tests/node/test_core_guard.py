@@ -1,0 +1,53 @@
+"""Mistakes in the core are reported with their file and line."""
+
+import re
+import sys
+
+import pytest
+
+from tests.support.node_lab import Lab
+from tfraft.node.core_guard import LoopDetector
+from tfraft.node.reporting.status import EventKind
+
+
+@pytest.mark.parametrize(
+    ("rule", "name", "args"),
+    [
+        ("election.on_election_timeout", "tick", [1e9]),
+        ("reads.query", "query", [None, 0.0]),
+        ("membership.change_membership", "change_membership", [None, None]),
+        ("snapshot.compact", "snapshot_taken", [None]),
+        ("fast_failover.on_server_gone", "server_gone", ["b", 0.0]),
+    ],
+)
+def test_exception_at_an_input_stops_the_node_and_names_the_place(rule, name, args, monkeypatch):
+    lab = Lab()
+    monkeypatch.setattr(f"tfraft.core.{rule}", None)
+    with pytest.raises(TypeError):
+        getattr(lab.node.raft, name)(*args)
+    [text] = [text for kind, text in lab.take_events() if kind is EventKind.STORAGE_FAILED]
+    assert re.search(r"TypeError.* at raft\.py:\d+$", text)
+
+
+@pytest.mark.parametrize(("calls", "samples", "loops"), [(1, 20, 1), (20, 4, 0)])
+def test_only_a_single_long_call_of_the_core_counts_as_a_loop(calls, samples, loops, monkeypatch):
+    found = []
+    detector = LoopDetector(found.append)
+
+    def take_samples(raft):
+        for _ in range(samples):
+            detector.sample(sys._getframe())
+
+    lab = Lab()
+    monkeypatch.setattr("tfraft.core.reads.ping_leader", take_samples)
+    for _ in range(calls):
+        lab.node.raft.ping_leader()
+    assert len(found) == loops
+
+
+def test_long_call_outside_the_core_does_not_count_as_a_loop():
+    found = []
+    detector = LoopDetector(found.append)
+    for _ in range(20):
+        detector.sample(sys._getframe())
+    assert found == []
