@@ -6,8 +6,9 @@ import sys
 import pytest
 
 from tests.support.node_lab import Lab
-from tfraft.node.core_guard import LoopDetector
 from tfraft.node.reporting.status import EventKind
+from tfraft.trace.core_guard import LoopDetector
+from tfraft.trace.watch import WatchedRaft
 
 
 @pytest.mark.parametrize(
@@ -20,8 +21,11 @@ from tfraft.node.reporting.status import EventKind
         ("fast_failover.on_server_gone", "server_gone", ["b", 0.0]),
     ],
 )
-def test_exception_at_an_input_stops_the_node_and_names_the_place(rule, name, args, monkeypatch):
+@pytest.mark.parametrize("is_traced", [False, True])
+def test_exception_at_an_input_stops_the_node_and_names_the_place(rule, name, args, is_traced, monkeypatch):
     lab = Lab()
+    if is_traced:
+        lab.node.raft = WatchedRaft(lab.node.raft, lambda: 1.0)
     monkeypatch.setattr(f"tfraft.core.{rule}", None)
     with pytest.raises(TypeError):
         getattr(lab.node.raft, name)(*args)

@@ -2,15 +2,14 @@
 
 import os
 from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager
 from traceback import walk_stack, walk_tb
 from types import FrameType, FunctionType
 from typing import Any, Final
 
 from tfraft.core.raft import Raft
-from tfraft.system.signals import sampling
 
-_SAMPLE_INTERVAL_S: Final = 0.5
+SAMPLE_INTERVAL_S: Final = 0.5
+"""The CPU time between two calls of `LoopDetector.sample`."""
 _ENDLESS_INTERVALS: Final = 4
 _CALLS_SHOWN: Final = 3
 _GUARDED_BY_NODE: Final = ("receive", "take_effects")
@@ -41,13 +40,15 @@ def _is_in_core(frame: FrameType) -> bool:
 class GuardedRaft(Raft):
     """The core of a node. Whichever part of the node calls an input, an exception first goes to `on_exception`."""
 
-    on_exception: Callable[[BaseException], None]
+    def __init__(self, on_exception: Callable[[BaseException], None], *args: Any) -> None:
+        super().__init__(*args)
+        self.on_exception = on_exception
 
 
 def _guarded(name: str) -> Callable[..., Any]:
     def call(raft: GuardedRaft, *args: Any, **options: Any) -> Any:
         try:
-            return getattr(Raft, name)(raft, *args, **options)  # The museum replaces methods of `Raft`.
+            return getattr(Raft, name)(raft, *args, **options)  # Not bound earlier: tests replace methods of `Raft`.
         except BaseException as error:
             raft.on_exception(error)
             raise
@@ -67,10 +68,6 @@ class LoopDetector:
         self._on_loop = on_loop
         self._call: FrameType | None = None
         self._intervals = 0
-
-    def watching(self) -> AbstractContextManager[None]:
-        """Watch the main thread during the block. This uses a signal, so it is only for our own processes."""
-        return sampling(_SAMPLE_INTERVAL_S, self.sample)
 
     def sample(self, running: FrameType | None) -> None:
         """Record which frame the thread of the nodes is running."""
