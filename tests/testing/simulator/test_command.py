@@ -45,12 +45,26 @@ def test_failure_names_seed_and_property_and_can_be_replayed_from_its_file(
         assert "seed 3 FAILS at " in output
         assert "a vote is durable before it is sent" in output
         assert "  replay: tf-raft simulate --replay seed-3.json" in output
+        assert "tf-raft replay run.trace" in output
         assert output.rstrip().endswith("FAILS: seeds 3")
         assert simulate("--replay", "seed-3.json", "--trace", "t") == ExitCode.VIOLATION
         assert "a vote is durable before it is sent" in capsys.readouterr().out
         assert '"action":"Violation"' in (in_tmp_path / "t").read_text(encoding="utf-8")
     assert simulate("--replay", "seed-3.json") == 0
     assert "'a vote is durable before it is sent' is no longer violated" in capsys.readouterr().out
+
+
+def test_rule_is_named_before_the_search_for_a_shorter_run(capsys):
+    with BUG.activated():
+        simulate("--seeds", "3..3", "--nodes", "3", "--shrink", "1", *SHORT)
+    assert re.search(r'the rule "a vote is durable before it is sent"\n.*\n  searching', capsys.readouterr().err)
+
+
+@pytest.mark.parametrize("name", ["election.on_election_timeout", "raft.recover"])
+def test_exception_in_the_core_is_shown_with_its_place(name, monkeypatch, capsys):
+    monkeypatch.setattr(f"tfraft.core.{name}", None)
+    simulate("--seeds", "3..3", "--shrink", "0", *SHORT)
+    assert re.search(r"TypeError.* at raft\.py:\d+", capsys.readouterr().out)
 
 
 def test_impossible_replies_are_stored_for_a_drawing(

@@ -294,7 +294,10 @@ def simulate(settings: CampaignSettings, trace: Path | None, *, as_json: bool) -
     lines = []
     for report in campaign.failures:
         if settings.shrink_runs:
-            print_to_stderr(f"seed {report.seed} fails; searching for the shortest run that shows it ...")
+            assert report.violation is not None
+            print_to_stderr(f'seed {report.seed} breaks the rule "{report.violation.rule}"')
+            print_to_stderr(f"  {report.violation.facts}")
+            print_to_stderr("  searching for the shortest run that shows it; --shrink 0 skips this ...")
         shrunk = shortest_run(settings.plan(report.seed), report, settings.shrink_runs)
         path = Path(f"seed-{report.seed}.json")
         write_replay(path, rule_of(report), shrunk.plan)
@@ -422,6 +425,7 @@ def failure(report: SeedResult, shrunk: Shrunk, path: Path) -> list[str]:
     for at_s, fault in faults:
         lines.append(f"  {at_s:10.3f} s  {fault.kind} {','.join(fault.targets)} for {fault.duration_s:.3f} s")
     lines.append(f"  replay: tf-raft simulate --replay {quoted(str(path))}")
+    lines.append("  watch: add --trace run.trace to that command, then run tf-raft replay run.trace")
     if shrunk.report.history:
         lines.append(f"  draw: {drawing_of(history_of(path))}")
     return lines
