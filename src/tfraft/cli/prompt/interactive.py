@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from prompt_toolkit import PromptSession
-from prompt_toolkit.application import in_terminal
+from prompt_toolkit.application import get_app_or_none, in_terminal
 from prompt_toolkit.formatted_text import StyleAndTextTuples
 from prompt_toolkit.history import FileHistory, InMemoryHistory
 from prompt_toolkit.input import Input
@@ -35,6 +35,14 @@ class LineCleared(Exception):
 
 class EndOfInput(Exception):
     """Ctrl-D on an empty line, or the terminal has hung up."""
+
+
+def _release_terminal() -> None:
+    """Remove the current prompt, if any, and leave raw mode, without the help of the event loop."""
+    app = get_app_or_none()
+    if app is not None:
+        app.renderer.erase()
+        app.input.cooked_mode().__enter__()
 
 
 class Prompt:
@@ -90,6 +98,7 @@ class Prompt:
         """Answer lines until the user ends the session."""
         context = self._session.context
         context.follow = self._follow
+        signals.release_terminal = _release_terminal
         stop_following = context.watcher.follow(lambda event: self._prompt.app.invalidate())
         with context.watcher.events() as events:
             show_task = asyncio.create_task(self._show_events(events))
