@@ -15,8 +15,6 @@ from tfraft.trace.watch import WatchedRaft
     ("rule", "name", "args"),
     [
         ("election.on_election_timeout", "tick", [1e9]),
-        ("reads.query", "query", [None, 0.0]),
-        ("membership.change_membership", "change_membership", [None, None]),
         ("snapshot.compact", "snapshot_taken", [None]),
         ("fast_failover.on_server_gone", "server_gone", ["b", 0.0]),
     ],
@@ -31,6 +29,13 @@ def test_exception_at_an_input_stops_the_node_and_names_the_place(rule, name, ar
         getattr(lab.node.raft, name)(*args)
     [text] = [text for kind, text in lab.take_events() if kind is EventKind.STORAGE_FAILED]
     assert re.search(r"TypeError.* at raft\.py:\d+$", text)
+
+
+def test_request_with_wrong_arguments_does_not_stop_the_node():
+    lab = Lab()
+    with pytest.raises(AttributeError):
+        lab.node.raft.transfer_leadership(None, None)
+    assert EventKind.STORAGE_FAILED not in dict(lab.take_events())
 
 
 @pytest.mark.parametrize(("calls", "samples", "loops"), [(1, 20, 1), (20, 4, 0)])

@@ -13,6 +13,8 @@ SAMPLE_INTERVAL_S: Final = 0.5
 _ENDLESS_INTERVALS: Final = 4
 _CALLS_SHOWN: Final = 3
 _GUARDED_BY_NODE: Final = ("receive", "take_effects")
+_REQUESTS: Final = ("propose", "query", "change_membership", "transfer_leadership")
+"""Their exceptions go to the caller: a request with wrong arguments must not stop a server."""
 
 
 def with_place(error: BaseException) -> str:
@@ -38,7 +40,7 @@ def _is_in_core(frame: FrameType) -> bool:
 
 
 class GuardedRaft(Raft):
-    """The core of a node. Whichever part of the node calls an input, an exception first goes to `on_exception`."""
+    """The core of a node. An exception at a tick, a save or another event first goes to `on_exception`."""
 
     def __init__(self, on_exception: Callable[[BaseException], None], *args: Any) -> None:
         super().__init__(*args)
@@ -57,7 +59,7 @@ def _guarded(name: str) -> Callable[..., Any]:
 
 
 for _name, _member in vars(Raft).items():
-    if isinstance(_member, FunctionType) and not _name.startswith("_") and _name not in _GUARDED_BY_NODE:
+    if isinstance(_member, FunctionType) and not _name.startswith("_") and _name not in _GUARDED_BY_NODE + _REQUESTS:
         setattr(GuardedRaft, _name, _guarded(_name))
 
 
