@@ -54,6 +54,8 @@ class MembershipState:
     """The membership change that is not in the log yet; at most one (§4.1)."""
     delayed_changes: list[tuple[MembershipChange, Token]] = field(default_factory=list)
     """Requests received before we know whether the last change is committed (see `membership.py`)."""
+    final_entries: set[tuple[int, int]] = field(default_factory=set)
+    """The index and term of each configuration with which we have ended a joint one."""
     joint_token: Token | None = None
     """The token of a joint consensus whose first configuration is in the log (§4.3)."""
     leaving: dict[ServerId, float] = field(default_factory=dict)
