@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.node_lab import Lab
 from tfraft.node.reporting.status import EventKind
-from tfraft.trace.core_guard import LoopDetector
+from tfraft.trace.core_guard import LoopDetector, reporting_mistakes
 from tfraft.trace.watch import WatchedRaft
 
 
@@ -36,6 +36,13 @@ def test_request_with_wrong_arguments_does_not_stop_the_node():
     with pytest.raises(AttributeError):
         lab.node.raft.transfer_leadership(None, None)
     assert EventKind.STORAGE_FAILED not in dict(lab.take_events())
+
+
+def test_exception_in_a_request_stops_a_node_of_tf_raft_start():
+    lab = Lab()
+    with reporting_mistakes(print), pytest.raises(AttributeError):
+        lab.node.raft.transfer_leadership(None, None)
+    assert "at transfer.py:" in dict(lab.take_events())[EventKind.STORAGE_FAILED]
 
 
 @pytest.mark.parametrize(("calls", "samples", "loops"), [(1, 20, 1), (20, 4, 0)])

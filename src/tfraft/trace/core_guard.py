@@ -1,12 +1,14 @@
 """Finds the place of a mistake in the core: an exception, or an endless loop."""
 
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from traceback import walk_stack, walk_tb
 from types import FrameType, FunctionType
 from typing import Any, Final
 
 from tfraft.core.raft import Raft
+from tfraft.system.signals import sampling
 
 SAMPLE_INTERVAL_S: Final = 0.5
 """The CPU time between two calls of `LoopDetector.sample`."""
@@ -14,7 +16,7 @@ _ENDLESS_INTERVALS: Final = 4
 _CALLS_SHOWN: Final = 3
 _GUARDED_BY_NODE: Final = ("receive", "take_effects")
 _REQUESTS: Final = ("propose", "query", "change_membership", "transfer_leadership")
-"""Their exceptions go to the caller: a request with wrong arguments must not stop a server."""
+"""Guarded only by `reporting_mistakes`: a request with wrong arguments must not stop a permanent server."""
 
 
 def with_place(error: BaseException) -> str:
@@ -61,6 +63,19 @@ def _guarded(name: str) -> Callable[..., Any]:
 for _name, _member in vars(Raft).items():
     if isinstance(_member, FunctionType) and not _name.startswith("_") and _name not in _GUARDED_BY_NODE + _REQUESTS:
         setattr(GuardedRaft, _name, _guarded(_name))
+
+
+@contextmanager
+def reporting_mistakes(on_loop: Callable[[str], None]) -> Iterator[None]:
+    """For the processes of `tf-raft start`: any exception in the core stops its node, and a loop goes to `on_loop`."""
+    for name in _REQUESTS:
+        setattr(GuardedRaft, name, _guarded(name))
+    try:
+        with sampling(SAMPLE_INTERVAL_S, LoopDetector(on_loop).sample):
+            yield
+    finally:
+        for name in _REQUESTS:
+            delattr(GuardedRaft, name)
 
 
 class LoopDetector:

@@ -129,7 +129,7 @@ def test_an_internal_error_is_one_line_with_details_in_the_log_file(
 ) -> None:
     shell.cluster.fails_with = RuntimeError("boom")
     told = shell.type("GET a")
-    assert told.startswith("(error) internal: RuntimeError('boom') at fake_cluster.py:")
+    assert told.startswith("(error) internal: RuntimeError('boom') (details in ")
     assert "\n" not in told
     assert "Traceback" in caplog.text
     assert shell.type("GET a") == "(nil)"

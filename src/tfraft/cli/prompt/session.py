@@ -21,7 +21,6 @@ from tfraft.clusters import health
 from tfraft.errors import CommandError, TfRaftError
 from tfraft.store import COMMANDS, replies
 from tfraft.terminal.escapes import shown
-from tfraft.trace.core_guard import with_place
 
 logger = logging.getLogger(__name__)
 
@@ -70,9 +69,7 @@ class UserSession:
         except Exception as error:
             logger.exception("unexpected error while executing a line")
             outcome = self._unfinished("").outcome
-            return self._failed(
-                Failure(outcome, f"internal: {with_place(error)} (details in {state_files.log_file()})")
-            )
+            return self._failed(Failure(outcome, f"internal: {error!r} (details in {state_files.log_file()})"))
         self._end_answer()
         return Result.EXIT if self.context.ended else Result.OK
 
