@@ -5,13 +5,19 @@ A server is shown with its role, term, vote and log: `2:x` is the command x of t
 learners `2:{a,b;c}`, joint `2:{a,b<a,c}`: to a and b, from a and c; `(7)` stands for compacted entries up to index 7;
 `|` follows the last entry that the server knows to be committed, `~` an entry that is not on its disk. Messages are
 shown when they are sent. A line that begins with `#` is a comment.
+
+The stories of `make safety` start their servers with `arena` in place of `cluster`, which allows the further commands
+of `tests/safety/moves.py`.
 """
 
 import dataclasses
+from ast import literal_eval
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import assert_never
 
+from tests.safety.arena import Arena
+from tests.safety.moves import MOVES
 from tests.scenarios.sessions import REGISTRATION, name_of, reply_at, request_of
 from tests.support.raftlab import Done, Lab, Outcome, Packet, Read
 from tests.support.servers import PRE_VOTE, log
@@ -42,8 +48,9 @@ INDENT = "    "
 class Transcript:
     """Executes commands in the test lab, and describes their effects."""
 
-    def __init__(self, build: Callable[..., Lab] = Lab) -> None:
+    def __init__(self, build: Callable[..., Lab] = Lab, build_arena: Callable[..., Arena] = Arena) -> None:
         self.build = build
+        self.build_arena = build_arena
         self.config = PRE_VOTE
         self.disks: dict[str, Saved] = {}
         self.lab = build("")
@@ -65,8 +72,19 @@ class Transcript:
     def execute(self, line: str) -> Iterator[str]:
         """Execute a command, and describe changed servers, new messages and new answers."""
         packets_before = Counter(self.lab.packets)
+        self.play(line)
+        yield from self.changes(packets_before)
+
+    def play(self, line: str) -> None:
+        """Execute a command without describing it."""
         word, *arguments = line.split()
-        COMMANDS[word](self, *arguments)
+        if word in COMMANDS:
+            COMMANDS[word](self, *arguments)
+        else:
+            MOVES[word](self.lab, *arguments)
+
+    def changes(self, packets_before: Counter[Packet]) -> Iterator[str]:
+        """The effects of the latest command."""
         yield from self.changed_servers()
         for packet in (Counter(self.lab.packets) - packets_before).elements():
             yield f"{packet.sender} -> {packet.receiver}  {message_text(packet.message)}"
@@ -116,6 +134,15 @@ class Transcript:
         }
         self.lab = self.build(voters, strangers, config=self.config, disks=disks)
 
+    def arena(self, *names: str) -> None:
+        """Like `cluster`, but only harm is an error, and all election timeouts are equal."""
+        self.build = self.build_arena
+        self.cluster(*names)
+
+    def setting(self, name: str, value: str) -> None:
+        """`set pre_vote False`: any field of `RaftConfig`."""
+        self.config = dataclasses.replace(self.config, **{name: literal_eval(value)})
+
     def batch(self, entries: str) -> None:
         """`batch 1`: the maximum number of entries in a message."""
         self.config = dataclasses.replace(self.config, max_batch_entries=int(entries))
@@ -135,7 +162,7 @@ class Transcript:
     # --- Commands: messages ---
 
     def chosen(self, link: str) -> list[Packet]:
-        """The packets of the link `a->b`, `a->` or `->b`; all packets if it is empty."""
+        """The packets of the link `a->b`, `a->bc`, `a->` or `->b`; all packets if it is empty."""
         sender, _, receiver = link.partition("->")
         return self.lab.between(sender, receiver)
 
@@ -297,6 +324,7 @@ def outcome_text(outcome: Outcome) -> str:
 
 COMMANDS: dict[str, Callable[..., object]] = {
     "add": lambda script, name, server, token="": script.lab.add_server(name, server, token),
+    "arena": Transcript.arena,
     "ask": lambda script, name, token: script.lab.query(name, token, Consistency.FOLLOWER),
     "batch": Transcript.batch,
     "candidate": Transcript.candidate,
@@ -325,6 +353,7 @@ COMMANDS: dict[str, Callable[..., object]] = {
     "restart": lambda script, name: script.lab.restart(name),
     "run": lambda script, seconds: script.lab.run(float(seconds)),
     "save": lambda script, name: script.lab.save(name),
+    "set": Transcript.setting,
     "show": Transcript.show,
     "slow": Transcript.slow,
     "snapshot": lambda script, name: script.lab.take_snapshot(name),

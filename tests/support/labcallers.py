@@ -52,6 +52,14 @@ class Callers(Observer, ABC):
     def turn(self, name: ServerId) -> None:
         """Run a turn of a server, and execute its effects."""
 
+    def clock(self, name: ServerId) -> float:
+        """The time on the clock of a server."""
+        return self.now
+
+    def optional_clock(self, name: ServerId) -> float | None:
+        """The time for the inputs that do not require one. In a script, the time stands still for them."""
+        return None
+
     def propose(self, name: ServerId, command: str) -> str:
         """Propose a command to a server. Returns the token, which is the command."""
         return self.propose_data(name, command.encode(), command)
@@ -74,14 +82,14 @@ class Callers(Observer, ABC):
         self._ask(name, token)
         if consistency is Consistency.STALE:
             self.stale.add(token)
-        self.raft(name).query(token, self.now, consistency, max_staleness_s)
+        self.raft(name).query(token, self.clock(name), consistency, max_staleness_s)
         self.turn(name)
         return token
 
     def change(self, name: ServerId, request: MembershipChange, token: str) -> str:
         """Send a membership change to a server. Returns the token."""
         self._ask(name, token)
-        self.raft(name).change_membership(request, token)
+        self.raft(name).change_membership(request, token, self.optional_clock(name))
         self.turn(name)
         return token
 
@@ -105,7 +113,7 @@ class Callers(Observer, ABC):
     def transfer(self, name: ServerId, target: ServerId = "", token: str = "") -> str:
         """Ask a server to transfer its leadership. Returns the token."""
         token = self._ask(name, token or f"transfer to {target or 'anybody'}")
-        self.raft(name).transfer_leadership(TransferLeadership(target), token)
+        self.raft(name).transfer_leadership(TransferLeadership(target), token, self.optional_clock(name))
         self.turn(name)
         return token
 

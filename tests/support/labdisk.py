@@ -50,7 +50,7 @@ def saved_on(disk: Saved, save: Save) -> Saved:
     rows = list(disk.entries) if save.base is None else []
     if save.first_index:
         kept = save.first_index - base.index - 1
-        assert 0 <= kept <= len(rows), f"a gap in the log on disk: {save} after {disk}"
+        assert 0 <= kept <= len(rows), f"a save from index {save.first_index} on does not continue the log on disk"
         rows = rows[:kept] + list(save.entries)
     entries = Entries.from_rows(rows)
     return replace(disk, current_term=save.current_term, voted_for=save.voted_for, base=base, entries=entries)

@@ -6,7 +6,7 @@ import pytest
 
 SUBJECTS = {
     "the rules of the dissertation": ("paper",),
-    "the Raft core, its histories, and random inputs": ("core", "scenarios", "properties", "trace"),
+    "the Raft core, its histories, and random inputs": ("core", "safety", "scenarios", "properties", "trace"),
     "the key-value store and its commands": ("store", "differential"),
     "networks and storage": ("adapters", "contracts"),
     "nodes, servers and clusters": ("node", "server", "clusters", "security", "backup", "doctor", "upgrade"),

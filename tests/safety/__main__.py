@@ -1,0 +1,130 @@
+"""Searches the Raft core of this checkout for harm, and tells a short story of it. `make safety` runs this.
+
+To read how it works, start with harm.py (the verdict) and adversary.py (the choice of moves).
+"""
+
+import argparse
+import os
+import re
+import signal
+import sys
+from concurrent.futures import ProcessPoolExecutor
+from contextlib import closing, suppress
+from functools import partial
+from multiprocessing import get_context
+from pathlib import Path
+from textwrap import fill
+
+from rich.console import Console
+from rich.progress import Progress
+
+from tests.safety import story
+from tests.safety.harm import Harm
+from tests.safety.history import Shrinker, place_of
+from tests.safety.search import DEFAULT_SEEDS, HISTORIES_PER_SEED, Options, combine, search_seed
+from tests.safety.troubles import NAMES
+from tests.safety.watchdog import endless_loops_as_harm
+from tfraft.system.capacity import usable_workers
+from tfraft.system.shell import quoted
+
+FOLDER = Path("build", "safety")
+WORKER_BYTES = 200 << 20
+INTERRUPTED = 130
+NOTATION = """\
+In a log, 2:w1 is the write w1 of term 2, 2:- a no-op, 2:{a,b} a configuration, and (7) a snapshot up to index 7.
+Entries before | are committed, and those with ~ are not on disk yet. 3@2 is index 3 of term 2.
+Each move is followed by the servers that it changes, and by the messages that they send.
+Time counts in election timeouts. Servers after + are not members yet, and {a,b<a,c} is a joint configuration."""
+
+
+def seeds_in(text):
+    match = re.fullmatch(r"(\d+)(?:\.\.(\d+))?", text)
+    if match is None or int(match[2] or match[1]) < int(match[1]):
+        raise argparse.ArgumentTypeError(f"expected a seed or a range, such as 7 or 1..300, not {text}")
+    return range(int(match[1]), int(match[2] or match[1]) + 1)
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(prog="python -m tests.safety", description=__doc__)
+    seeds = f"each seed has {HISTORIES_PER_SEED} histories; by default 1..{DEFAULT_SEEDS[-1]}"
+    parser.add_argument("--seeds", type=seeds_in, default=DEFAULT_SEEDS, metavar="A..B", help=seeds)
+    sizes = range(1, len(NAMES) + 1)
+    parser.add_argument(
+        "--nodes", type=int, choices=sizes, metavar="N", help="the number of servers; by default 1 to 5"
+    )
+    parser.add_argument(
+        "--fixed-membership", action="store_true", help="never add or remove a server, and lose no disk"
+    )
+    parser.add_argument("--strict", action="store_true", help="exit with 1 after a warning, too")
+    return parser.parse_args()
+
+
+def results_of(seeds, options):
+    """In the order of the seeds, so that the number of cores makes no difference."""
+    workers = min(usable_workers(WORKER_BYTES), len(seeds))
+    pool = ProcessPoolExecutor(workers, get_context("spawn"), signal.signal, (signal.SIGINT, signal.SIG_IGN))
+    console = Console(stderr=True)
+    try:
+        with Progress(console=console, transient=True, disable=not console.is_terminal) as progress:
+            bar = progress.add_task("Searching for harm", total=len(seeds))
+            for result in pool.map(partial(search_seed, options=options), seeds):
+                progress.advance(bar)
+                yield result
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
+
+
+def report_harm(finding):
+    print(f"Harm: {finding.harm}", flush=True)
+    if not finding.moves:
+        return
+    print(
+        f"Seed {finding.seed} has found it. Shrinking its history, which may change these names and numbers ...\n",
+        flush=True,
+    )
+    shrinker = Shrinker(finding.moves, finding.harm.kind)
+    with suppress(Harm), endless_loops_as_harm():
+        shrinker.run()
+    moves = story.with_plain_tokens(shrinker.moves)
+    transcript = story.transcript_of(moves)
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    (FOLDER / "harm.txt").write_text(transcript, encoding="utf-8")
+    (FOLDER / "harm.trace").write_bytes(story.trace_of(moves))
+    program = os.path.relpath(Path(sys.executable).with_name("tf-raft"))
+    print(f"{NOTATION}\n\n{transcript}")
+    print(f"Watch it:  {quoted(program)} replay {FOLDER / 'harm.trace'}")
+    print(f"To keep it as a test, copy {FOLDER / 'harm.txt'} to tests/scenarios/NAME.txt. Once the core is mended, run")
+    print('make test ARGS="tests/scenarios --rewrite".')
+
+
+def report_no_harm(result, seeds, options):
+    for place, sentence in sorted(result.warnings.items()):
+        print(f"Warning: {sentence} (checked at {place_of(*place)}).")
+    if result.warnings:
+        print("A warning is a departure from tf-raft's own rules. The search went on from there, looking for its harm.")
+        print("Unless you know why the rule is not needed, try more seeds.\n")
+    print(f"No harm found in {result.histories:,} histories with {result.moves:,} moves.")
+    clusters = f"{options.nodes or '1 to 5'} servers, with and without PreVote and leases"
+    tried = f"Tried: {clusters}; elections, writes, {', '.join(options.troubles)}."
+    print(fill(tried, 100))
+    print("This is no proof, and covers only the core.")
+    print(f"For more histories, add --seeds {seeds.stop}..{seeds.stop + 199} to ARGS.")
+
+
+def main():
+    arguments = parse_arguments()
+    options = Options(arguments.nodes or 0, arguments.fixed_membership)
+    with closing(results_of(arguments.seeds, options)) as results:
+        result = combine(results)
+    if result.findings:
+        report_harm(result.best)
+        return 1
+    report_no_harm(result, arguments.seeds, options)
+    return 1 if arguments.strict and result.warnings else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(INTERRUPTED)

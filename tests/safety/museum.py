@@ -1,0 +1,55 @@
+"""Measures the search with the museum's bugs in the core. `make museum` runs this, and stores `found.json`."""
+
+import inspect
+import json
+from pathlib import Path
+
+from tests.safety.search import DEFAULT_SEEDS, search_seed
+from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.testing.simulator.campaign import default_workers, forked_workers
+from tfraft.testing.simulator.mix import DURATION_S, mixed
+from tfraft.testing.simulator.plan import draw_plan
+from tfraft.testing.simulator.seeds import run_plan
+from tfraft.testing.simulator.trace import Trace
+
+FILE = Path(__file__).with_name("found.json")
+SIMULATOR_SEEDS = range(1, 6)
+"""Those of the recipe "Changing Raft"."""
+CORE_BUGS = [
+    name
+    for name, exhibit in EXHIBITS.items()
+    if all(inspect.getmodule(patch.owner).__name__.startswith("tfraft.core") for patch in exhibit.patches)
+]
+
+
+def harm_of(name, seeds):
+    with EXHIBITS[name].activated():
+        for seed in seeds:
+            if finding := search_seed(seed).best:
+                return {"by": "make safety", "seed": seed, "harm": finding.harm.kind.value}
+    return None
+
+
+def broken_rule_of(name, seeds):
+    with EXHIBITS[name].activated():
+        for seed in seeds:
+            if run_plan(mixed(draw_plan(seed, None, DURATION_S)), Trace()).violation:
+                return {"by": "simulate", "seed": seed}
+    return None
+
+
+def follow_recipe(name):
+    return harm_of(name, DEFAULT_SEEDS) or broken_rule_of(name, SIMULATOR_SEEDS)
+
+
+def main():
+    lines = []
+    with forked_workers(default_workers()) as workers:
+        for name, found in zip(CORE_BUGS, workers.map(follow_recipe, CORE_BUGS), strict=True):
+            lines.append(f'  "{name}": {json.dumps(found)}')
+            print(lines[-1], flush=True)
+    FILE.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()

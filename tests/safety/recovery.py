@@ -1,0 +1,105 @@
+"""The end of each history: all faults stop, and the cluster must work again."""
+
+from random import Random
+
+from tests.safety.harm import Harm, Kind
+from tests.support.labcallers import Done, Read
+from tfraft.core.requests import ChangeServers, Consistency, RemoveServer
+
+PATIENCE_S = 100
+"""An election timeout is a second, and a busy server may delay an election by a minute."""
+MAX_PACKETS = 2_000
+
+
+def settle(arena, delay_s):
+    """Run all servers, with random election timeouts and a network that takes `delay_s` for each message."""
+    chance = Random(0)
+    for name in arena.running:
+        arena.resume(name)
+    client = LastClient(arena)
+    give_up_at = arena.now + PATIENCE_S
+    while problem := client.proceed() or unfinished_work(arena):
+        if len(arena.packets) > MAX_PACKETS:
+            raise Harm(Kind.NO_RECOVERY, "The faults have ended, but the servers flood the network with messages.")
+        if arena.now > give_up_at or not arena.running:
+            if may_have_lost_its_quorum(arena):
+                return
+            raise Harm(Kind.NO_RECOVERY, f"{PATIENCE_S} election timeouts after the last fault, {problem}.")
+        run_one_step(arena, delay_s, chance)
+    arena.judge.check_changes_were_accepted()
+
+
+def run_one_step(arena, delay_s, chance):
+    arena.now += delay_s
+    if not arena.packets:
+        arena.now = max(arena.now, min(map(arena.deadline, arena.running)))
+    arena.deliver(*arena.packets)
+    for name in arena.running:
+        state = arena.state(name)
+        state.rng.draw = chance.random()
+        if arena.deadline(name) <= arena.now + delay_s / 100:
+            arena.now = max(arena.now, arena.deadline(name))
+            arena.tick(name)
+        if name in latest_configuration(arena).removed and name not in arena.leaders:
+            arena.crash(name)  # A removed server stops, or else its operator stops it.
+
+
+def latest_configuration(arena):
+    return arena.judge.configurations[max(arena.judge.configurations)]
+
+
+def may_have_lost_its_quorum(arena):
+    """Three voters can afford to lose a disk, but not if an operator also takes one of them away."""
+    requests = [call.request for call in arena.judge.calls.values() if not call.is_refused]
+    return bool(arena.lost) and any(isinstance(request, RemoveServer | ChangeServers) for request in requests)
+
+
+class LastClient:
+    """Writes at the leader, and then reads at any member. It repeats a request that has failed."""
+
+    def __init__(self, arena):
+        self.arena = arena
+        self.token = None
+        self.server = None
+        self.has_written = False
+
+    def proceed(self):
+        """Send the next request if it is due. Returns what is still missing, or an empty string."""
+        arena = self.arena
+        outcome = arena.outcomes.get(self.token)
+        if isinstance(outcome, Read):
+            return ""
+        if isinstance(outcome, Done):
+            self.has_written = True
+            arena.wiped = None
+        if not arena.leaders:
+            return "there is no leader"
+        leader = arena.leaders[-1]
+        members = [name for name in arena.running if name in latest_configuration(arena).members]
+        server = members[0] if self.has_written and members else leader
+        if outcome is not None or server != self.server:
+            self.server = server
+            self.token = f"last{len(arena.asked) + 1}"
+            if self.has_written:
+                arena.query(server, self.token, Consistency.FOLLOWER)
+            else:
+                arena.propose(server, self.token)
+        return f"server {server} answers no read" if self.has_written else "no write is confirmed"
+
+
+def unfinished_work(arena):
+    """What a member still lacks, or an empty string."""
+    configuration = latest_configuration(arena)
+    if configuration.is_joint:
+        return "the configuration is still joint"
+    for name in configuration.members:
+        machine = arena.machines[name]
+        if machine.raft is None:
+            return f"server {name} is a member, but has stopped because it was once removed"
+        if len(machine.applied) < len(arena.judge.committed):
+            return f"server {name} has not applied all committed entries"
+        if arena.waiting[name]:
+            return f"server {name} has not answered the request {min(arena.waiting[name])}"
+        if machine.disk.repairing or configuration.awaits_vote(name):
+            return f"the repair of server {name} has not ended"
+    return ""

@@ -1,0 +1,117 @@
+"""Plays the histories of a seed, and chooses the harm to report."""
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from random import Random
+
+from tests.safety.adversary import Adversary
+from tests.safety.harm import Harm, Kind
+from tests.safety.history import History, exceptions_as_harm
+from tests.safety.troubles import SHARES
+from tests.safety.watchdog import endless_loops_as_harm
+
+HISTORIES_PER_SEED = 100
+DEFAULT_SEEDS = range(1, 21)
+CONTINUATIONS = 30
+"""After a departure from a rule, this many further histories start at that departure."""
+TELLING = (Kind.TWO_LEADERS, Kind.LOST_WRITE, Kind.STALE_READ, Kind.UNTRUE_ANSWER)
+"""A failed assertion of the core, or a lost no-op, often comes just before one of these, which make a better story."""
+
+
+@dataclass(frozen=True)
+class Options:
+    nodes: int = 0
+    """The number of voters at the start; 0 for one to five."""
+    fixed_membership: bool = False
+
+    @property
+    def troubles(self):
+        left_out = ("changes of members", "lost disks") if self.fixed_membership else ()
+        return [kind for kind in SHARES if kind not in left_out]
+
+
+@dataclass
+class Finding:
+    seed: int
+    harm: Harm
+    moves: list[str]
+
+    @property
+    def rank(self):
+        """The lowest is reported. A story does not show the single messages of `settle`."""
+        needs_settle = any(move.startswith("settle") for move in self.moves)
+        return self.harm.kind not in TELLING, needs_settle, len(self.moves)
+
+
+@dataclass
+class Result:
+    histories: int = 0
+    moves: int = 0
+    findings: list[Finding] = field(default_factory=list)
+    warnings: dict = field(default_factory=dict)
+    """An example of each departure from our rules, by the place of its check."""
+
+    def add(self, other):
+        self.histories += other.histories
+        self.moves += other.moves
+        self.findings += other.findings
+        self.warnings = other.warnings | self.warnings
+
+    @property
+    def best(self):
+        return min(self.findings, key=lambda finding: finding.rank, default=None)
+
+
+def search_seed(seed, options=Options()):
+    result = Result()
+    try:
+        with endless_loops_as_harm():
+            play_histories(seed, options, result)
+    except Harm as harm:
+        result.findings = [Finding(seed, harm, [])]
+    return result
+
+
+def play_histories(seed, options, result):
+    departures = defaultdict(int)
+    beginnings = []
+    for number in range(HISTORIES_PER_SEED):
+        history = History()
+        adversary = Adversary(history, Random(f"{seed} {number}"), options)
+        beginning = beginnings.pop() if beginnings else None
+        try:
+            with exceptions_as_harm():
+                if beginning is None:
+                    adversary.play()
+                else:
+                    for move in beginning:
+                        history.play(move)
+                    adversary.play_on()
+        except Harm as harm:
+            result.findings.append(Finding(seed, harm, history.moves))
+        result.histories += 1
+        result.moves += len(history.moves)
+        if len(result.findings) >= 20:
+            return
+        if history.departed_after and beginning is None:
+            place, sentence = history.arena.departure
+            result.warnings.setdefault(place, sentence)
+            departures[place] += 1
+            beginning = history.moves[: history.departed_after]
+            if not beginning[-1].startswith("settle"):
+                # A frequent departure must leave room for new histories.
+                beginnings = [beginning] * (CONTINUATIONS // departures[place] ** 2)
+
+
+def combine(results):
+    """Take the results of seeds in order until there is harm. Unless it is telling, take up to three more."""
+    total = Result()
+    seeds_left = 3
+    for result in results:
+        total.add(result)
+        if total.findings:
+            is_rare = len(total.findings) < 20 and total.best.harm.kind is not Kind.ENDLESS_LOOP
+            if total.best.harm.kind in TELLING or not is_rare or not seeds_left:
+                break
+            seeds_left -= 1
+    return total

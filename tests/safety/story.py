@@ -1,0 +1,104 @@
+"""Tells a harmful history: as a transcript that can be kept as a test, and as a trace for the dashboard."""
+
+import re
+from collections import Counter
+from contextlib import suppress
+from functools import partial
+
+from tests.safety.arena import Arena
+from tests.safety.harm import Harm, Kind
+from tests.safety.history import exceptions_as_harm
+from tests.safety.moves import CAPTIONS
+from tests.scenarios.stories import TracedLab
+from tests.scenarios.transcript import INDENT, Transcript, outcome_text
+from tfraft.trace.step import Header, Step, line_of
+
+STEPS_WITHOUT_RECOVERY = 80
+"""Enough to see what the servers keep trying."""
+
+
+class TracedArena(TracedLab, Arena):
+    """An arena whose servers report their steps."""
+
+    def answer(self, name, token, outcome):
+        self.tell("Tell", f"Server {name} answers {token}: {outcome_text(outcome)}.")
+        super().answer(name, token, outcome)
+
+    def _check_rule(self, check, *arguments):
+        had_departed = self.departure is not None
+        super()._check_rule(check, *arguments)
+        if self.departure and not had_departed:
+            self.tell("Tell", f"Warning: {self.departure.sentence}. The picture shows what the servers believe.")
+
+
+def caption_of(move, arena):
+    """The move as a sentence; empty for the settings and the start."""
+    verb, *arguments = move.replace("->", " ").split()
+    caption = CAPTIONS.get(verb, "").format(*arguments)
+    if verb == "timeout":
+        name = arguments[0]
+        timer = "heartbeat" if name in arena.leaders else "election"
+        caption = f"At time {max(arena.now, arena.deadline(name)):.2f}, the {timer} timer of `{name}` expires."
+    elif verb == "deliver" and arguments[2:]:
+        caption = f"{caption[:-1]}, but only the first {arguments[2]}."
+    return re.sub(r"`([a-ixy]+)`", lambda group: " and ".join(f"`{name}`" for name in group[1]), caption)
+
+
+def with_plain_tokens(moves):
+    """Number the requests that are left after shrinking from 1."""
+    numbers = {}
+
+    def renumbered(token):
+        return f"{token[1]}{numbers.setdefault(token[0], len(numbers) + 1)}"
+
+    return [re.sub(r"\b([wrm])\d+\b", renumbered, move) for move in moves]
+
+
+def transcript_of(moves):
+    """The moves with their captions and effects. The last line names the harm."""
+    script = Transcript()
+    lines = []
+    departure = None
+    for move in moves:
+        if caption := caption_of(move, script.lab):
+            lines.append(f"# {caption}")
+        lines.append(move)
+        packets_before = Counter(script.lab.packets)
+        ending = []
+        try:
+            with exceptions_as_harm():
+                script.play(move)
+        except Harm as harm:
+            ending = [f"# Harm with the changed core: {harm}"]
+        if move.startswith("settle"):
+            script.answered.update(token for token in script.lab.asked if token.startswith("last"))
+            packets_before = Counter(script.lab.packets)
+        with suppress(Exception):  # An exception may have left a server in a state that cannot be shown.
+            lines.extend(INDENT + line for line in script.changes(packets_before))
+        if departure is None and (departure := getattr(script.lab, "departure", None)) and not ending:
+            lines.append(f"# Warning with the changed core: {departure.sentence}.")
+        lines += ending
+    return "\n".join(lines) + "\n"
+
+
+def trace_of(moves):
+    """The same as the bytes of a trace file."""
+    steps = []
+    script = Transcript(build_arena=partial(TracedArena, steps))
+
+    def tell(text):
+        steps.append(Step(steps[-1].t if steps else 0.0, "Tell", text=text.replace("`", '"')))
+
+    try:
+        with exceptions_as_harm():
+            for move in moves:
+                if caption := caption_of(move, script.lab):
+                    tell(caption)
+                steps_before = len(steps)
+                script.play(move)
+    except Harm as harm:
+        if harm.kind is Kind.NO_RECOVERY:
+            del steps[steps_before + STEPS_WITHOUT_RECOVERY :]
+        tell(f"Harm: {harm}")
+    header = Header(source="museum", title=steps[-1].text.removesuffix("."), servers=sorted(script.lab.machines))
+    return b"".join(line_of(record) + b"\n" for record in [header, *steps])
