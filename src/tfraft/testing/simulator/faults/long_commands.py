@@ -40,7 +40,15 @@ class LongCommands:
         self._network = network
         self._leader = leader
         self._term = 0
-        """The term in which the first command ran."""
+        """The term in which the first command ran, or the first one since a needed transfer."""
+        self._terms_with_needed_transfer: set[int] = set()
+
+    def on_transfer(self, leader: SimulatedHost, target: SimulatedHost) -> None:
+        """Allow this term to end if `target` has a class that its leader lacks (see `clients/rare_programs.py`)."""
+        if not (self._plan.is_peaceful and self._plan.has_rare_programs and leader.running and target.running):
+            return
+        if target.service.scripts.methods.types.keys() > leader.service.scripts.methods.types.keys():
+            self._terms_with_needed_transfer.add(leader.raft.current_term)
 
     def begin(self) -> None:
         """Start the next command after a while, unless the plan has none, or is over by then."""
@@ -49,6 +57,8 @@ class LongCommands:
             self._loop.call_at(min(at_s, self._plan.duration_s), self._start_one)
 
     def _start_one(self) -> None:
+        if self._term in self._terms_with_needed_transfer:
+            self._term = 0
         leader = self._leader()
         has_same_leader = leader is not None and leader.raft.current_term == self._term
         if self._plan.is_peaceful and self._term and not has_same_leader:
