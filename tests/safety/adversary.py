@@ -37,6 +37,8 @@ class Adversary(Troubles):
 
     def finish(self, reigns):
         haste = self.choose([0, 0.2, 0.5])
+        if self.sometimes("changes of members", 0.5):  # Changes are riskiest if they have reached only some logs.
+            haste = 0.5
         for _ in range(reigns):
             self.reign(haste)
             if self.sometimes("lost messages", 0.3):
@@ -193,7 +195,13 @@ class Adversary(Troubles):
         """Give a leader some requests, and let it reach some servers."""
         if self.maybe(0.4):
             group = "".join(other for other in self.all_except(name) if self.maybe(0.65))
+        before = self.arena.state(name).configuration
         group += self.send_requests(name, group)
+        configuration = self.arena.state(name).configuration
+        if configuration != before and self.maybe(0.6):
+            group = self.bare_quorum(name)
+        elif configuration.learners and self.maybe(0.6):  # Learners take the place of a voter.
+            group = self.bare_quorum(name)[:-1] + "".join(dict(configuration.learners))
         group = "".join(other for other in self.all_except(name) if other in group)
         if not self.arena.between(name, group) or self.maybe(0.15):
             self.do(f"timeout {name}")
@@ -285,7 +293,13 @@ class Adversary(Troubles):
         if not committed:
             return
         if self.sometimes("lost disks", 0.4):
-            self.cause("lost disks", self.choose(self.names))
+            victim = self.choose(self.names)
+            self.cause("lost disks", victim)
+            for leader in self.arena.leaders[-1:]:  # It may restore a part of the log.
+                self.do(f"timeout {leader}")
+                for _ in range(5):
+                    if not self.arena.state(victim).log.last_index:
+                        self.round_trip(leader, victim)
         machines = self.arena.machines
         lacking = "".join(name for name in machines if not holds(machines[name], len(committed), committed[-1]))
         if any(self.arena.state(name).configuration.can_elect(set(lacking)) for name in lacking):

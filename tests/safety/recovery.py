@@ -8,7 +8,8 @@ from tfraft.core.requests import ChangeServers, Consistency, RemoveServer
 
 PATIENCE_S = 100
 """An election timeout is a second, and a busy server may delay an election by a minute."""
-MAX_PACKETS = 2_000
+MAX_TURNS_PER_SERVER = 3_000
+"""Heartbeats alone take 800 in that time."""
 
 
 def settle(arena, delay_s):
@@ -18,13 +19,14 @@ def settle(arena, delay_s):
         arena.resume(name)
     client = LastClient(arena)
     give_up_at = arena.now + PATIENCE_S
+    last_turn = arena.turns + MAX_TURNS_PER_SERVER * len(arena.machines)
     while problem := client.proceed() or unfinished_work(arena):
-        if len(arena.packets) > MAX_PACKETS:
-            raise Harm(Kind.NO_RECOVERY, "The faults have ended, but the servers flood the network with messages.")
-        if arena.now > give_up_at or not arena.running:
+        is_flooded = arena.turns + len(arena.packets) > last_turn
+        if is_flooded or arena.now > give_up_at or not arena.running:
             if may_have_lost_its_quorum(arena):
                 return
-            raise Harm(Kind.NO_RECOVERY, f"{PATIENCE_S} election timeouts after the last fault, {problem}.")
+            waited = "Thousands of messages" if is_flooded else f"{PATIENCE_S} election timeouts"
+            raise Harm(Kind.NO_RECOVERY, f"{waited} after the last fault, {problem}.")
         run_one_step(arena, delay_s, chance)
     arena.judge.check_changes_were_accepted()
 

@@ -58,6 +58,12 @@ class Result:
         self.warnings = other.warnings | self.warnings
 
     @property
+    def has_enough(self):
+        """More findings give a choice of stories, but those without an end take long to play."""
+        kinds = [finding.harm.kind for finding in self.findings]
+        return len(kinds) >= 20 or kinds.count(Kind.NO_RECOVERY) >= 5 or Kind.ENDLESS_LOOP in kinds
+
+    @property
     def best(self):
         return min(self.findings, key=lambda finding: finding.rank, default=None)
 
@@ -91,7 +97,7 @@ def play_histories(seed, options, result):
             result.findings.append(Finding(seed, harm, history.moves))
         result.histories += 1
         result.moves += len(history.moves)
-        if len(result.findings) >= 20:
+        if result.has_enough:
             return
         if history.departed_after and beginning is None:
             place, sentence = history.arena.departure
@@ -110,8 +116,7 @@ def combine(results):
     for result in results:
         total.add(result)
         if total.findings:
-            is_rare = len(total.findings) < 20 and total.best.harm.kind is not Kind.ENDLESS_LOOP
-            if total.best.harm.kind in TELLING or not is_rare or not seeds_left:
+            if total.best.harm.kind in TELLING or total.has_enough or not seeds_left:
                 break
             seeds_left -= 1
     return total

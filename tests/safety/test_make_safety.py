@@ -11,9 +11,10 @@ import pytest
 from tests.scenarios.transcript import Transcript
 from tests.support.contributing import section
 from tests.support.project import ROOT
+from tests.support.systems import needs_unix
 from tfraft.trace.step import read_header
 
-pytestmark = [pytest.mark.process, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.process, pytest.mark.slow, pytest.mark.timeout(900), needs_unix("a link to .venv")]
 
 OLD_VOTES = ("election.py", " and reply.term == raft.current_term", "")
 VOTE = "        raft.voted_for = request.candidate_id"
@@ -23,6 +24,7 @@ def edit(project, file, old, new):
     """Returns the place of the change."""
     for folder in ("src", "tests/safety", "tests/scenarios", "tests/support"):
         shutil.copytree(ROOT / folder, project / folder)
+    (project / ".venv").symlink_to(sys.prefix)
     path = project / "src" / "tfraft" / "core" / file
     before, after = path.read_text("utf-8").split(old)
     path.write_text(before + new + after, "utf-8")
@@ -32,7 +34,8 @@ def edit(project, file, old, new):
 
 def python(project, *arguments):
     environ = os.environ | {"PYTHONPATH": str(project / "src")}
-    return subprocess.run([sys.executable, *arguments], cwd=project, env=environ, capture_output=True, text=True)
+    command = [project / ".venv" / "bin" / "python", *arguments]
+    return subprocess.run(command, cwd=project, env=environ, capture_output=True, text=True)
 
 
 def search(project, *options):

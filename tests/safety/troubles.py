@@ -74,6 +74,8 @@ class Troubles:
             if is_chosen:
                 self.do(f"set {setting}")
         count = self.options.nodes or self.chance.choices([1, 2, 3, 4, 5], weights=[1, 4, 27, 10, 8])[0]
+        if not self.options.nodes and self.sometimes("changes of members", 0.3):
+            count = 4  # Only with an even number does a removal make the quorum smaller.
         newcomers = " + x y" if "changes of members" in self.kinds else ""
         self.do(f"arena {' '.join(NAMES[:count])}{newcomers}")
         if self.arena.config.lease_reads and self.maybe(0.5):
@@ -112,7 +114,7 @@ class Troubles:
         elif server in configuration:
             verb, servers = self.choose(["remove"] * 4 + ["force"] * 4 + ["update"]), server
         else:
-            verb, servers = self.choose(["add", "add", "learn"]), server
+            verb, servers = self.choose(["add", "learn"]), server
         self.last_change = (verb, servers)
         self.do(f"{verb} {name} {servers} {self.token('m')}")
         return "".join(server for server in servers if server not in configuration)
