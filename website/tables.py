@@ -1,6 +1,8 @@
 """The tables of the reference: commands, settings, metrics, faults, and the bugs of the museum."""
 
+import json
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Final
 
 from tfraft.cli.commands.museum import seeds_text
@@ -82,12 +84,24 @@ def faults() -> Iterator[str]:
 
 def bugs() -> Iterator[str]:
     """The bugs of the museum by chapter, with the stored results of the search for them."""
+    by_recipe = json.loads((Path(__file__).parents[1] / "tests/safety/found.json").read_text("utf-8"))
     for chapter in CHAPTERS:
-        yield from (f"## {chapter.title}", "", "| bug | found by | broken rule | source |", "|---|---|---|---|")
+        yield from (
+            f"## {chapter.title}",
+            "",
+            "| bug | the recipe | the simulator | broken rule | source |",
+            "|---|---|---|---|---|",
+        )
         for name, exhibit in chapter.exhibits.items():
             found = known()[name]
-            yield f"| `{name}` ({exhibit.section}) | {seeds_text(found)} | {found.rule} | {exhibit.source} |"
+            recipe = recipe_text(by_recipe[name]) if name in by_recipe else ""
+            yield row(f"`{name}` ({exhibit.section})", recipe, seeds_text(found), found.rule, exhibit.source)
         yield ""
+
+
+def recipe_text(found: dict[str, str] | None) -> str:
+    """The harm that `make safety` shows, or else what finds the bug."""
+    return "missed" if found is None else found.get("harm", "`simulate`")
 
 
 def row(*cells: str) -> str:

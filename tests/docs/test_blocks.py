@@ -24,6 +24,7 @@ from tfraft.core.raft import Raft
 from tfraft.trace.step import read_header
 
 SHOWN = {
+    "CONTRIBUTING.md": ("Harm: ",),
     "README.md": ("n2★ t1> ",),
     "docs/architecture.md": ("┌",),
     "docs/dashboard.md": ("$ token=", "$ printf"),

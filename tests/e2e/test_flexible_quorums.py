@@ -9,7 +9,7 @@ from textwrap import dedent
 
 import pytest
 
-from tests.support.contributing import apply, section
+from tests.support.contributing import apply, copied_project, section
 from tests.support.project import ROOT, SOURCE
 
 pytestmark = [pytest.mark.process, pytest.mark.slow, pytest.mark.timeout(900)]
@@ -17,6 +17,8 @@ pytestmark = [pytest.mark.process, pytest.mark.slow, pytest.mark.timeout(900)]
 TEXT = section("A term project: flexible quorums", "docs/teaching.md")
 CORE, SIMULATOR = re.findall(r"`(src/\S+\.py)`", TEXT)
 TWO_COMMIT, TWO_ELECT = map(dedent, re.findall(r"^ *```diff\n.*?```", TEXT, re.DOTALL | re.MULTILINE))
+COMMAND = re.search(r"```sh\n(.*?)```", TEXT, re.DOTALL)[1]
+OPTIONS = re.search('ARGS="(.*)"', COMMAND)[1].split()
 HARM = {"election safety", "leader completeness", "log matching", "state machine safety"}
 KILL_TWO_FOLLOWERS = """
 from tests.support.recorder import eventually, run_virtually
@@ -45,9 +47,18 @@ def change(directory, *diffs, files=(CORE, SIMULATOR)):
 
 def simulate(directory):
     (directory / ".venv").symlink_to(sys.prefix)
-    command = re.search(r"```sh\n(.*?)```", TEXT, re.DOTALL)[1].split()
+    command = [".venv/bin/tf-raft", "simulate", *OPTIONS, "--seeds", "1..10", "--until-failure", "--shrink", "0"]
     environ = os.environ | {"PYTHONPATH": str(directory / "src"), "TFRAFT_SIMULATE_WORKERS": "1"}
     return subprocess.run(command, cwd=directory, env=environ, capture_output=True, text=True).stdout
+
+
+def search(directory, *diffs):
+    copied_project(directory)
+    (directory / ".venv").symlink_to(sys.prefix)
+    for diff in diffs:
+        apply(diff, directory / CORE)
+    environ = os.environ | {"PYTHONPATH": str(directory / "src"), "MAKEFLAGS": "TEST_READY="}  # Install nothing.
+    return subprocess.run(["sh", "-c", COMMAND], cwd=directory, env=environ, capture_output=True, text=True).stdout
 
 
 def broken_rule(output):
@@ -59,6 +70,14 @@ def test_two_of_four_servers_write_and_read_and_are_called_a_quorum(tmp_path):
     environ = os.environ | {"PYTHONPATH": str(tmp_path / "src")}
     output = subprocess.check_output([sys.executable, "-c", KILL_TWO_FOLLOWERS], cwd=ROOT, env=environ, text=True)
     assert output.splitlines() == ["done", "2 of 4 left (any 2 can commit, and any 3 can elect): still a quorum."]
+
+
+def test_search_finds_no_harm_in_quorums_that_intersect(tmp_path):
+    assert "No harm found" in search(tmp_path, TWO_COMMIT)
+
+
+def test_search_tells_the_printed_harm_of_quorums_that_do_not_intersect(tmp_path):
+    assert re.search('tells how "(.*)"', TEXT)[1] in search(tmp_path, TWO_COMMIT, TWO_ELECT)
 
 
 def test_quorums_that_intersect_pass_the_simulator(tmp_path):
