@@ -49,6 +49,7 @@ class Arena(Lab):
         self.loading = {}
         """The snapshot file that the state machine of each server is about to load."""
         self.snapshot_files = {}
+        self.garbled = set()
         self.wiped = None
         """See `moves.wipe`."""
         self.confirmed = []
@@ -124,6 +125,12 @@ class Arena(Lab):
     def finish_snapshot(self, name):
         if self.machines[name].taking is not None:
             super().finish_snapshot(name)
+
+    def _finish_received(self, name, snapshot):
+        if name in self.garbled:
+            self.garbled.remove(name)
+            self.machines[name].received += b"?"
+        super()._finish_received(name, snapshot)
 
     # --- Requests ---
 

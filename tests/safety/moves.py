@@ -159,9 +159,8 @@ def begin(arena, name):
 
 @move
 def garble(arena, name):
-    """The pieces of a snapshot that `{0}` has written so far are damaged."""
-    machine = arena.machines[name]
-    machine.received = bytes(len(machine.received))
+    """The next snapshot that `{0}` receives will have a wrong checksum."""
+    arena.garbled.add(name)
 
 
 @move
