@@ -179,7 +179,10 @@ class Arena(Lab):
             if token not in self.stale:
                 self.judge.seen_index = max(self.judge.seen_index, outcome.read_index)
             return
-        self.judge.on_answer(name, token, outcome)
+        state = self.state(name)
+        last_applied = len(self.judge.committed)
+        unapplied = [one for index, one in state.configurations if last_applied < index <= state.commit_index]
+        self.judge.on_answer(name, token, outcome, unapplied)
         if isinstance(outcome, Done):
             self.judge.seen_index = max(self.judge.seen_index, outcome.index)
             self.confirmed.append((self.now, outcome.index))

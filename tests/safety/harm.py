@@ -124,11 +124,13 @@ class Judge:
                 sentence = f"Server {name} answers the read {token} without {named(entry)}"
                 raise Harm(Kind.STALE_READ, f"{sentence}, which a client had already seen.")
 
-    def on_answer(self, name, token, outcome):
-        """A confirmed request has taken effect, and a refused one never does."""
+    def on_answer(self, name, token, outcome, unapplied):
+        """A confirmed request has taken effect, and a refused one never does.
+
+        `unapplied` are the configurations that this server has committed, and that no server has applied yet."""
         call = self.calls[token]
         if isinstance(outcome, Done) or outcome.status is AnswerStatus.OK:
-            if not self._has_taken_effect(token, call):
+            if not self._has_taken_effect(token, call, unapplied):
                 raise Harm(
                     Kind.UNTRUE_ANSWER, f"Server {name} confirms the request {token}, which has not taken effect."
                 )
@@ -136,14 +138,14 @@ class Judge:
             call.is_refused = True
             self._check_refusal(token)
 
-    def _has_taken_effect(self, token, call):
+    def _has_taken_effect(self, token, call, unapplied):
         if isinstance(call.request, TransferLeadership):
             leaders = [name for term, name in self.leaders.items() if term >= call.term]
             return not call.request.target or call.request.target in leaders
         if isinstance(call.request, MembershipChange):
             oldest = max(index for index in self.configurations if index <= call.seen_index)
             since_call = [one for index, one in self.configurations.items() if index >= oldest]
-            return any(fulfils(configuration, call.request) for configuration in since_call)
+            return any(fulfils(configuration, call.request) for configuration in since_call + unapplied)
         return token in self.executed
 
     def _check_refusal(self, token):

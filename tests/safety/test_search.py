@@ -5,6 +5,7 @@ from unittest.mock import patch
 
 import pytest
 
+from tests.safety.arena import Arena
 from tests.safety.search import search_seed
 from tfraft.core.raft import Raft
 
@@ -13,6 +14,15 @@ from tfraft.core.raft import Raft
 def test_core_does_no_harm_and_gets_no_warning(seed):
     result = search_seed(seed)
     assert [str(finding.harm) for finding in result.findings] + list(result.warnings.values()) == []
+
+
+def test_answer_about_a_committed_change_is_true_before_any_server_has_applied_it():
+    arena = Arena("a", "x")
+    arena.elect("a")
+    arena.lagging.add("a")
+    arena.add_learner("a", "x")
+    arena.add_learner("a", "x", "again")
+    assert arena.outcomes["again"].reason == "x is already a learner"
 
 
 @pytest.mark.slow
