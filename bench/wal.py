@@ -21,13 +21,13 @@ from time import perf_counter
 from typing import Final
 
 from bench.tables import show
-from tfraft.adapters.state.metadata import Metadata
-from tfraft.adapters.state.saves import encode_save
-from tfraft.adapters.state.segment import record_size
-from tfraft.adapters.state.segments_on_disk import LogFiles
-from tfraft.adapters.state.wal import SEGMENT_SIZE_BYTES, WalStateManager
-from tfraft.adapters.state.wal_recovery import create_log, open_log
-from tfraft.adapters.state.wal_writer import LogWriter, segment_size
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.manager import SEGMENT_SIZE_BYTES, WalStateManager
+from tfraft.adapters.state.wal.metadata import Metadata
+from tfraft.adapters.state.wal.recovery import create_log, open_log
+from tfraft.adapters.state.wal.saves import encode_save
+from tfraft.adapters.state.wal.segment import record_size
+from tfraft.adapters.state.wal.writer import LogWriter, segment_size
 from tfraft.core.effects import Save
 from tfraft.core.entry import Entries
 
@@ -180,7 +180,7 @@ class UnsyncedFiles(LogFiles):
 
 RECOVER: Final = """
 import resource, sys, time
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 def peak(): return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
 manager = WalStateManager("n1", sys.argv[1])
 before, began = peak(), time.perf_counter()

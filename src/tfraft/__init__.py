@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from tfraft.adapters.state.memory import MemoryStateManager as MemoryStateManager
     from tfraft.adapters.state.snapshots import FileSnapshotStore as FileSnapshotStore
     from tfraft.adapters.state.store_codec import STORE_CODEC as STORE_CODEC
-    from tfraft.adapters.state.wal import WalStateManager as WalStateManager
+    from tfraft.adapters.state.wal.manager import WalStateManager as WalStateManager
     from tfraft.client.asynchronous import AsyncClient as AsyncClient
     from tfraft.client.blocking import Client as Client
     from tfraft.client.changes import ChangeKind as ChangeKind
@@ -151,7 +151,7 @@ _MODULES = {
     "tfraft.adapters.state.memory": ["MemoryDisk", "MemorySnapshotStore", "MemoryStateManager"],
     "tfraft.adapters.state.snapshots": ["FileSnapshotStore"],
     "tfraft.adapters.state.store_codec": ["STORE_CODEC"],
-    "tfraft.adapters.state.wal": ["WalStateManager"],
+    "tfraft.adapters.state.wal.manager": ["WalStateManager"],
     "tfraft.client.asynchronous": ["AsyncClient"],
     "tfraft.client.blocking": ["Client"],
     "tfraft.client.changes": ["ChangeKind", "KeyChange"],

@@ -13,9 +13,9 @@ from tests.support.logged_saves import read_saves
 from tests.support.state_runs import contents
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.adapters.state.memory import MemoryDisk
-from tfraft.adapters.state.new_cluster import NewCluster, change_cluster_id
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.new_cluster import NewCluster, change_cluster_id
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
 from tfraft.backup import recover
 from tfraft.backup.recover import Recovered, Recovery, Remains
 from tfraft.clusters.local.data_directory import DataDirectory

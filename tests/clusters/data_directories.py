@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.support.state_runs import loaded
 from tfraft.adapters.state.json import LocalStateManager
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.clusters.cluster_file import NodeRecord
 from tfraft.clusters.local.data_directory import DataDirectory
 

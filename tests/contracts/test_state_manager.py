@@ -13,7 +13,7 @@ from tfraft.adapters.state.json import LocalStateManager
 from tfraft.adapters.state.json_format import Codec
 from tfraft.adapters.state.memory import MemoryDisk, MemoryStateManager
 from tfraft.adapters.state.slow_disk import SlowDisk
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.effects import Saved
 from tfraft.testing.contracts import StateManagerContract
 from tfraft.testing.contracts.state_manager import NewManager, run

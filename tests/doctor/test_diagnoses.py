@@ -19,8 +19,9 @@ from tests.support.hosted import Hosted
 from tests.support.node_lab import NOW_S, Lab
 from tfraft import __version__
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
-from tfraft.adapters.state.segments_on_disk import LogFiles, segment_name
-from tfraft.adapters.state.wal import MeteredFiles, WalStateManager
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.manager import MeteredFiles, WalStateManager
+from tfraft.adapters.state.wal.segments_on_disk import segment_name
 from tfraft.clusters.cluster import Cluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.effects import Save

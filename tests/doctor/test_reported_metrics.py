@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.node_lab import Lab
-from tfraft.adapters.state import wal
+from tfraft.adapters.state.wal import manager as wal
 from tfraft.doctor.disks import writes_refused
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine

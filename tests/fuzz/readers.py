@@ -17,7 +17,8 @@ from tfraft.adapters.network.wire import protobuf, protobuf_requests
 from tfraft.adapters.network.wire.entries import pack_entries
 from tfraft.adapters.network.wire.messages import MalformedMessage
 from tfraft.adapters.network.wire.protobuf_requests import UnfitRequest
-from tfraft.adapters.state import backup_file, json_format, metadata, sealed_file, snapshot_file
+from tfraft.adapters.state import backup_file, json_format, sealed_file, snapshot_file
+from tfraft.adapters.state.wal import metadata
 from tfraft.clusters import cluster_file
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration

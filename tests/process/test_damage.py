@@ -20,7 +20,7 @@ from tests.process.accounts import (
 )
 from tests.support.cluster_lab import others, run, until
 from tests.support.recorder import eventually
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME, REPAIR_NAME
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME, REPAIR_NAME
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig

@@ -7,8 +7,8 @@ from hypothesis import strategies as st
 
 from tests.adapters.state.framed import records_of, tail_of
 from tfraft.adapters.state.replay import Replay
-from tfraft.adapters.state.saves import MalformedSave, decode_joined, decode_save, encode_save
-from tfraft.adapters.state.segment import (
+from tfraft.adapters.state.wal.saves import MalformedSave, decode_joined, decode_save, encode_save
+from tfraft.adapters.state.wal.segment import (
     FIRST_RECORD,
     SECTOR,
     Segment,

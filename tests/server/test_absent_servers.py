@@ -15,7 +15,7 @@ from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import connector
 from tfraft.adapters.network.tcp.starting import StartingServer
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.cluster import RemoteCluster

@@ -14,7 +14,7 @@ from tests.support.hosted import CLUSTER, Hosted
 from tests.support.node_lab import Lab
 from tests.support.state_runs import loaded
 from tfraft.adapters.state.memory import MemoryDisk
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.base import Base
 from tfraft.core.effects import Save

@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from tfraft.adapters.state.segments_on_disk import LogFiles
-from tfraft.adapters.state.wal_reader import LoggedSave, LogReader
-from tfraft.adapters.state.wal_recovery import read_metadata
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.reader import LoggedSave, LogReader
+from tfraft.adapters.state.wal.recovery import read_metadata
 
 
 def read_saves(directory: Path) -> Iterator[LoggedSave]:

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from tfraft.adapters.state.segments_on_disk import LogFiles
+from tfraft.adapters.state.log_files import LogFiles
 from tfraft.system.files import raise_file_limit, sync
 
 fcntl = pytest.importorskip("fcntl", reason="needs Linux or macOS: F_FULLFSYNC and the limit of open files")

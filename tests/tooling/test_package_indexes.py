@@ -1,6 +1,6 @@
 """A package whose docstring has a table of its modules lists all of them, and no others.
 
-A module may also be named in backticks, or in the table of a listed module, as the parts of `wal.py` are."""
+A module may also be named in backticks, or in the table of a listed module."""
 
 import ast
 import re

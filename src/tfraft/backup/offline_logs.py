@@ -1,7 +1,7 @@
 """Reads and verifies the logs in a data directory while no server uses them.
 
 The directory may belong to `tf-raft serve` (one server) or `tf-raft start` (a local cluster). For the terms segment,
-save and base, see `adapters/state/wal.py`.
+save and base, see `adapters/state/wal/`.
 """
 
 from collections.abc import Iterator
@@ -14,11 +14,12 @@ from tfraft.adapters.state.files import Files, as_data_error
 from tfraft.adapters.state.json import lock_name, state_path
 from tfraft.adapters.state.json_format import decode as decode_document
 from tfraft.adapters.state.lock import DirectoryLock
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME, LogFiles, segment_name
+from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.snapshots_on_disk import checked, snapshots_in
 from tfraft.adapters.state.store_codec import STORE_CODEC
-from tfraft.adapters.state.wal_check import LogReport, read_log
-from tfraft.adapters.state.wal_check import verify as verify_wal
+from tfraft.adapters.state.wal.check import LogReport, read_log
+from tfraft.adapters.state.wal.check import verify as verify_wal
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME, segment_name
 from tfraft.clusters.cluster_file import decode as decode_cluster
 from tfraft.clusters.local.data_directory import CLUSTER_FILE
 from tfraft.core.base import NO_BASE, Base, Snapshot

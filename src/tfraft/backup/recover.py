@@ -17,11 +17,11 @@ from uuid import uuid4
 
 from tfraft.adapters.network.wire.identity import related_id
 from tfraft.adapters.state.files import Files, as_data_error, replace_file
-from tfraft.adapters.state.new_cluster import NewCluster, change_cluster_id, force_new_cluster
-from tfraft.adapters.state.segment import CorruptLog
-from tfraft.adapters.state.segments_on_disk import LogFiles
-from tfraft.adapters.state.wal_check import LogReport, read_log, verify
-from tfraft.adapters.state.wal_truncation import truncate_at_damage
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.check import LogReport, read_log, verify
+from tfraft.adapters.state.wal.new_cluster import NewCluster, change_cluster_id, force_new_cluster
+from tfraft.adapters.state.wal.segment import CorruptLog
+from tfraft.adapters.state.wal.truncation import truncate_at_damage
 from tfraft.clusters.local.data_directory import CLUSTER_FILE
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.entry import EntryKind

@@ -7,11 +7,9 @@
 Earlier releases had all modules in this folder. Programs and pickles can still import them from here.
 """
 
-import sys
-from importlib import import_module
-from importlib.machinery import ModuleSpec
-from types import ModuleType
-from typing import Any, Final, cast
+from typing import Final
+
+from tfraft.moved_modules import MOVED
 
 _MODULES_BY_FOLDER: Final = {
     "typed": [
@@ -42,25 +40,6 @@ _MODULES_BY_FOLDER: Final = {
         "session",
     ],
 }
-_MOVED: Final = {
-    f"{__name__}.{module}": f"{__name__}.{folder}.{module}"
-    for folder, modules in _MODULES_BY_FOLDER.items()
-    for module in modules
-}
-"""The current name of each moved module, by its former name."""
-
-
-class _MovedModules:
-    """A finder and loader for `sys.meta_path`. Importing a former name returns the module with the current name."""
-
-    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        return ModuleSpec(name, cast(Any, self)) if name in _MOVED else None
-
-    def create_module(self, spec: ModuleSpec) -> None:
-        return None
-
-    def exec_module(self, module: ModuleType) -> None:
-        sys.modules[module.__name__] = import_module(_MOVED[module.__name__])
-
-
-sys.meta_path.append(_MovedModules())
+for _folder, _names in _MODULES_BY_FOLDER.items():
+    for _name in _names:
+        MOVED[f"{__name__}.{_name}"] = f"{__name__}.{_folder}.{_name}"

@@ -8,7 +8,7 @@ from pathlib import Path
 from tfraft.adapters.network.tcp.server import TcpServer, connector
 from tfraft.adapters.network.wire.names import address_fault
 from tfraft.adapters.state.snapshots import FileSnapshotStore
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError

@@ -9,10 +9,10 @@ from pathlib import Path
 
 from tfraft.adapters.state.json import LocalStateManager, state_path
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.adapters.state.store_codec import STORE_CODEC
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
 from tfraft.core.configuration import ServerId
 from tfraft.ports import SnapshotStore, StateManager
 

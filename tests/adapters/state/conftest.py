@@ -6,7 +6,7 @@ import pytest
 
 from tests.adapters.state.wal_runs import SMALL
 from tests.support.state_runs import saves
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 
 
 @pytest.fixture

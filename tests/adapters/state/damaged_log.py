@@ -6,10 +6,10 @@ from pathlib import Path
 from tests.adapters.state.oracle import as_told
 from tests.adapters.state.wal_disks import DIRECTORY, MARK, VirtualLogFiles, found_in, opened_log
 from tests.support.state_runs import entries
-from tfraft.adapters.state.segment import CorruptLog
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME, segment_name
-from tfraft.adapters.state.wal_reader import LogReader
-from tfraft.adapters.state.wal_recovery import read_metadata
+from tfraft.adapters.state.wal.reader import LogReader
+from tfraft.adapters.state.wal.recovery import read_metadata
+from tfraft.adapters.state.wal.segment import CorruptLog
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME, segment_name
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved

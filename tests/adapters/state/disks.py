@@ -9,7 +9,7 @@ from pathlib import Path
 from tests.adapters.state.wal_disks import PowerCut
 from tests.support.systems import IS_WINDOWS, IS_WINE, not_under_wine
 from tfraft.adapters.state.files import Files
-from tfraft.adapters.state.segments_on_disk import LogFiles
+from tfraft.adapters.state.log_files import LogFiles
 
 FILE_EXISTS = ".*already exists" if IS_WINDOWS else "File exists"
 """A pattern for the reason that the system gives if the name of a new directory is taken."""

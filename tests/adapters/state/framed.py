@@ -2,7 +2,7 @@
 
 from itertools import pairwise
 
-from tfraft.adapters.state.segment import FIRST_RECORD, Records, Segment, Tail, classify_tail, read_records
+from tfraft.adapters.state.wal.segment import FIRST_RECORD, Records, Segment, Tail, classify_tail, read_records
 from tfraft.record import record
 
 

@@ -3,7 +3,7 @@
 import asyncio
 from pathlib import Path
 
-from tfraft.adapters.state.segments_on_disk import LogFiles
+from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.snapshots import FileSnapshotStore
 from tfraft.core.base import Snapshot
 from tfraft.testing.contracts.snapshot_store import VOTERS, base_at, finish, made, read, snapshot_of, write

@@ -3,7 +3,7 @@
 import threading
 from pathlib import Path
 
-from tfraft.adapters.state.wal import MeteredFiles
+from tfraft.adapters.state.wal.manager import MeteredFiles
 from tfraft.adapters.state.worker import BoundedCall
 
 

@@ -8,9 +8,9 @@ import pytest
 
 from tests.support.state_runs import answer_of
 from tfraft.adapters.state.lock import DirectoryLock
-from tfraft.adapters.state.new_cluster import NewCluster, force_new_cluster
 from tfraft.adapters.state.snapshots import FileSnapshotStore
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.new_cluster import NewCluster, force_new_cluster
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved

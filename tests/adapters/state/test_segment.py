@@ -10,8 +10,8 @@ from tests.adapters.state import framed
 from tests.adapters.state.framed import Framed
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.replay import Replay
-from tfraft.adapters.state.saves import MalformedSave, decode_save, encode_save
-from tfraft.adapters.state.segment import (
+from tfraft.adapters.state.wal.saves import MalformedSave, decode_save, encode_save
+from tfraft.adapters.state.wal.segment import (
     FIRST_RECORD,
     HEADER_BYTES,
     SECTOR,

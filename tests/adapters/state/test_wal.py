@@ -11,9 +11,9 @@ from tests.adapters.state.wal_disks import MARK
 from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import contents, entry, loaded, saves
 from tests.support.systems import needs_unix
-from tfraft.adapters.state import segments_on_disk
-from tfraft.adapters.state.segments_on_disk import LogFiles
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state import log_files
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved
@@ -101,8 +101,8 @@ def test_save_larger_than_a_segment_gets_its_own_segment(tmp_path: Path) -> None
 
 
 def test_save_is_written_completely_despite_partial_writes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    write = segments_on_disk.pwrite
-    monkeypatch.setattr(segments_on_disk, "pwrite", lambda file, data, offset: write(file, data[:100], offset))
+    write = log_files.pwrite
+    monkeypatch.setattr(log_files, "pwrite", lambda file, data, offset: write(file, data[:100], offset))
     entry = Entries.of(Entry(1, EntryKind.COMMAND, bytes(range(256)) * 4))
     assert saves(WalStateManager("n1", tmp_path), Save(1, "n1", 1, entry)) == [None]
     assert loaded(WalStateManager("n1", tmp_path)) == Saved(1, "n1", entries=entry)

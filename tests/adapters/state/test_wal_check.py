@@ -13,12 +13,12 @@ from tests.adapters.state.snapshot_runs import base_at, made, snapshot_of
 from tests.support.logged_saves import read_saves
 from tests.support.state_runs import contents
 from tfraft.adapters.state.lock import DirectoryLock
-from tfraft.adapters.state.segment import CorruptLog
 from tfraft.adapters.state.snapshots import FileSnapshotStore
-from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_check import LoggedEntry, read_log, verify
-from tfraft.adapters.state.wal_reader import LoggedSave
-from tfraft.adapters.state.wal_repair import RepairNote
+from tfraft.adapters.state.wal.check import LoggedEntry, read_log, verify
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.reader import LoggedSave
+from tfraft.adapters.state.wal.repair import RepairNote
+from tfraft.adapters.state.wal.segment import CorruptLog
 from tfraft.core.base import Base
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind

@@ -15,8 +15,8 @@ from tests.adapters.state.wal_disks import (
     opened_log,
 )
 from tests.support.state_runs import entries
-from tfraft.adapters.state import wal_writer
-from tfraft.adapters.state.wal_writer import LogWriter
+from tfraft.adapters.state.wal import writer as wal_writer
+from tfraft.adapters.state.wal.writer import LogWriter
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved

@@ -32,9 +32,10 @@ from tests.adapters.state.damaged_log import (
 from tests.adapters.state.framed import runs_of
 from tests.support.logged_saves import read_saves
 from tests.support.state_runs import entries
-from tfraft.adapters.state.metadata import decode
-from tfraft.adapters.state.saves import encode_save
-from tfraft.adapters.state.segment import (
+from tfraft.adapters.state.wal.check import verify
+from tfraft.adapters.state.wal.metadata import decode
+from tfraft.adapters.state.wal.saves import encode_save
+from tfraft.adapters.state.wal.segment import (
     FIRST_RECORD,
     HEADER_BYTES,
     SECTOR,
@@ -42,7 +43,6 @@ from tfraft.adapters.state.segment import (
     decode_preamble,
     encode_record,
 )
-from tfraft.adapters.state.wal_check import verify
 from tfraft.core.effects import Save
 from tfraft.errors import CorruptState, DataError
 

@@ -5,10 +5,10 @@ import asyncio
 import pytest
 
 from tests.support.state_runs import entries, loaded, saves
-from tfraft.adapters.state.segment import FIRST_RECORD, CorruptLog
-from tfraft.adapters.state.segments_on_disk import LogFiles
-from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_truncation import truncate_at_damage
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.segment import FIRST_RECORD, CorruptLog
+from tfraft.adapters.state.wal.truncation import truncate_at_damage
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved

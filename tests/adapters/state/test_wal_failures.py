@@ -17,7 +17,7 @@ from tests.adapters.state.disks import FailingFiles, SlowFiles
 from tests.adapters.state.wal_disks import MARK, VirtualLogFiles
 from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import acknowledged, loaded, saves
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.effects import Save, Saved
 from tfraft.errors import CorruptState, DataError, StorageFailed, TfRaftError
 

@@ -10,8 +10,8 @@ from tests.adapters.state.disks import deletes_an_open_file
 from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import acknowledged, loaded
 from tests.support.systems import IS_WINDOWS
-from tfraft.adapters.state import wal_writer
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal import writer as wal_writer
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
 from tfraft.errors import StorageFailed

@@ -10,7 +10,7 @@ from tests.adapters.state.disks import RecordingFiles
 from tests.adapters.state.wal_runs import SMALL
 from tests.support.state_runs import acknowledged, loaded, saves
 from tfraft.adapters.state.files import Files, make_directory
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.effects import Save
 
 

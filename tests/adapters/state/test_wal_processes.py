@@ -14,7 +14,7 @@ import pytest
 from tests.adapters.state.wal_saver import save_of
 from tests.support.programs import needs_program
 from tests.support.systems import needs_unix
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.entry import Entries, Entry
 from tfraft.errors import DataError, DataLocked
 
@@ -225,7 +225,7 @@ def test_failed_system_call_is_reported_and_never_retried(tmp_path: Path, calls:
 
 MEASURE = """
 import resource, sys
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
 manager = WalStateManager("n1", sys.argv[1])
 saved = manager.load()
@@ -238,7 +238,7 @@ print(len(saved.entries), sum(map(len, saved.entries.data)), (after - before) * 
 FILL = """
 import asyncio, sys
 from array import array
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.effects import Save
 from tfraft.core.entry import Entries
 

@@ -9,7 +9,7 @@ from tests.adapters.state.wal_runs import SMALL, STORED
 from tests.support.state_runs import contents, loaded, saves
 from tests.support.systems import needs_unix
 from tfraft.adapters.checksum import crc32c
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
 
 

@@ -11,10 +11,10 @@ from tests.adapters.state.wal_disks import LOSSES, MARK, PowerCut, VirtualLogFil
 from tests.support.logged_saves import read_saves
 from tests.support.systems import needs_unix
 from tfraft.adapters.state.lock import DirectoryLock
-from tfraft.adapters.state.segment import CorruptLog
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME
-from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_repair import RepairNote
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.repair import RepairNote
+from tfraft.adapters.state.wal.segment import CorruptLog
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved

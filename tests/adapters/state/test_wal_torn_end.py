@@ -25,7 +25,7 @@ from tests.adapters.state.damaged_log import (
     with_zeros,
 )
 from tests.adapters.state.wal_disks import VirtualLogFiles, opened_log
-from tfraft.adapters.state.segment import FIRST_RECORD, HEADER_BYTES, SECTOR, CorruptLog
+from tfraft.adapters.state.wal.segment import FIRST_RECORD, HEADER_BYTES, SECTOR, CorruptLog
 from tfraft.core.effects import Saved
 
 

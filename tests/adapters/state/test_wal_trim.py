@@ -11,11 +11,12 @@ from tests.adapters.state.oracle import Step, as_told, histories
 from tests.adapters.state.wal_disks import DIRECTORY, VirtualLogFiles, found_in, opened_log
 from tests.support.logged_saves import read_saves
 from tests.support.recorder import eventually
-from tfraft.adapters.state.metadata import MARK_BYTES, Metadata
-from tfraft.adapters.state.segments_on_disk import LogFiles, segment_numbers
-from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_check import verify
-from tfraft.adapters.state.wal_recovery import create_log, open_log
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.check import verify
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.metadata import MARK_BYTES, Metadata
+from tfraft.adapters.state.wal.recovery import create_log, open_log
+from tfraft.adapters.state.wal.segments_on_disk import segment_numbers
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved

@@ -19,10 +19,10 @@ from tests.adapters.state.damaged_log import (
 )
 from tests.adapters.state.wal_disks import LOSSES, MARK, PowerCut, VirtualLogFiles
 from tests.support.state_runs import entries, loaded, saves
-from tfraft.adapters.state.segment import HEADER_BYTES, CorruptLog
-from tfraft.adapters.state.segments_on_disk import LogFiles
-from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_truncation import truncate_at_damage
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.segment import HEADER_BYTES, CorruptLog
+from tfraft.adapters.state.wal.truncation import truncate_at_damage
 from tfraft.core.effects import Save, Saved
 from tfraft.errors import CorruptState, DataError
 

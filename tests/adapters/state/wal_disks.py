@@ -13,10 +13,10 @@ from collections.abc import Callable
 from pathlib import Path
 from random import Random
 
-from tfraft.adapters.state.metadata import Metadata
-from tfraft.adapters.state.segment import SECTOR
-from tfraft.adapters.state.segments_on_disk import LogFiles
-from tfraft.adapters.state.wal_recovery import OpenLog, create_log, open_log, read_metadata
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.metadata import Metadata
+from tfraft.adapters.state.wal.recovery import OpenLog, create_log, open_log, read_metadata
+from tfraft.adapters.state.wal.segment import SECTOR
 from tfraft.core.effects import Saved
 
 DIRECTORY = Path("/log")

@@ -10,7 +10,7 @@ prints `failed: …`, saves once more, prints that too, and ends. BYTES limits t
 import asyncio
 import sys
 
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.effects import Save
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import TfRaftError

@@ -6,7 +6,7 @@ import pytest
 
 from tests.clusters.data_directories import NODES, files_in, opened, run_nodes, run_nodes_with_wal
 from tfraft.adapters.state.json import LocalStateManager
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.clusters.cluster_file import ClusterKind
 from tfraft.clusters.local.data_directory import DataDirectory
 from tfraft.errors import DataLocked

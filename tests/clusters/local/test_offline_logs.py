@@ -8,7 +8,7 @@ import pytest
 from tests.clusters.stored import FOUNDING, LOG, OLD, TIME_MS, command, stored
 from tests.support.cluster_lab import caught_up, make, run
 from tfraft.adapters.state.lock import DirectoryLock
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.backup.offline_logs import (
     LogFinding,
     ReadableEntry,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tfraft.adapters.state.segment import CorruptLog
+from tfraft.adapters.state.wal.segment import CorruptLog
 from tfraft.errors import TfRaftError
 from tfraft.testing.simulator.crash_points import RUN, STATES, CrashedServer, changes_of_the_run, check_point
 from tfraft.testing.simulator.machine.vfs import POWER_CUTS, CrashMode, VirtualFiles

@@ -2,16 +2,23 @@
 
 memory                  all state in an object; lost when the process ends
 json, store_codec       state in a human-readable file, in the format of `json_format`
-wal                     state in a write-ahead log; its docstring lists the parts
-wal_check, new_cluster  offline tools: check a log, recover from a lost quorum
+wal/                    state in a write-ahead log; its docstring lists the parts
 snapshots               snapshot files, used with either; `snapshot_file` is their format
 snapshots_on_disk       finds, checks and reads these files
 backup_file             the format of backups, which `backup_places` writes to files and URLs
 sealed_file             the structure that snapshots and backups have in common
 base_json, replay       shared: a base as JSON, and the state that results from a series of saves
-files, lock             atomic file replacement, and exclusive access
+files, log_files, lock  file operations, such as atomic replacement, and exclusive access
+worker                  the thread that writes
 state_manager_wrapper   observes or changes the calls to another adapter, as `slow_disk` does
 
 A *save* is one atomic update of term, vote and entries (`core/effects.py`). The *base* is the point after which the log
 begins, because a snapshot covers the entries up to it (`core/base.py`).
 """
+
+from tfraft.moved_modules import MOVED
+
+for _name in ("metadata", "new_cluster", "saves", "segment", "segments_on_disk"):
+    MOVED[f"{__name__}.{_name}"] = f"{__name__}.wal.{_name}"
+for _name in ("check", "end", "reader", "recovery", "repair", "truncation", "writer"):
+    MOVED[f"{__name__}.wal_{_name}"] = f"{__name__}.wal.{_name}"

@@ -7,7 +7,7 @@ from typing import Final
 
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.files import reason_of
-from tfraft.adapters.state.segments_on_disk import LogFiles, opened
+from tfraft.adapters.state.log_files import LogFiles, opened
 from tfraft.adapters.state.snapshot_file import (
     FOOTER_BYTES,
     HEAD_BYTES,

@@ -2,17 +2,19 @@
 
 from pathlib import Path
 
-from tfraft.adapters.state import segment as segment_module
-from tfraft.adapters.state import wal_reader, wal_recovery, wal_writer
 from tfraft.adapters.state.files import Files, temporary_of
-from tfraft.adapters.state.metadata import LogPosition
+from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.replay import Replay
-from tfraft.adapters.state.segment import HEADER_BYTES, ReadAt, Segment, Tail, end_of_data
-from tfraft.adapters.state.segments_on_disk import LogFiles
 from tfraft.adapters.state.snapshots import FileSnapshotStore, FileSnapshotWriter
 from tfraft.adapters.state.snapshots_on_disk import StoredSnapshot
-from tfraft.adapters.state.wal_reader import LogEnd
-from tfraft.adapters.state.wal_writer import LogWriter
+from tfraft.adapters.state.wal import reader as wal_reader
+from tfraft.adapters.state.wal import recovery as wal_recovery
+from tfraft.adapters.state.wal import segment as segment_module
+from tfraft.adapters.state.wal import writer as wal_writer
+from tfraft.adapters.state.wal.metadata import LogPosition
+from tfraft.adapters.state.wal.reader import LogEnd
+from tfraft.adapters.state.wal.segment import HEADER_BYTES, ReadAt, Segment, Tail, end_of_data
+from tfraft.adapters.state.wal.writer import LogWriter
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Save
 from tfraft.testing.museum.disk_scripts import (

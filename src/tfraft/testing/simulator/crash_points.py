@@ -13,7 +13,7 @@ from random import Random
 from typing import Final
 
 from tfraft.adapters.state.snapshots import FileSnapshotStore
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved

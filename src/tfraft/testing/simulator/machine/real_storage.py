@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME
 from tfraft.adapters.state.snapshots import FileSnapshotStore, FileSnapshotWriter
-from tfraft.adapters.state.wal import WalStateManager
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
 from tfraft.adapters.state.worker import TaskRunner
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import ServerId

@@ -14,8 +14,8 @@ from itertools import count
 from pathlib import Path
 from typing import Final
 
-from tfraft.adapters.state.segment import SECTOR
-from tfraft.adapters.state.segments_on_disk import PLENTY_BYTES, LogFiles
+from tfraft.adapters.state.log_files import PLENTY_BYTES, LogFiles
+from tfraft.adapters.state.wal.segment import SECTOR
 from tfraft.errors import DataLocked
 from tfraft.record import record
 from tfraft.testing.simulator.random_streams import Draw, pick

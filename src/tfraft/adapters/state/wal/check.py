@@ -1,6 +1,6 @@
 """Checking and listing a write-ahead log that no server is using, without changing it.
 
-The log is read piece by piece, so a log of any size needs only the memory of one save. `wal.py` defines the terms.
+The log is read piece by piece, so a log of any size needs only the memory of one save. `__init__.py` defines the terms.
 """
 
 from collections.abc import Generator, Iterator
@@ -9,13 +9,14 @@ from pathlib import Path
 
 from tfraft.adapters.state.files import as_data_error
 from tfraft.adapters.state.lock import DirectoryLock
-from tfraft.adapters.state.metadata import Metadata
-from tfraft.adapters.state.segment import CorruptLog, Segment
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME, LogFiles
+from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.snapshots_on_disk import checked, snapshots_in
-from tfraft.adapters.state.wal_reader import LogReader, Torn
-from tfraft.adapters.state.wal_recovery import read_metadata
-from tfraft.adapters.state.wal_repair import RepairNote, read_note
+from tfraft.adapters.state.wal.metadata import Metadata
+from tfraft.adapters.state.wal.reader import LogReader, Torn
+from tfraft.adapters.state.wal.recovery import read_metadata
+from tfraft.adapters.state.wal.repair import RepairNote, read_note
+from tfraft.adapters.state.wal.segment import CorruptLog, Segment
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import EntryKind

@@ -4,7 +4,7 @@ Nothing is changed before the whole log was read without finding damage. Then th
 process was killed, or a sync failed, it may be only in the page cache, and would be lost in a power failure. The record
 is written again before the sync, because after a failed sync the system treats the cached page as already written.
 
-A record is *torn* if a crash interrupted its write. `wal.py` defines the other terms.
+A record is *torn* if a crash interrupted its write. `__init__.py` defines the other terms.
 """
 
 from functools import partial
@@ -12,22 +12,21 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.files import as_data_error, replace_file
-from tfraft.adapters.state.metadata import Metadata, decode
+from tfraft.adapters.state.log_files import LogFiles, opened
 from tfraft.adapters.state.replay import Replay
-from tfraft.adapters.state.saves import decode_joined
-from tfraft.adapters.state.segment import FIRST_RECORD, HEADER_BYTES, CorruptLog, Segment, end_of_data
-from tfraft.adapters.state.segments_on_disk import (
+from tfraft.adapters.state.wal.metadata import Metadata, decode
+from tfraft.adapters.state.wal.reader import LogEnd, LogReader, Torn
+from tfraft.adapters.state.wal.saves import decode_joined
+from tfraft.adapters.state.wal.segment import FIRST_RECORD, HEADER_BYTES, CorruptLog, Segment, end_of_data
+from tfraft.adapters.state.wal.segments_on_disk import (
     METADATA_NAME,
-    LogFiles,
     leftovers,
-    opened,
     prepare_segment,
     segment_name,
     segment_numbers,
     torn_path,
 )
-from tfraft.adapters.state.wal_reader import LogEnd, LogReader, Torn
-from tfraft.adapters.state.wal_writer import LogWriter, segment_size
+from tfraft.adapters.state.wal.writer import LogWriter, segment_size
 from tfraft.core.effects import Saved
 from tfraft.record import record
 

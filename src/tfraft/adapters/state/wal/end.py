@@ -17,8 +17,9 @@ import msgspec
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.files import as_data_error, replace_file
 from tfraft.adapters.state.json_format import refuse_damaged
-from tfraft.adapters.state.metadata import LogPosition
-from tfraft.adapters.state.segments_on_disk import END_NAME, LogFiles
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.metadata import LogPosition
+from tfraft.adapters.state.wal.segments_on_disk import END_NAME
 from tfraft.record import inspected
 
 _FORMAT: Final = 1

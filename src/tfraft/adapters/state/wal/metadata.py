@@ -12,7 +12,7 @@
     "checksum": "crc32c:0a1b2c3d"
     }
 
-`wal.py` defines segments, the mark and the base. `place` is the position in the log at which the base was set.
+`__init__.py` defines segments, the mark and the base. `place` is the position in the log at which the base was set.
 
 The file is replaced whenever a segment is added or deleted, so that a missing segment is detected.
 

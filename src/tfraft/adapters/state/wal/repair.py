@@ -21,15 +21,14 @@ from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.base_json import Count
 from tfraft.adapters.state.files import as_data_error, replace_file
 from tfraft.adapters.state.json_format import refuse_damaged
-from tfraft.adapters.state.metadata import Metadata
-from tfraft.adapters.state.saves import MalformedSave, decode_save
-from tfraft.adapters.state.segment import PREAMBLE_BYTES, Segment, decode_preamble, salvage_records
-from tfraft.adapters.state.segments_on_disk import (
+from tfraft.adapters.state.log_files import LogFiles, opened
+from tfraft.adapters.state.wal.metadata import Metadata
+from tfraft.adapters.state.wal.saves import MalformedSave, decode_save
+from tfraft.adapters.state.wal.segment import PREAMBLE_BYTES, Segment, decode_preamble, salvage_records
+from tfraft.adapters.state.wal.segments_on_disk import (
     END_NAME,
     METADATA_NAME,
     REPAIR_NAME,
-    LogFiles,
-    opened,
     segment_name,
     segment_numbers,
 )

@@ -23,7 +23,7 @@ and no other record follows. Everything else is damage.
 **What cannot be distinguished.** If a sector of the last save, or everything from some position to the end of the log,
 turns to zeros after it was synced, it looks as if it had never been written. If the whole last save is zeros, nothing
 is noticed; otherwise the save is cut off and kept in a separate file. This applies only after a crash: a clean shutdown
-records the end of the log (`wal_end`), and a trimmed log is known to have reached that position.
+records the end of the log (`end.py`), and a trimmed log is known to have reached that position.
 """
 
 from collections.abc import Callable, Iterator

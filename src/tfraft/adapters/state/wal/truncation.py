@@ -10,20 +10,14 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.files import as_data_error, replace_file
-from tfraft.adapters.state.metadata import LogPosition, Metadata
-from tfraft.adapters.state.saves import decode_joined
-from tfraft.adapters.state.segment import FIRST_RECORD, CorruptLog, Segment, end_of_data
-from tfraft.adapters.state.segments_on_disk import (
-    END_NAME,
-    METADATA_NAME,
-    LogFiles,
-    opened,
-    segment_name,
-    segment_numbers,
-)
-from tfraft.adapters.state.wal_reader import LogReader, Torn
-from tfraft.adapters.state.wal_recovery import cut_off, read_metadata
-from tfraft.adapters.state.wal_repair import create_damaged_directory
+from tfraft.adapters.state.log_files import LogFiles, opened
+from tfraft.adapters.state.wal.metadata import LogPosition, Metadata
+from tfraft.adapters.state.wal.reader import LogReader, Torn
+from tfraft.adapters.state.wal.recovery import cut_off, read_metadata
+from tfraft.adapters.state.wal.repair import create_damaged_directory
+from tfraft.adapters.state.wal.saves import decode_joined
+from tfraft.adapters.state.wal.segment import FIRST_RECORD, CorruptLog, Segment, end_of_data
+from tfraft.adapters.state.wal.segments_on_disk import END_NAME, METADATA_NAME, segment_name, segment_numbers
 from tfraft.errors import CorruptState
 
 _DAMAGE_EXPLANATION: Final = "The log is damaged, and acknowledged entries may be lost"

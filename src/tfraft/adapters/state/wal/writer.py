@@ -1,7 +1,7 @@
 """Writing a write-ahead log: each save is one record, one write and one sync. Used by one thread at a time.
 
-`wal.py` defines segments and the base. Segments are filled with zeros before they are used: after each save, the writer
-adds some zeros to the next segment.
+`__init__.py` defines segments and the base. Segments are filled with zeros before they are used: after each save, the
+writer adds some zeros to the next segment.
 
 After any error a writer must not be used again: the contents of the disk are unknown until they are read again.
 
@@ -18,21 +18,19 @@ from time import monotonic
 from typing import Final
 
 from tfraft.adapters.state.files import replace_file
-from tfraft.adapters.state.metadata import FORMAT, LogPosition, Metadata
-from tfraft.adapters.state.saves import encode_save
-from tfraft.adapters.state.segment import FIRST_RECORD, HEADER_BYTES, SECTOR, Segment, encode_record, record_size
-from tfraft.adapters.state.segments_on_disk import (
-    FREED_AT_ONCE_BYTES,
+from tfraft.adapters.state.log_files import FREED_AT_ONCE_BYTES, LogFiles, free_some
+from tfraft.adapters.state.wal.end import write_end
+from tfraft.adapters.state.wal.metadata import FORMAT, LogPosition, Metadata
+from tfraft.adapters.state.wal.reader import LogEnd
+from tfraft.adapters.state.wal.saves import encode_save
+from tfraft.adapters.state.wal.segment import FIRST_RECORD, HEADER_BYTES, SECTOR, Segment, encode_record, record_size
+from tfraft.adapters.state.wal.segments_on_disk import (
     METADATA_NAME,
-    LogFiles,
     Preparation,
-    free_some,
     prepare_segment,
     read_segment,
     segment_name,
 )
-from tfraft.adapters.state.wal_end import write_end
-from tfraft.adapters.state.wal_reader import LogEnd
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
 from tfraft.core.entry import EntryKind

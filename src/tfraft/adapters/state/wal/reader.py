@@ -1,8 +1,8 @@
 """Reading a write-ahead log from its first segment to its end, without changing it.
 
 A record proves that everything before it was synced, so anything missing before a valid record is damage. Only the last
-record can be *torn*, which means that a crash interrupted its write. `wal.py` defines the other terms, and `segment.py`
-describes the format.
+record can be *torn*, which means that a crash interrupted its write. `__init__.py` defines the other terms, and
+`segment.py` describes the format.
 """
 
 import errno
@@ -15,9 +15,11 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.files import as_data_error, reason_of
-from tfraft.adapters.state.metadata import LogPosition, Metadata
-from tfraft.adapters.state.saves import Decode, MalformedSave, decode_each
-from tfraft.adapters.state.segment import (
+from tfraft.adapters.state.log_files import LogFiles, opened
+from tfraft.adapters.state.wal.end import read_end
+from tfraft.adapters.state.wal.metadata import LogPosition, Metadata
+from tfraft.adapters.state.wal.saves import Decode, MalformedSave, decode_each
+from tfraft.adapters.state.wal.segment import (
     FIRST_RECORD,
     CorruptLog,
     ReadAt,
@@ -26,15 +28,7 @@ from tfraft.adapters.state.segment import (
     classify_tail,
     read_records,
 )
-from tfraft.adapters.state.segments_on_disk import (
-    LogFiles,
-    WrongSegment,
-    opened,
-    read_segment,
-    segment_name,
-    segment_numbers,
-)
-from tfraft.adapters.state.wal_end import read_end
+from tfraft.adapters.state.wal.segments_on_disk import WrongSegment, read_segment, segment_name, segment_numbers
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
 from tfraft.errors import CorruptState, DataError

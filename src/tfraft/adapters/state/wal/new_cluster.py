@@ -6,10 +6,11 @@ from pathlib import Path
 
 from tfraft.adapters.state.files import as_data_error, replace_file
 from tfraft.adapters.state.lock import DirectoryLock
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME, LogFiles
-from tfraft.adapters.state.wal import WalStateManager
-from tfraft.adapters.state.wal_check import latest_snapshot
-from tfraft.adapters.state.wal_recovery import read_metadata
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.check import latest_snapshot
+from tfraft.adapters.state.wal.manager import WalStateManager
+from tfraft.adapters.state.wal.recovery import read_metadata
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Save, Saved

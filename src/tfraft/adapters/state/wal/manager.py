@@ -1,26 +1,6 @@
-"""State in a write-ahead log.
+"""The state manager of the write-ahead log.
 
-The log is a directory of segment files of fixed size, which are filled with zeros before they are used. Each save
-(term, vote, new entries) is appended as one checksummed record and synced, so its cost depends on the size of the save,
-not of the log. On start all records are replayed. An incomplete record at the end was interrupted by a crash and is cut
-off; any other invalid data is damage, and the log is refused. When a snapshot covers old entries, whole segments are
-deleted.
-
-    segment, saves, metadata    encoding and decoding; no I/O
-    segments_on_disk            the files
-    wal_reader, wal_recovery    reading the log on start
-    wal_writer                  appending and trimming
-    wal_end                     the position where the log ended at the last clean shutdown
-    wal_repair                  setting a damaged log aside
-    wal_truncation              cutting a damaged log at its first damage
-    wal_check                   checking a log offline
-    worker                      the thread that writes
-
-The *base* is the point after which the log begins (`core/base.py`). The *mark* is a random id of the log, which all its
-files contain. To *set aside* a damaged log is to move it to another directory, so that the server can start empty and
-get its data from the leader. The server's *incarnation* counts how often that has happened.
-
-This file holds the lock, runs the writer on its thread, and refuses all further saves after the first error.
+It holds the lock, runs the writer on its thread, and refuses all further saves after the first error.
 """
 
 import os
@@ -36,12 +16,13 @@ from typing import Final, TypeVar
 
 from tfraft.adapters.state.files import as_data_error, reason_of
 from tfraft.adapters.state.lock import Lock
-from tfraft.adapters.state.metadata import MARK_BYTES, Metadata
-from tfraft.adapters.state.segment import SECTOR
-from tfraft.adapters.state.segments_on_disk import METADATA_NAME, LogFiles, segment_name, segment_numbers
-from tfraft.adapters.state.wal_recovery import OpenLog, create_log, open_log, read_metadata
-from tfraft.adapters.state.wal_repair import RepairNote, read_note, salvage, set_aside, write_note
-from tfraft.adapters.state.wal_writer import LogWriter
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.wal.metadata import MARK_BYTES, Metadata
+from tfraft.adapters.state.wal.recovery import OpenLog, create_log, open_log, read_metadata
+from tfraft.adapters.state.wal.repair import RepairNote, read_note, salvage, set_aside, write_note
+from tfraft.adapters.state.wal.segment import SECTOR
+from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME, segment_name, segment_numbers
+from tfraft.adapters.state.wal.writer import LogWriter
 from tfraft.adapters.state.worker import BoundedCall, TaskRunner, Worker
 from tfraft.core.base import Base
 from tfraft.core.configuration import ServerId

@@ -1,0 +1,34 @@
+"""State in a write-ahead log.
+
+The log is a directory of segment files of fixed size, which are filled with zeros before they are used. Each save
+(term, vote, new entries) is appended as one checksummed record and synced, so its cost depends on the size of the save,
+not of the log. On start all records are replayed. An incomplete record at the end was interrupted by a crash and is cut
+off; any other invalid data is damage, and the log is refused. When a snapshot covers old entries, whole segments are
+deleted.
+
+    manager                     the adapter itself
+    segment, saves, metadata    encoding and decoding; no I/O
+    segments_on_disk            the files
+    reader, recovery            reading the log on start
+    writer                      appending and trimming
+    end                         the position where the log ended at the last clean shutdown
+    repair                      setting a damaged log aside
+    truncation                  cutting a damaged log at its first damage
+    check, new_cluster          offline tools: checking a log, and recovering from a lost quorum
+
+The *base* is the point after which the log begins (`core/base.py`). The *mark* is a random id of the log, which all its
+files contain. To *set aside* a damaged log is to move it to another directory, so that the server can start empty and
+get its data from the leader. The server's *incarnation* counts how often that has happened.
+"""
+
+from importlib import import_module
+from typing import Any
+
+__all__ = ["RECENT_S", "RECENT_SYNCS", "SEGMENT_SIZE_BYTES", "MeteredFiles", "WalStateManager"]
+
+
+def __getattr__(name: str) -> Any:
+    """The names of `manager`, which earlier releases had at this path."""
+    if name not in __all__:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(f"{__name__}.manager"), name)
