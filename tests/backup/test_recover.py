@@ -2,6 +2,9 @@
 
 import asyncio
 import json
+import shutil
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,9 +15,14 @@ from tests.support.hosted import Hosted
 from tests.support.logged_saves import read_saves
 from tests.support.state_runs import contents
 from tfraft.adapters.network.grpc.server import connector
+from tfraft.adapters.state.files import Files
+from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.memory import MemoryDisk
+from tfraft.adapters.state.snapshots import FileSnapshotStore
+from tfraft.adapters.state.wal.check import read_log, verify
 from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.adapters.state.wal.new_cluster import NewCluster, change_cluster_id
+from tfraft.adapters.state.wal.repair import write_note
 from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
 from tfraft.backup import recover
 from tfraft.backup.recover import Recovered, Recovery, Remains
@@ -27,6 +35,7 @@ from tfraft.core.effects import Save
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.requests import AnswerStatus, RegisterClient
 from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
+from tfraft.node import opening
 from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile
@@ -196,14 +205,83 @@ def test_recovery_refuses_a_log_whose_snapshot_is_damaged(tmp_path: Path) -> Non
         Recovery.open(tmp_path, "n1")
 
 
-def test_recovery_refuses_a_log_that_was_set_aside(tmp_path: Path) -> None:
-    log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING))
-    manager = WalStateManager("n1", log)
-    manager.set_aside()
-    manager.load()
-    manager.close()
-    with pytest.raises(DataError, match="cannot start a new cluster: its log was damaged and set aside"):
+def test_recovery_does_without_a_damaged_snapshot_if_the_log_has_all_entries(tmp_path):
+    log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING), snapshot=Base(1, 1, THREE))
+    damage(next(log.glob("*.snapshot")), 40)
+    assert recovered(tmp_path, "h:9").new.index == 6
+    assert (verify(log).problems, len(list(log.glob("damaged-1/*.snapshot")))) == ((), 1)
+
+
+def test_recovery_refuses_an_unreadable_log_before_it_changes_anything(tmp_path):
+    log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING), snapshot=Base(1, 1, THREE))
+    damage(log / "0000000001.wal", 3)
+    with pytest.raises(CorruptState, match="No cluster can be recovered"):
         Recovery.open(tmp_path, "n1")
+
+
+def set_aside(log):
+    """Do what a server does when it finds damage."""
+    state = WalStateManager("n1", log, cluster_id=OLD)
+    snapshots = FileSnapshotStore(log)
+    opening.set_aside(state, snapshots)
+    opening.close(state, snapshots)
+
+
+def end_repair(log):
+    write_note(LogFiles(), log, replace(verify(log).repair_note, repairing=False))
+
+
+def test_recovered_server_that_once_repaired_its_log_has_a_vote(tmp_path):
+    log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING))
+    set_aside(log)
+    stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING))
+    end_repair(log)
+    assert recovered(tmp_path, "h:9").new.configuration.is_voter("n1", incarnation=1)
+
+
+@pytest.mark.parametrize(("term", "last_index"), [(1, 5), (4, 1)])
+def test_recovery_during_a_repair_uses_the_more_up_to_date_log(tmp_path, term, last_index):
+    set_aside(stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING)))
+    stored(tmp_path, Save(4, None, 1, Entries.of(command(b"DEL", b"k", term=term)), FOUNDING))
+    assert recovered(tmp_path, "h:9").new.index == last_index + 1
+
+
+def test_recovery_names_a_log_that_was_set_aside_and_is_unusable(tmp_path):
+    log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING))
+    damage(log / METADATA_NAME, 20)
+    set_aside(log)
+    with pytest.raises(CorruptState, match=r"damaged-1\), .* No cluster can be recovered"):
+        Recovery.open(tmp_path, "n1")
+
+
+@pytest.mark.ci
+def test_recovery_of_a_log_that_was_set_aside_can_be_repeated_after_any_failed_sync(tmp_path, monkeypatch):
+    base = Base(10, 1, THREE)
+    log = stored(tmp_path / "0", Save(3, None, 11, LOG, base), Save(3, "n2"), Save(4, None), snapshot=base)
+    damage(log / "0000000001.wal", list(read_saves(log))[1].offset + 20)
+    set_aside(log)
+
+    def sync(*args):
+        nonlocal syncs_left
+        syncs_left -= 1
+        if syncs_left == 0:
+            raise OSError("the disk has failed")
+
+    monkeypatch.setattr(Files, "sync", sync)
+    monkeypatch.setattr(Files, "sync_directory", sync)
+    for crash_at in range(1, 100):
+        home = shutil.copytree(tmp_path / "0", tmp_path / str(crash_at))
+        syncs_left = crash_at
+        with suppress(DataError):
+            recovered(home, "h:9")
+        if syncs_left > 0:
+            break
+        configuration = recovered(home, "h:9").new.configuration
+        report = verify(home / "n1")
+        assert (report.problems, report.is_repairing) == ((), False)
+        assert configuration.is_voter("n1", report.repair_note.incarnation)
+        assert [entry.data for entry in read_log(home / "n1")][:5] == list(LOG.data)
+    assert 10 < crash_at < 99
 
 
 def test_changing_the_cluster_id_of_a_log_changes_only_its_metadata(tmp_path: Path) -> None:

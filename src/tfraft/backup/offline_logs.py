@@ -17,8 +17,9 @@ from tfraft.adapters.state.lock import DirectoryLock
 from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.snapshots_on_disk import checked, snapshots_in
 from tfraft.adapters.state.store_codec import STORE_CODEC
-from tfraft.adapters.state.wal.check import LogReport, read_log
+from tfraft.adapters.state.wal.check import LogReport, latest_recoverable, read_log
 from tfraft.adapters.state.wal.check import verify as verify_wal
+from tfraft.adapters.state.wal.repair import damaged_directories
 from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME, segment_name
 from tfraft.clusters.cluster_file import decode as decode_cluster
 from tfraft.clusters.local.data_directory import CLUSTER_FILE
@@ -53,7 +54,7 @@ class StoredLog:
 class LogFinding:
     """The result of `verify` for one log. If it is damaged, all other fields describe the part before the damage.
 
-    `problems` are error messages; there are none if a server can start from this log. `remarks` describe normal effects
+    `problems` are error messages; there are none if the server has all its data. `remarks` describe normal effects
     of a crash. `damage` is the position of the first damage, as segment, offset and index."""
 
     server_id: ServerId
@@ -67,6 +68,8 @@ class LogFinding:
     problems: tuple[str, ...] = ()
     remarks: tuple[str, ...] = ()
     damage: tuple[str, int, int] | None = None
+    recoverable: LogReport | None = field(default=None, compare=False)
+    """The write-ahead log that `tf-raft recover` would use."""
 
 
 @record
@@ -146,12 +149,6 @@ def _finding_of_log(server_id: ServerId, report: LogReport) -> LogFinding:
             "This is normal after a crash. "
             f"The next start cuts it off, and keeps the entries up to {report.last_index}"
         )
-    if report.repair_note is not None:
-        remarks.append(
-            "an earlier log was damaged and set aside; this server does not vote until it has recovered the "
-            "entries up to "
-            f"{report.repair_note.last_index}"
-        )
     damage = None
     if report.damage is not None:
         damage = (Path(report.damage.segment).name, report.damage.offset, report.damage.index)
@@ -164,10 +161,20 @@ def _finding_of_log(server_id: ServerId, report: LogReport) -> LogFinding:
         base=report.base,
         last_index=report.last_index,
         snapshot=report.snapshot,
-        problems=report.problems,
+        problems=problems_of(report),
         remarks=tuple(remarks),
         damage=damage,
+        recoverable=latest_recoverable(report),
     )
+
+
+def problems_of(report: LogReport) -> tuple[str, ...]:
+    """The problems of a log, including an unfinished repair."""
+    if not report.is_repairing:
+        return report.problems
+    places = ", ".join(str(path) for path in damaged_directories(LogFiles(), report.directory).values())
+    repair = f"a damaged log was set aside ({places or 'now missing'}), and no leader has repaired this server yet"
+    return (*report.problems, repair)
 
 
 def _finding_of_json(log: StoredLog, saved: Saved) -> LogFinding:

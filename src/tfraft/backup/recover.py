@@ -9,27 +9,26 @@ were not before. The new cluster has a new id, so old members that come back can
 """
 
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import field, replace
 from pathlib import Path
 from types import TracebackType
-from typing import Final, Self
+from typing import Self
 from uuid import uuid4
 
 from tfraft.adapters.network.wire.identity import related_id
 from tfraft.adapters.state.files import Files, as_data_error, replace_file
 from tfraft.adapters.state.log_files import LogFiles
-from tfraft.adapters.state.wal.check import LogReport, read_log, verify
-from tfraft.adapters.state.wal.new_cluster import NewCluster, change_cluster_id, force_new_cluster
+from tfraft.adapters.state.wal.check import LogReport, latest_recoverable, read_log, verify
+from tfraft.adapters.state.wal.new_cluster import NewCluster, change_cluster_id, force_new_cluster, use_log
 from tfraft.adapters.state.wal.segment import CorruptLog
 from tfraft.adapters.state.wal.truncation import truncate_at_damage
+from tfraft.backup.offline_logs import problems_of
 from tfraft.clusters.local.data_directory import CLUSTER_FILE
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.entry import EntryKind
-from tfraft.errors import CorruptState, DataError
+from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, DataError
 from tfraft.record import record
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, ServerFile
-
-_REPAIR_REASON: Final = "its log was damaged and set aside, and has not recovered the missing entries"
 
 
 @record
@@ -37,7 +36,7 @@ class Remains:
     """What is left at one server. `known_committed` is the highest index that is known to be committed.
 
     `damage` is the position of any damage in the log: only the entries before it are left. `torn` is the position of an
-    incomplete last record."""
+    incomplete last record. `set_aside` is the directory of the log, if the server had set that aside."""
 
     cluster_id: str
     server_id: ServerId
@@ -47,6 +46,8 @@ class Remains:
     configuration: Configuration
     damage: str = ""
     torn: str = ""
+    last_term: int = field(default=0, compare=False)
+    set_aside: Path | None = None
 
     @property
     def address(self) -> str:
@@ -79,7 +80,13 @@ class Recovery:
         self._directory = home
         self._file = file
         self._log = home.path / file.server_id
-        self.remains = self._remains_from(verify(self._log))
+        current = verify(self._log)
+        chosen = latest_recoverable(current)
+        if chosen is None:
+            problems = "; ".join(problems_of(current))
+            raise CorruptState(f"{problems}. No cluster can be recovered from {home.path}: {SEE_WHAT_IS_LEFT}")
+        self._chosen = chosen
+        self.remains = self._remains_from(chosen)
 
     @classmethod
     def open(cls, data_dir: Path, server_id: ServerId) -> Self:
@@ -110,6 +117,7 @@ class Recovery:
         with as_data_error(path, "written"):
             new_file = replace(self._file, cluster_id=cluster_id, join=(), started=True)
             replace_file(Files(), path, new_file.encode())
+        use_log(self._log, self._chosen)
         truncate_at_damage(self._log, LogFiles())
         new = force_new_cluster(self._log, self._file.server_id, address)
         change_cluster_id(self._log, cluster_id)
@@ -128,12 +136,7 @@ class Recovery:
         self.close()
 
     def _remains_from(self, report: LogReport) -> Remains:
-        other_problems = [problem for problem in report.problems if problem != str(report.damage)]
-        if other_problems:
-            raise CorruptState(other_problems[0])
-        if report.repair_note is not None:
-            raise DataError(f"{self._log} cannot start a new cluster: {_REPAIR_REASON}. Choose another server")
-        configuration, last_index = self._last_configuration_and_index(report)
+        configuration = _last_configuration(report)
         if not configuration.members:
             raise DataError(f"{self._file.server_id} has not joined its cluster yet: there is nothing to recover")
         committed = report.base if report.snapshot is None else report.snapshot.base
@@ -145,26 +148,22 @@ class Recovery:
             server_id=self._file.server_id,
             current_term=report.current_term,
             known_committed=committed.index,
-            last_index=last_index,
+            last_index=report.last_entry.index,
             configuration=configuration,
             damage=damage,
             torn="" if report.torn is None else report.torn.place,
+            last_term=report.last_entry.term,
+            set_aside=None if report.directory == self._log else report.directory,
         )
 
-    def _last_configuration_and_index(self, report: LogReport) -> tuple[Configuration, int]:
-        """The last configuration and the last index, from the log and the snapshot.
 
-        If the log lacks the last entry of the snapshot, then the snapshot came from a leader, and the log is ignored
-        (§5.3)."""
-        configuration = report.base.configuration
-        terms = {report.base.index: report.base.term}
-        base = report.base if report.snapshot is None else report.snapshot.base
-        with suppress(CorruptLog):  # Raised after the entries before the damage.
-            for entry in read_log(self._log):
-                if entry.index == base.index:
-                    terms[entry.index] = entry.term
-                if entry.kind is EntryKind.CONFIGURATION:
-                    configuration = Configuration.decode(entry.data)
-        if base.index > report.base.index and terms.get(base.index) != base.term:
-            return base.configuration, base.index
-        return configuration, report.last_index
+def _last_configuration(report: LogReport) -> Configuration:
+    """The configuration at the last entry."""
+    if report.snapshot is not None and report.snapshot.base.index == report.last_entry.index > report.base.index:
+        return report.snapshot.base.configuration
+    configuration = report.base.configuration
+    with suppress(CorruptLog):  # Raised after the entries before the damage.
+        for entry in read_log(report.directory):
+            if entry.kind is EntryKind.CONFIGURATION:
+                configuration = Configuration.decode(entry.data)
+    return configuration

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
+from tfraft.errors import SEE_WHAT_IS_LEFT
 
 
 def damaged_data(facts: Facts) -> Iterator[Diagnosis]:
@@ -16,8 +17,7 @@ def damaged_data(facts: Facts) -> Iterator[Diagnosis]:
                 f"The data of {stored.server_id} in {stored.directory} cannot be used.",
                 " ".join(f"{problem}." for problem in stored.problems),
                 "If a majority of the others is running, start it: it sets a damaged log aside and recovers from them. "
-                "If it refuses to start, remove it and replace it with a new id. If the others are lost as "
-                "well, copy the data, then see docs/backup.md: tf-raft restore, tf-raft recover.",
+                f"Otherwise, or if it refuses to start, keep its files, and {SEE_WHAT_IS_LEFT}.",
                 (stored.server_id,),
             )
 
@@ -31,7 +31,7 @@ def removed_server(facts: Facts) -> Iterator[Diagnosis]:
                 Severity.NOTE,
                 f"{stored.server_id} was removed from its cluster, and its data is no longer needed.",
                 f"{stored.directory} records this. The id of a removed server cannot be reused (§4.2.2).",
-                "Delete that directory. To run a server there again, join with a new id.",
+                "To run a server there again, move that directory away, and join with a new id.",
                 (stored.server_id,),
             )
 

@@ -13,7 +13,7 @@ from tfraft.core.entry import NO_ENTRIES, Entries
 from tfraft.core.messages import Message
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, ChangeServers, NodeRequest, UpdateServer
 from tfraft.core.state import RaftState, Role
-from tfraft.errors import CorruptState, SettingError, TfRaftError
+from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, SettingError, TfRaftError
 from tfraft.port_checks import described
 from tfraft.ports import (
     Handler,
@@ -29,10 +29,7 @@ from tfraft.record import record
 from tfraft.store.sessions import Sessions
 from tfraft.system.threads import in_thread
 
-_ALONE: Final = (
-    "This is the only server of its cluster, so no other can bring back what is lost: restore a backup (tf-raft "
-    "restore), or go on with all that comes before the damage (tf-raft recover --force-new-cluster)"
-)
+_ALONE: Final = f"This is the only server of its cluster, so no other can repair it. Keep its files: {SEE_WHAT_IS_LEFT}"
 
 MAX_CHECKS: Final = 1_000
 """How often a sole server checks, once per heartbeat interval, whether it has become leader and can update its

@@ -17,7 +17,7 @@ import msgspec
 from tfraft.adapters.state.files import Files, as_data_error, make_directory, make_private, replace_file
 from tfraft.adapters.state.lock import LOCK_NAME, DirectoryLock
 from tfraft.core.configuration import ServerId
-from tfraft.errors import CorruptState, DataError, DataLocked, ForeignData
+from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, DataError, DataLocked, ForeignData
 from tfraft.record import inspected, record
 from tfraft.server.config.settings import ID_PATTERN
 from tfraft.server.directory_file import parse_fields, refuse_foreign_files, toml_table
@@ -177,7 +177,7 @@ class ServerDirectory:
         if is_lost:
             raise CorruptState(
                 f"the state of {file.server_id} is lost: {state} is missing. A server without its votes must not "
-                "start again: put the files back, or remove the server and join with a new id"
+                f"start again, not even from a copy of its files: {SEE_WHAT_IS_LEFT}"
             )
 
 

@@ -167,6 +167,8 @@ def test_read_log_returns_the_entries_that_the_next_start_loads(runs: list[list[
         report = verify(directory)
         assert (report.current_term, report.voted_for) == (expected.current_term, expected.voted_for)
         assert (report.base, report.entries) == (expected.base, len(expected.entries))
+        last = shown[-1] if shown else expected.base
+        assert (report.last_entry.term, report.last_entry.index) == (last.term, last.index)
 
 
 def test_entries_before_the_damage_are_returned_then_the_error_is_raised(tmp_path: Path) -> None:

@@ -96,7 +96,7 @@ def test_cutting_an_intact_log_changes_nothing(tmp_path: Path) -> None:
 
 def test_log_without_any_readable_part_is_refused(tmp_path: Path) -> None:
     written(tmp_path, with_bytes(FIRST, 0, b"x"))
-    with pytest.raises(CorruptState, match=r"no part of the log in .* can be read: restore a backup"):
+    with pytest.raises(CorruptState, match=r"no part of the log in .* can be read"):
         truncate_at_damage(tmp_path, LogFiles())
 
 

@@ -182,7 +182,7 @@ def test_recover_shows_the_possible_losses_before_the_confirmation(
     monkeypatch.setattr("sys.stdin", Terminal("yes\n"))
     assert main([*RECOVER, str(server)]) == 0
     out, errors = capsys.readouterr()
-    assert "n1 has the log up to entry 5 (term 3). Later entries that the others have committed" in errors
+    assert "n1 has the log up to entry 5 of term 1. Later entries that the others have committed" in errors
     assert "Entries 1 to 5 may never have been committed. They will be from now on" in errors
     assert "empty data directories: n2 n4." in errors
     assert out.splitlines()[1] == f"to start it:     tf-raft serve --id n1 --data-dir {server} --listen h:1"
@@ -197,7 +197,7 @@ def test_recover_truncates_a_damaged_log_after_a_warning(tmp_path: Path, capsys:
     (log / "0000000001.wal").write_bytes(text[:place] + b"s" + text[place + 1 :])
     assert main([*RECOVER, str(tmp_path / "n1"), "--yes"]) == 0
     errors = capsys.readouterr().err
-    assert errors.startswith("n1 has the log up to entry 1 (term 1).\nThe log is damaged there, at byte ")
+    assert errors.startswith("n1 has the log up to entry 1 of term 1.\nThe log is damaged there, at byte ")
     assert errors.endswith("The new cluster has a new id, and n1 as its only server.\n")
     assert main(["log", "verify", "--data-dir", str(tmp_path / "n1")]) == 0
 
@@ -242,7 +242,8 @@ def test_recover_refuses_a_running_server_with_exit_code_7(server: Path, capsys:
 def test_log_verify_describes_an_intact_log(server: Path, capsys: Captured) -> None:
     assert main(["log", "verify", "--data-dir", str(server)]) == 0
     assert capsys.readouterr().out == (
-        "n1  intact: 1 segments, 1 saves, entries 1 to 5, term 3, voted for n2, no snapshot\n"
+        "n1  intact: 1 segments, 1 saves, entries 1 to 5, current term 3, voted for n2, no snapshot\n"
+        f"    last usable entry: 5 of term 1, cluster {OLD}, in {server / 'n1'}\n"
     )
     assert main(["log", "verify", "--data-dir", str(server), "--json"]) == 0
     document = json.loads(capsys.readouterr().out)
@@ -256,7 +257,7 @@ def test_log_verify_of_a_damaged_log_has_exit_code_7_and_names_the_position(serv
     data[200] ^= 1
     segment.write_bytes(data)
     assert main(["log", "verify", "--data-dir", str(server)]) == ExitCode.DATA_REFUSED
-    first, second = capsys.readouterr().out.splitlines()
+    first, second, _ = capsys.readouterr().out.splitlines()
     assert first.startswith("n1  DAMAGED: 1 segments, 0 saves, no entries")
     assert second.startswith(f"    damage: {segment} is damaged at byte 64, where entry 1 of the log was expected: ")
     assert main(["log", "verify", "--data-dir", str(server), "--json"]) == ExitCode.DATA_REFUSED

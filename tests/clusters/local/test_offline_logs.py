@@ -135,8 +135,8 @@ def test_verify_mentions_a_log_that_was_set_aside(server: Path) -> None:
     manager.set_aside()
     manager.load()
     manager.close()
-    (remark,) = verify(only_log(server)).remarks
-    assert remark.startswith("an earlier log was damaged and set aside")
+    (problem,) = verify(only_log(server)).problems
+    assert problem.endswith("damaged-1), and no leader has repaired this server yet")
 
 
 def test_log_in_use_by_a_server_is_refused(server: Path) -> None:

@@ -1,6 +1,7 @@
 """The command `log`: shows the log of a running node, or verifies and shows the files of a stopped one."""
 
 import json
+from dataclasses import asdict
 from pathlib import Path
 from typing import Annotated, Any, Final
 
@@ -13,7 +14,7 @@ from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, with_credential_options
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.core.configuration import ServerId
-from tfraft.errors import SettingError
+from tfraft.errors import SEE_WHAT_IS_LEFT, SettingError
 from tfraft.terminal.escapes import as_word, safe
 
 _OFFLINE: Final = ("verify", "show")
@@ -96,6 +97,11 @@ def sentences_of(finding: LogFinding) -> list[str]:
     lines = [f"{finding.server_id}  {verdict}: {what_is_there(finding)}"]
     lines.extend(f"    remark: {remark}" for remark in finding.remarks)
     lines.extend(f"    damage: {problem}" for problem in finding.problems)
+    if (log := finding.recoverable) is not None:
+        entry = f"{log.last_entry.index} of term {log.last_entry.term}"
+        lines.append(f"    last usable entry: {entry}, cluster {log.metadata.cluster_id or '-'}, in {log.directory}")
+    elif finding.problems:
+        lines.append(f"    no usable entry: {SEE_WHAT_IS_LEFT}")
     return lines
 
 
@@ -105,7 +111,7 @@ def what_is_there(finding: LogFinding) -> str:
     snapshot = finding.snapshot
     entries = f"entries {base.index + 1} to {finding.last_index}" if finding.last_index > base.index else "no entries"
     parts = [f"{finding.segments} segments, {finding.saves} saves"] if finding.segments else []
-    parts += [entries, f"term {finding.current_term}", f"voted for {finding.voted_for or 'no server'}"]
+    parts += [entries, f"current term {finding.current_term}", f"voted for {finding.voted_for or 'no server'}"]
     if base.index:
         parts.append(f"starts after entry {base.index} of term {base.term}")
     parts.append(f"snapshot up to {snapshot.base.index} ({snapshot.size_bytes:,} bytes)" if snapshot else "no snapshot")
@@ -133,6 +139,7 @@ def facts_of(finding: LogFinding) -> dict[str, Any]:
         "problems": list(finding.problems),
         "remarks": list(finding.remarks),
         "first_damage": first_damage,
+        "last_usable_entry": asdict(finding.recoverable.last_entry) if finding.recoverable else None,
     }
 
 

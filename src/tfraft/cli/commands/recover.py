@@ -40,8 +40,9 @@ def command(
     as_json: AsJson = False,
 ) -> int:
     """This is the last resort when a majority of the servers is permanently lost. Committed entries that this server
-    has not received are lost, so choose the server whose last entry has the highest term, and among those the highest
-    index (see tf-raft log verify). Copy its directory first. The server must not be running."""
+    has not received are lost, so choose the server whose last usable entry has the highest term, and among those the
+    highest index. tf-raft log verify prints that entry. Stop the server and copy its directory first. docs/backup.md
+    has all steps."""
     path, name = directory_and_id(data_dir, server_id, "tf-raft recover --force-new-cluster --id n1 --data-dir ./n1")
     address = checked_setting("advertise", advertise)
     if not force_new_cluster:
@@ -75,9 +76,11 @@ def recover(data_dir: Path, server_id: ServerId, advertise: str | None, *, yes: 
 
 def warnings(remains: Remains) -> list[str]:
     """What may be lost, and which uncommitted entries become committed."""
-    lines = [f"{remains.server_id} has the log up to entry {remains.last_index} (term {remains.current_term})."]
+    lines = [f"{remains.server_id} has the log up to entry {remains.last_index} of term {remains.last_term}."]
     if remains.others:
         lines[0] += " Later entries that the others have committed and acknowledged are LOST."
+    if remains.set_aside:
+        lines.append(f"That log was set aside in {remains.set_aside}. It is more up to date than the current one.")
     if remains.damage:
         lines.append(
             f"The log is damaged there, at {remains.damage}. Later entries are LOST, even acknowledged ones. "

@@ -1,6 +1,6 @@
 """Setting a damaged log aside, so that its server can start empty and get the data back from its peers.
 
-    damaged-1/    the metadata and segments that were set aside, for inspection
+    damaged-1/    the metadata and segments that were set aside, which `tf-raft recover` can still use
     repair.json   the number of times this happened, and whether the repair is complete: see `RepairNote`
 
 The server has lost votes and entries that it had promised to keep. If it voted, two leaders could be elected in one
@@ -153,10 +153,15 @@ def _salvage_segment(files: LogFiles, directory: Path, number: int, metadata: Me
                     yield decode_save(body)
 
 
+def damaged_directories(files: LogFiles, directory: Path) -> dict[int, Path]:
+    """The directories with damaged files, by number."""
+    matches = [re.fullmatch(r"damaged-(\d+)", name) for name in files.names(directory)]
+    return {int(match[1]): directory / match[0] for match in matches if match}
+
+
 def create_damaged_directory(files: LogFiles, directory: Path) -> Path:
     """Create the next directory for damaged files."""
-    matches = [re.fullmatch(r"damaged-(\d+)", name) for name in files.names(directory)]
-    numbers = [int(match[1]) for match in matches if match]
+    numbers = damaged_directories(files, directory)
     target = directory / f"damaged-{max(numbers, default=0) + 1}"
     files.make_directory(target)
     return target

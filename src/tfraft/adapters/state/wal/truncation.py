@@ -66,7 +66,7 @@ def _truncate(files: LogFiles, directory: Path, metadata: Metadata, damage: Corr
     # If the preamble is damaged, the whole segment is removed.
     last = number if offset >= FIRST_RECORD else number - 1
     if last < metadata.first_segment:
-        raise CorruptState(f"no part of the log in {directory} can be read: restore a backup")
+        raise CorruptState(f"no part of the log in {directory} can be read")
     if last == number:
         _overwrite(files, directory, metadata, (number, offset), last_index)
     later_segments = [later for later in segment_numbers(files, directory) if later > last]
