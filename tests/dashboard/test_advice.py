@@ -26,3 +26,8 @@ def test_timeout_of_a_change_names_no_command_of_the_prompt():
     with pytest.raises(OutcomeUnknown) as raised:
         raise_unless_ok(Answer(AnswerStatus.TIMEOUT), "n4 was not added")
     assert problem_of(raised.value).detail == "no answer in time. The change may still happen."
+
+
+@pytest.mark.parametrize("error", [OutcomeUnknown(), TimeoutError()])
+def test_unknown_outcome_warns_that_a_read_proves_nothing(error):
+    assert problem_of(error).hint == "if you repeat it, it may run twice, whatever a read shows"

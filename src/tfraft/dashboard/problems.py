@@ -24,12 +24,12 @@ _KINDS: Final[list[tuple[type[Exception], int, str, str]]] = [
     (SettingError, 409, "this cannot be done now", "GET /v1/status shows the state of each node"),
     (msgspec.MsgspecError, 400, "the body is invalid", "/openapi.json describes the expected one"),
     (ExecutionFailed, 500, "it may have been partly executed", "check the state before you repeat it"),
-    (OutcomeUnknown, 504, "the outcome is unknown", "check the state before you repeat it"),
+    (OutcomeUnknown, 504, "the outcome is unknown", "if you repeat it, it may run twice, whatever a read shows"),
     (Overloaded, 503, "there are too many requests", "try again later"),
     (Refused, 409, "it was not done", "GET /v1/status shows the state of each node"),
     (Unavailable, 503, "there was no answer", "GET /v1/status shows whether there is a leader"),
     (TfRaftError, 500, "it failed", ""),
-    (TimeoutError, 504, "there was no answer in time", "check the state before you repeat it"),
+    (TimeoutError, 504, "there was no answer in time", "if you repeat it, it may run twice, whatever a read shows"),
 ]
 """The status, the title and the hint for each class of exception. The first class that matches is used."""
 

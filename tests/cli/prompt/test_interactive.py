@@ -134,8 +134,8 @@ def test_ctrl_c_stops_waiting_for_a_command_in_flight(shell: Shell) -> None:
         keys.send_text("GET a" + ENTER + CTRL_D)
 
     assert run(play, shell) == (
-        "(error) UNKNOWN outcome: you stopped waiting. SET may still take effect: read the value later, or use "
-        "HEAL.\n(nil)"
+        "(error) UNKNOWN outcome: you stopped waiting. SET may still take effect: if you repeat it, it may run "
+        "twice.\n(nil)"
     )
 
 

@@ -141,7 +141,7 @@ def test_a_command_without_a_reply_times_out(cluster: FakeCluster, monkeypatch: 
     cluster.holding = {"execute"}
     assert shell.type("GET a") == "(error) no answer in 0.01 s; nothing was changed"
     assert shell.type("SET a 1") == (
-        "(error) UNKNOWN outcome: no answer in 0.01 s. SET may still take effect: read the value later, or use HEAL."
+        "(error) UNKNOWN outcome: no answer in 0.01 s. SET may still take effect: if you repeat it, it may run twice."
     )
 
 
@@ -153,8 +153,8 @@ def test_a_command_without_a_reply_times_out(cluster: FakeCluster, monkeypatch: 
         ("KILL n1", "(error) UNKNOWN outcome: you stopped waiting. KILL may still take effect: see STATUS."),
         (
             "SET a 1",
-            "(error) UNKNOWN outcome: you stopped waiting. SET may still take effect: read the value later, or "
-            "use HEAL.",
+            "(error) UNKNOWN outcome: you stopped waiting. SET may still take effect: if you repeat it, "
+            "it may run twice.",
         ),
     ],
 )

@@ -188,7 +188,7 @@ class UserSession:
             case StoreCommand() as command if command.wait_s:
                 return Failure(FailureOutcome.REFUSED, f"{why}; no item is lost")
             case StoreCommand() as command if command.command.writes:
-                advice = "read the value later, or use HEAL"
+                advice = "if you repeat it, it may run twice"
             case Verb(changes=True):
                 advice = "see STATUS"
             case _:
