@@ -86,7 +86,10 @@ def test_an_import_that_ctrl_c_has_ended_can_be_repeated(site, source, target, c
     command = [sys.executable, "-c", interrupting, "import", source.url, "--connect", move.address]
     done = subprocess.run(command, capture_output=True, text=True, env=site.environ, timeout=120)
     assert (done.returncode, done.stdout) == (130, "")
-    assert done.stderr == "interrupted; the target is incomplete: run the command again with --flush or --replace\n"
+    assert done.stderr == (
+        "interrupted; the target is incomplete: "
+        "run the command again with --replace (other keys stay), or with a new, empty target\n"
+    )
     assert [move("import", source.url), move("import", source.url, "--replace"), move("export", target.url)] == [
         7,
         0,

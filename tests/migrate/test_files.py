@@ -3,6 +3,7 @@
 import gzip
 import lzma
 import re
+import signal
 import zlib
 from pathlib import Path
 
@@ -112,6 +113,21 @@ def test_an_invalid_file_changes_nothing(move, cluster, second, problem):
     assert move("import", "data", "--replace") == 7
     assert f"error: data, {problem}" in move.err
     assert ("s3cr" in move.err, cluster.dbsize()) == (False, 0)
+
+
+@pytest.mark.parametrize(("mode", "own"), [("--replace", b"1"), ("--flush", None)])
+def test_an_interrupted_import_is_repeated_in_the_same_mode(move, cluster, monkeypatch, mode, own):
+    def interrupt(*_):
+        if cluster.exists("jobs"):
+            signal.raise_signal(signal.SIGINT)
+
+    cluster.set("own", 1)
+    Path("data").write_text("RPUSH jobs a\n")
+    with monkeypatch.context() as patch:
+        patch.setattr(MoveDisplay, "progress", interrupt)
+        assert move("import", "data", mode) == 130
+    assert move.err == "interrupted; the target is incomplete: run the command again with the same options\n"
+    assert (move("import", "data", mode), cluster.llen("jobs"), cluster.get("own")) == (0, 1, own)
 
 
 INCOMPLETE = {

@@ -49,7 +49,8 @@ Exit codes:
 
 _MAX_LISTED: Final = 1000
 _MAX_SHOWN_DIFFERENCES: Final = 20
-_REPEAT: Final = "run the command again with --flush or --replace"
+_REPEAT: Final = "run the command again with the same options"
+_REPEAT_WITHOUT_MODE: Final = "run the command again with --replace (other keys stay), or with a new, empty target"
 
 
 def existing_data(*, replace: bool, flush: bool) -> ExistingData:
@@ -127,9 +128,10 @@ def _raise_signalled(code: ExitCode) -> None:
 
 
 def run_move(
-    move: Callable[[MoveObserver], Moved], *, is_import: bool, as_json: bool, to_stderr: bool = False
+    move: Callable[[MoveObserver], Moved], mode: ExistingData, *, is_import: bool, as_json: bool, to_stderr: bool
 ) -> ExitCode:
     """Run an import or an export, and print its result."""
+    repeat = _REPEAT_WITHOUT_MODE if mode is ExistingData.REFUSE else _REPEAT
     display = MoveDisplay()
     began_at = time.monotonic()
     try:
@@ -139,14 +141,14 @@ def run_move(
         finally:
             display.status.clear()
     except _Signalled as signalled:
-        state = f"the target is incomplete: {_REPEAT}" if display.has_written else "nothing was changed"
+        state = f"the target is incomplete: {repeat}" if display.has_written else "nothing was changed"
         print_to_stderr(f"interrupted; {state}")
         return signalled.code
     except TfRaftError as error:
         if display.has_written:
-            error.args = (f"{str(error).rstrip('.')}. The target may be incomplete: {_REPEAT}",)
+            error.args = (f"{str(error).rstrip('.')}. The target may be incomplete: {repeat}",)
         raise
-    sentences = _sentences(moved, display, time.monotonic() - began_at, is_import=is_import)
+    sentences = _sentences(moved, display, time.monotonic() - began_at, repeat, is_import=is_import)
     is_ok = not display.missing and not display.differences
     if to_stderr:
         print_to_stderr("\n".join(map(safe, sentences)))
@@ -162,7 +164,7 @@ def _counted(number: int, singular: str, plural: str = "") -> str:
     return f"{number:,} {plural}"
 
 
-def _sentences(moved: Moved, display: MoveDisplay, seconds: float, *, is_import: bool) -> list[str]:
+def _sentences(moved: Moved, display: MoveDisplay, seconds: float, repeat: str, *, is_import: bool) -> list[str]:
     what = _counted(moved.keys, "key") if moved.commands is None else _counted(moved.commands, "command")
     if moved.libraries:
         what += f" and {_counted(moved.libraries, 'function library', 'function libraries')}"
@@ -182,7 +184,7 @@ def _sentences(moved: Moved, display: MoveDisplay, seconds: float, *, is_import:
         cause = "the source or the target was written to" if is_import else "the target was written to, or evicts keys"
         sentences.append(
             f"the verification has found {_counted(display.differences, 'difference')}, probably because {cause}: "
-            f"stop the writers, and {_REPEAT}"
+            f"stop the writers, and {repeat}"
         )
     elif moved.source_has_changed:
         sentences.append("warning: the source was written to meanwhile, so its latest writes may be missing")

@@ -53,4 +53,5 @@ def command(
         moving.redis_options(redis_password_file, redis_tls_ca, redis_tls_cert, redis_tls_key),
     )
     move = partial(export_data, target, settings)
-    return moving.run_move(move, is_import=False, as_json=as_json, to_stderr=file_at(target).is_standard_output)
+    to_stderr = file_at(target).is_standard_output
+    return moving.run_move(move, settings.existing, is_import=False, as_json=as_json, to_stderr=to_stderr)

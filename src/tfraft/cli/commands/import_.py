@@ -55,8 +55,7 @@ def command(
 ) -> int:
     """Copies all databases, types, expiry times and function libraries of Redis 6.2 to 8 or Valkey, and then compares
     the cluster with the source; of a file of commands, only the replies are checked. All of the source is read before
-    the cluster changes, which needs room in TMPDIR. Stop its writers first. After an interruption, repeat the command
-    with --flush or --replace."""
+    the cluster changes, which needs room in TMPDIR. Stop its writers first."""
     settings = MoveSettings(
         addresses_in(connect),
         credentials,
@@ -65,4 +64,5 @@ def command(
         moving.redis_options(redis_password_file, redis_tls_ca, redis_tls_cert, redis_tls_key),
         redis_server,
     )
-    return moving.run_move(partial(import_data, source, settings), is_import=True, as_json=as_json)
+    move = partial(import_data, source, settings)
+    return moving.run_move(move, settings.existing, is_import=True, as_json=as_json, to_stderr=False)
