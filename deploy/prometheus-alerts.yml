@@ -66,7 +66,7 @@ groups:
           severity: warning
         annotations:
           summary: "A server is not running, or does not answer."
-          description: "Start it again with its data, or replace it with a new id."
+          description: "Start it again with its data, never with an older copy. If they are lost: docs/backup.md#what-is-left."
 
       - alert: TfRaftWritesRefused
         expr: |-

@@ -106,7 +106,7 @@ ALERTS: Final = (
         duration="1m",
         severity="warning",
         summary="A server is not running, or does not answer.",
-        remedy="Start it again with its data, or replace it with a new id.",
+        remedy="Start it again with its data, never with an older copy. If they are lost: docs/backup.md#what-is-left.",
     ),
     Alert(
         name="TfRaftWritesRefused",

@@ -2,9 +2,9 @@
 
 import re
 import shlex
-import shutil
 import subprocess
 import sys
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -81,7 +81,10 @@ class Project:
         self.running: dict[str, Container] = {}
 
     def follow(self, commands: str) -> None:
-        for line in commands.splitlines():
+        for line in commands.replace(" && ", "\n").splitlines():
+            if line.startswith("for "):
+                self.follow(subprocess.check_output(["sh", "-c", line.replace("; do ", "; do echo ")], text=True))
+                continue
             self._run(*shlex.split(line.removeprefix("(umask 077; ").removesuffix(")").replace(COMPOSE, "compose")))
 
     def _run(self, *words: str) -> None:
@@ -99,9 +102,11 @@ class Project:
             case ("compose", "run", "--rm", "-T", name, "<", file):
                 with (self._directory / file).open("rb") as source:
                     assert self._machine.start(self._compose.service(name), source).exit_code() == 0
-            case ("docker", "volume", "rm", "--force", *volumes):
-                for volume in volumes:
-                    shutil.rmtree(self._compose.volume(volume.removeprefix("tf-raft_")))
+            case ("compose", "run", "--rm", "--entrypoint", program, name, *args):
+                spec = replace(self._compose.service(name), command=[program, *args])
+                assert self._machine.start(spec).exit_code() == 0
+            case ("mv", old, new):
+                (self._directory / old).replace(self._directory / new)
             case ("tf-raft", *args):
                 subprocess.run([sys.executable, "-m", "tfraft", *args], cwd=self._directory, check=True)
             case _:
@@ -120,6 +125,7 @@ def test_backup_is_restored_as_documented(tmp_path: Path) -> None:
         assert project.running["n1"].run("tf-raft", "prompt", script="SET a later\n").stdout == "OK\n"
         project.follow(the_block("docs/deploy.md", "tf-raft restore --check").text)
         assert project.running["n3"].run("tf-raft", "prompt", script="GET a\n").stdout == "saved\n"
+        assert sorted(path.name for path in tmp_path.glob("volumes/*/old-*/n?")) == ["n1", "n2", "n3"]
         wait_until_nothing_is_found(partial(project.running["n1"].run, "tf-raft", "doctor"))
 
 

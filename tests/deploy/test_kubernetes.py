@@ -1,5 +1,6 @@
 """The pods of deploy/kubernetes.yaml form one cluster, and remain one."""
 
+import json
 import os
 import re
 import shlex
@@ -39,6 +40,7 @@ class Pods:
         self.kubernetes = kubernetes
         self._machine = machine
         self._running: dict[str, Container] = {}
+        self._retained = []
 
     def __getitem__(self, name: str) -> Container:
         return self._running[name]
@@ -81,9 +83,13 @@ class Pods:
             case ("scale", "statefulset/tf-raft", "--replicas=3"):
                 for name in self.kubernetes.pods():
                     self.start(name)
+            case ("patch", "pv", "-p", patch, "$(kubectl", "get", "pvc", *claims, "--ignore-not-found", "-o", _):
+                assert json.loads(patch) == {"spec": {"persistentVolumeReclaimPolicy": "Retain"}}
+                self._retained = claims
             case ("delete", "pvc", *claims, "--ignore-not-found"):
+                assert claims == self._retained
                 for claim in claims:
-                    shutil.rmtree(self.kubernetes.claim(claim))
+                    self.kubernetes.claim(claim).rename(self.directory / f"released-{claim}")
             case ("delete", "pod", name):
                 self._running.pop(name).end(signal.SIGKILL)
             case ("apply", "-f", "deploy/kubernetes-restore.yaml"):
@@ -224,7 +230,7 @@ def test_update_of_the_pods_uses_the_test_for_a_restart() -> None:
 
 def follow(commands: str, pods: Pods) -> None:
     """Run all commands of a block in the documentation."""
-    for line in commands.splitlines():
+    for line in commands.replace(" && ", "\n$ ").splitlines():
         if found := re.search(r"kubectl ([^)]*)", line):
             pods.kubectl(*shlex.split(found[1]))
         else:

@@ -124,4 +124,5 @@ def test_backup_is_restored_as_documented(units, tmp_path):
     units.type_as_root("\n".join(START_OTHERS))
     units.wait_until_healthy()
     assert units.tf_raft("n3", "prompt", script="GET a\n").stdout == "saved\n"
+    assert sorted(path.name for path in tmp_path.glob("old-*/n?")) == list(SERVERS)
     wait_until_nothing_is_found(lambda: units.tf_raft("n1", "doctor"))

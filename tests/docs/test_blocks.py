@@ -143,6 +143,8 @@ def unknown_in(words: list[str]) -> list[str]:
     match Path(words[0]).name:
         case "tf-raft":
             return missing + unknown_to_us(words[1:])
+        case "do":
+            return unknown_in(words[1:])
         case "make":
             return missing + [word for word in words[1:2] if f"\n{word}:" not in (ROOT / "Makefile").read_text()]
         case name:
