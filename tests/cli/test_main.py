@@ -292,7 +292,7 @@ def test_every_help_page_fits_80_columns(columns, capsys, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("words", "first"), [([], ["start", "learn"]), (["serve"], ["--id", "--data-dir", "--bootstrap", "--join"])]
+    ("words", "first"), [([], ["start", "learn"]), (["serve"], ["--id", "--data-dir", "--founders", "--join"])]
 )
 def test_help_begins_with_what_a_new_user_needs(words, first, capsys):
     main([*words, "--help"])

@@ -134,9 +134,7 @@ def test_new_server_requires_bootstrap_founders_or_join(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
         server = site.serve("n1")
         assert server.exit_code() == 2
-        assert (
-            "create a new cluster with this server by --bootstrap, or with several by --founders" in server.last_words
-        )
+        assert "give the addresses of all servers in --founders" in server.last_words
 
 
 def test_founders_create_a_single_cluster_when_all_are_reachable(tmp_path: Path) -> None:

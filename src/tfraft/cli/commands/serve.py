@@ -24,8 +24,9 @@ logger = logging.getLogger(__name__)
 EPILOG = """
 \b
 Examples:
-  tf-raft serve --id n1 --data-dir ./n1 --bootstrap
-  tf-raft serve --id n2 --data-dir ./n2 --listen 127.0.0.1:7002 \\
+  tf-raft serve --id n1 --data-dir ./n1 --listen 127.0.0.1:7001 \\
+      --founders 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003
+  tf-raft serve --id n4 --data-dir ./n4 --listen 127.0.0.1:7004 \\
       --join 127.0.0.1:7001
   tf-raft serve --config n3.toml
 
@@ -41,8 +42,8 @@ Exit codes:
 
 
 def command(context: typer.Context, config: str | None, **options: object) -> int:
-    """Every server needs --id and --data-dir. Start the first one with --bootstrap, and the others with --join. Each
-    needs its own address in --listen.
+    """Every server needs --id, --data-dir and its own address in --listen. Give each the addresses of all in
+    --founders: they form a cluster once all are running. Add later servers with --join.
 
     It logs to standard error, as text on a terminal and otherwise as JSON."""
     read = partial(settings_of, context, config, options)
@@ -74,7 +75,7 @@ def _parameter(setting: Setting) -> Parameter:
 
 Config = Annotated[str | None, typer.Option("--config", metavar="FILE", help="Read settings from this TOML file.")]
 
-_FIRST_IN_HELP = ("id", "data_dir", "bootstrap", "join", "listen", "advertise")
+_FIRST_IN_HELP = ("id", "data_dir", "founders", "join", "listen", "advertise")
 
 command.__signature__ = Signature(  # type: ignore[attr-defined]
     [

@@ -179,7 +179,7 @@ class ServeSettings:
     transport: Annotated[
         Transport, About("tcp|grpc", "tcp or grpc", "The protocol for messages to other servers; all accept both.")
     ] = Transport.TCP
-    bootstrap: Annotated[bool, _switch("If there are no data, create a new cluster with this server alone.")] = False
+    bootstrap: Annotated[bool, _switch("At each start without data, create a new cluster. Prefer founders.")] = False
     join: Annotated[
         tuple[Address, ...],
         About(
