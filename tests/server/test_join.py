@@ -48,7 +48,7 @@ def test_new_server_becomes_a_learner_before_it_becomes_a_voter() -> None:
 @pytest.mark.parametrize(
     ("name", "address", "told"),
     [
-        ("n4", "a:2", "a:2 is already the address of n2 in the cluster: advertise another one"),
+        ("n4", "a:2", "a:2 is already the address of n2 in the cluster. If n4 replaces it, run tf-raft remove n2"),
         (
             "n3",
             "a:9",

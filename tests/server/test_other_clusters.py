@@ -83,3 +83,26 @@ def test_starting_server_that_turns_out_to_be_an_old_one_is_forgotten_at_once():
     found = having_found(Identification(OLD, "n2"))
     found.record("a:2", member_of(OLD, ""), 0)
     assert (found.why_not_ready(ALONE), found.problems()) == ("", [])
+
+
+@pytest.mark.parametrize(
+    ("answer", "configuration_index", "refuses"),
+    [
+        pytest.param(member_of(UNRELATED, "n3"), 0, True, id="stray"),
+        pytest.param(member_of(related_id(UNRELATED, "4" * 32), "n3"), 0, True, id="stray of a restored cluster"),
+        pytest.param(member_of(UNRELATED, "n3"), 7, False, id="restored, recovered, grown or shrunk"),
+        pytest.param(member_of(UNRELATED, ""), 0, False, id="no leader"),
+        pytest.param(member_of(SIBLING, "n3"), 0, False, id="a copy of our cluster"),
+        pytest.param(Identification(UNRELATED, "n2", "n2", members=(("m1", "a:1"),)), 0, False, id="reused address"),
+        pytest.param(Identification(UNRELATED, "n2", "n2", members=(("n1", "b:1"),)), 0, False, id="reused id"),
+    ],
+)
+def test_only_a_stray_refuses_writes(answer, configuration_index, refuses):
+    assert bool(having_found(answer).why_no_writes(configuration_index)) == refuses
+
+
+@pytest.mark.parametrize("answer", [None, member_of(UNRELATED, ""), Identification("", "n2")])
+def test_stray_accepts_writes_as_soon_as_its_former_cluster_is_in_doubt(answer):
+    found = having_found(member_of(UNRELATED, "n3"))
+    found.record("a:2", answer, 0)
+    assert found.why_no_writes(0) == ""

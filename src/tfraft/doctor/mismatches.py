@@ -10,6 +10,7 @@ from tfraft.doctor.formatting import duration, join_names, with_verb
 from tfraft.node.clock import RATE_AHEAD
 from tfraft.server.health.divergence import find_divergence
 from tfraft.server.health.object_problems import object_problems
+from tfraft.server.joining.remedy import TWO_CLUSTERS_REMEDY
 
 CLOCKS_APART_S: Final = 0.5
 COMPARISON_OVERDUE_S: Final = 3600.0
@@ -34,8 +35,7 @@ def two_clusters(facts: Facts) -> Iterator[Diagnosis]:
             f"{join_names(server + location for server, location in locations.items())}: "
             f"cluster {other[:8]}; the rest: cluster {ours[:8]}. "
             "Each --bootstrap creates a separate cluster, and so do restore and recover.",
-            "Decide which cluster has the valid data. Then stop each server of the other one, and start it with an "
-            "empty data directory, and --join or --founders. It needs a new id if the kept cluster has or had its id.",
+            TWO_CLUSTERS_REMEDY,
             tuple(locations),
         )
 
@@ -54,7 +54,10 @@ def diverged(facts: Facts) -> Iterator[Diagnosis]:
             "and stop. After a restart they recover from the others. Please report it: this should never happen."
         )
     else:
-        remedy = "No state has a majority, so the correct one is unknown. Take a backup of each server, and report it."
+        remedy = (
+            "No state has a majority, so the correct one is unknown. To keep them all, send SAVE to the Redis port of "
+            "each server. Then stop the servers, copy their data directories, and report it."
+        )
     yield Diagnosis(
         "diverged",
         Severity.CRITICAL,

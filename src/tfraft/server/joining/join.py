@@ -210,7 +210,10 @@ def next_request(leader: NodeStatus, server_id: ServerId, address: str) -> AddSe
     members = members_of(leader)
     others = [member for member, used in members.items() if used == address and member != server_id]
     if others:
-        raise SettingError(f"{address} is already the address of {others[0]} in the cluster: advertise another one")
+        raise SettingError(
+            f"{address} is already the address of {others[0]} in the cluster. If {server_id} replaces it, run "
+            f"tf-raft remove {others[0]}, and start {server_id} again. Otherwise advertise another address"
+        )
     known = members.get(server_id)
     if known is not None and known != address:
         raise SettingError(

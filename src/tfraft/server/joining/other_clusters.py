@@ -9,7 +9,8 @@ service, and of two clusters of equal size neither is ready. After the start, ea
 first request to it has ended. Servers listen before they ask, so if two start together, at least one sees the other.
 
 A server that has lost its data and was started with `--bootstrap` has no addresses to query. So when the members of its
-former cluster find it, they send it their addresses.
+former cluster find it, they send it their addresses. Such a *stray* also refuses writes, for as long as the latest
+answer from one of these addresses proves what it is. Any other server that is not ready keeps answering.
 
 An address that does not answer is not a rival, since its machine may be gone permanently. Nor do we keep asking at the
 address of a member that has been removed or moved since our start.
@@ -26,7 +27,9 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import Unavailable
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import SetupProblem
+from tfraft.node.service.store_service import StoreService
 from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S
+from tfraft.server.joining.remedy import TWO_CLUSTERS_REMEDY
 from tfraft.server.logs import printable, untrusted
 from tfraft.server.node_host import HostSettings
 
@@ -41,13 +44,6 @@ FORGET_AFTER_S: Final = 10.0
 """A rival still counts for this long after it has stopped or lost its leader, because it may only be restarting.
 That does not apply to a rival that is left over from before a restore or a recovery."""
 
-_REMEDY: Final = (
-    "Keep the cluster that clients have written to, or any one if each has only the same backup. Stop all servers of "
-    "the others, move their data directories away, and start them again, so that they join. One whose id the kept "
-    "cluster has or had needs a new id. If the other cluster is intended, remove its addresses from founders and join, "
-    "and restart."
-)
-
 
 class OtherClusters:
     """The other clusters that the server `server_id` has found at the `addresses` in its settings. Does no I/O."""
@@ -59,15 +55,20 @@ class OtherClusters:
         self._unchecked_addresses = set(addresses)
         self._rivals: dict[str, Identification] = {}
         self._seen_at: dict[str, float] = {}
+        self._former_cluster_at: set[str] = set()
 
     def record(self, address: str, answer: Identification | None, now: float) -> None:
         """Record the answer at `address`, or that there was none."""
         self._unchecked_addresses.discard(address)
+        self._former_cluster_at.discard(address)
         if answer is not None and answer.cluster_id in ("", self._cluster_id):
             self._rivals.pop(address, None)
         elif answer is not None and _may_accept_writes(answer):
             self._rivals[address] = answer
             self._seen_at[address] = now
+            lists_us = (self._server_id, self._own_address) in answer.members
+            if answer.leader_hint and lists_us and not are_related(self._cluster_id, answer.cluster_id):
+                self._former_cluster_at.add(address)
         elif not self._may_be_restarting_rival(address, answer, now):
             self._rivals.pop(address, None)
 
@@ -84,17 +85,28 @@ class OtherClusters:
         rivals = len(self._rivals)
         voters = len([address for _, address in configuration.voters if address not in self._rivals])
         if rivals and rivals >= voters:
-            return f"{self._describe()} {_REMEDY}"
+            return f"{self._describe()} {TWO_CLUSTERS_REMEDY}"
         if self._unchecked_addresses and rivals + len(self._unchecked_addresses) >= voters:
             addresses = ", ".join(sorted(self._unchecked_addresses))
             return f"{self._server_id} is checking that no other cluster runs at {addresses}"
         return ""
 
+    def why_no_writes(self, configuration_index: int) -> str:
+        """Why this server, whose configuration has this index, is a stray; empty unless that is certain."""
+        # Only the configuration with which a server has created its cluster, as the only voter, has the index 0.
+        # Restore and recover write a later one. A server that is still joining does not lead, and so admits no writes.
+        if configuration_index or not self._former_cluster_at:
+            return ""
+        return (
+            f"{self._server_id} refuses writes: it was started without its data and has created a second cluster, but "
+            f"is still a member of the cluster at {min(self._former_cluster_at)}. Write there, and run tf-raft doctor"
+        )
+
     def problems(self) -> list[SetupProblem]:
         """The problem for the status, if another cluster was found."""
         if not self._rivals:
             return []
-        return [SetupProblem("two-clusters", "finds another cluster", self._describe(), _REMEDY)]
+        return [SetupProblem("two-clusters", "finds another cluster", self._describe(), TWO_CLUSTERS_REMEDY)]
 
     def _may_be_restarting_rival(self, address: str, answer: Identification | None, now: float) -> bool:
         if address not in self._rivals or self._is_left_over(answer or self._rivals[address]):
@@ -123,7 +135,7 @@ def _may_accept_writes(answer: Identification) -> bool:
 
 
 class OtherClusterWatch:
-    """Makes the status and the readiness of `node` depend on what `run` finds at `addresses`."""
+    """Makes the status, the readiness and the writes of `node` depend on what `run` finds at `addresses`."""
 
     def __init__(self, node: RaftNode, host: HostSettings, addresses: Sequence[str]) -> None:
         self._node = node
@@ -155,6 +167,8 @@ class OtherClusterWatch:
             is_former = address in self._host.moved_members.former_addresses and not self._found.is_foreign(address)
             answer = None if is_former else await self._ask(address)
             self._found.record(address, answer, asyncio.get_running_loop().time())
+            refusal = self._found.why_no_writes(self._node.raft.state.configuration_index)
+            StoreService.of(self._node.service).admission.refusal = refusal
             self._log_change()
             configuration = self._node.raft.state.configuration
             is_alone = len(configuration.voters) <= 1

@@ -1,0 +1,163 @@
+"""A server with --bootstrap has lost its data: what it refuses, who is spared, and the advice for two clusters."""
+
+import signal
+from functools import partial
+
+import pytest
+from redis import Redis, ResponseError
+
+from tests.support.bank import Bank
+from tests.support.server_processes import Site, eventually
+from tfraft import Overloaded, connect
+
+pytestmark = [pytest.mark.process, pytest.mark.slow]
+
+NAMES = "n1", "n2", "n3"
+CAUSE = "n1 refuses writes: it was started without its data"
+
+
+def bootstrap(site):
+    return site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), "--objects=tests.support.bank:Bank")
+
+
+def redis_of(site):
+    return Redis.from_url(f"redis://{site.address('redis')}", single_connection_client=True)
+
+
+def write(site, at, key, count):
+    with connect(site.address(at)) as client:
+        return [client.incr(key) for _ in range(count)][-1]
+
+
+def counts(site, at):
+    with connect(site.address(at)) as client:
+        return {key: int(client.get(key) or 0) for key in ("old", "stray")}
+
+
+def retire(site, server):
+    assert server.end() == 0
+    return site.data(server.server_id).rename(server.log.with_suffix(".away"))
+
+
+def start_cluster(site):
+    servers = {"n1": bootstrap(site), "n2": site.join("n2", "n1"), "n3": site.join("n3", "n1")}
+    site.wait_for_voters(*NAMES)
+    write(site, "n1", "old", 50)
+    return servers
+
+
+def refuses(site):
+    try:
+        write(site, "n1", "probe", 1)
+    except Overloaded:
+        return True
+    return False
+
+
+def split(site):
+    """Make n1 a stray that has acknowledged 20 writes before it was found. Returns the servers, and the session."""
+    servers = start_cluster(site)
+    retire(site, servers["n1"])
+    for name in "n2", "n3":
+        servers[name].process.send_signal(signal.SIGSTOP)
+    servers["n1"] = bootstrap(site)
+    servers["n1"].wait_until_it_leads()
+    with redis_of(site) as redis:
+        session = redis.execute_command("SESSION OPEN")
+        for number in range(1, 21):
+            redis.execute_command("SESSION RUN", number, "INCR", "stray")
+    for name in "n2", "n3":
+        servers[name].process.send_signal(signal.SIGCONT)
+    eventually(partial(refuses, site), "n1 to refuse writes")
+    return servers, session
+
+
+def restore(site, backup, name):
+    options = f"--id={name}", f"--data-dir={site.data(name)}", f"--advertise={site.address(name)}"
+    assert site.run("restore", str(site.path / backup), *options).returncode == 0
+
+
+@pytest.fixture
+def site(tmp_path):
+    with Site(tmp_path) as site:
+        yield site
+
+
+def test_stray_refuses_new_writes_with_the_cause_and_answers_repeated_ones(site):
+    _, session = split(site)
+    with redis_of(site) as redis, connect(site.address("n1")) as client, Bank.connect(site.address("n1")) as bank:
+        redis.execute_command("SESSION USE", session)
+        for call in (
+            partial(redis.delete, "stray"),
+            partial(redis.eval, "return redis.call('INCR', 'stray')", 0),
+            redis.pipeline().incr("stray").execute,
+            partial(redis.execute_command, "SESSION RUN", 21, "INCR", "stray"),
+            partial(client.incr, "stray", once="key"),
+            client.lock("lock").acquire,
+            partial(bank.deposit.blocking, "ada", 1),
+        ):
+            with pytest.raises((ResponseError, Overloaded), match=CAUSE):
+                call()
+        assert redis.execute_command("SESSION RUN", 20, "INCR", "stray") == 20
+    assert counts(site, "n1") == {"old": 0, "stray": 20}
+
+
+@pytest.mark.parametrize(("kept", "others"), [("n2", ["n1"]), ("n1", ["n2", "n3"])])
+def test_advice_for_two_clusters_leaves_one_cluster_and_every_write(site, kept, others):
+    servers, _ = split(site)
+    write(site, "n2", "old", 50)
+    for name in "n1", "n2":
+        assert site.tf_raft("backup", str(site.path / f"{name}.backup"), at=name).returncode == 0
+    for name in others:
+        retire(site, servers[name])
+    founders = ",".join(map(site.address, NAMES))
+    for name in others:
+        start = partial(site.serve, f"new-{name}", "--listen", site.address(name), "--founders", founders)
+        replacement = start()
+        if name in site.voters(kept):
+            assert replacement.exit_code() == 2
+            assert f"run tf-raft remove {name}, and start new-{name} again" in replacement.last_words
+            assert site.tf_raft("remove", name, at=kept).returncode == 0
+            start()
+    site.wait_for_voters(kept, *(f"new-{name}" for name in others))
+    eventually(lambda: "healthy · quorum 2 of 3" in site.run("status", "--connect", founders).stdout, "one cluster")
+    restore(site, f"{others[0]}.backup", "rescue")
+    site.serve("rescue").wait_until_it_leads()
+    acknowledged = {"n1": {"old": 0, "stray": 20}, "n2": {"old": 100, "stray": 0}}
+    assert [counts(site, name) for name in NAMES] == 3 * [acknowledged[kept]]
+    assert counts(site, "rescue") == acknowledged[others[0]]
+    assert not refuses(site)
+
+
+def test_stray_accepts_writes_once_the_old_servers_are_stopped(site):
+    servers, _ = split(site)
+    for name in "n2", "n3":
+        retire(site, servers[name])
+    eventually(lambda: not refuses(site), "n1 to accept writes")
+
+
+@pytest.mark.parametrize("origin", ["restored", "restored from another cluster", "recovered"])
+def test_restored_or_recovered_server_accepts_writes_beside_the_old_servers(site, origin):
+    servers = start_cluster(site)
+    if origin == "recovered":
+        assert servers["n1"].end() == 0
+        options = "--force-new-cluster", "--yes", "--id=n1", f"--data-dir={site.data('n1')}"
+        assert site.run("recover", *options).returncode == 0
+    else:
+        source = "n1" if origin == "restored" else "other"
+        if source == "other":
+            site.serve("other", "--bootstrap").wait_until_it_leads()
+        assert site.tf_raft("backup", str(site.path / "backup"), at=source).returncode == 0
+        retire(site, servers["n1"])
+        restore(site, "backup", "n1")
+    eventually(partial(bootstrap(site).says, "finds another cluster"), "n1 to find the old servers")
+    assert not refuses(site)
+
+
+def test_first_founder_that_has_lost_its_data_creates_no_cluster(site):
+    founders = ",".join(map(site.address, NAMES))
+    servers = {name: site.serve(name, "--founders", founders) for name in NAMES}
+    site.wait_for_voters(*NAMES)
+    first = min(NAMES, key=site.address)
+    retire(site, servers[first])
+    assert site.serve(first, "--founders", founders).exit_code() == 2
