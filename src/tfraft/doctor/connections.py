@@ -8,6 +8,7 @@ from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration
 from tfraft.doctor.overload import is_overloaded
 from tfraft.doctor.versions import too_old
+from tfraft.server.health.setup_problems import certificate_remedy
 
 
 def cut_off(facts: Facts) -> Iterator[Diagnosis]:
@@ -28,7 +29,8 @@ def cut_off(facts: Facts) -> Iterator[Diagnosis]:
             Severity.WARNING,
             what,
             why,
-            f"Repair the network between them. {leader.server_id} sends to "
+            certificate_remedy([leader, facts.cluster.statuses[server]])
+            or f"Repair the network between them. {leader.server_id} sends to "
             f"{leader.voters.get(server) or 'where it listens'}; if {server} has a new address, change it with "
             "tf-raft update.",
             (server, leader.server_id),

@@ -8,6 +8,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts, tolerated_failures
 from tfraft.doctor.formatting import join_names, with_verb
+from tfraft.server.health.setup_problems import certificate_remedy
 
 
 def no_leader(facts: Facts) -> Iterator[Diagnosis]:
@@ -16,6 +17,8 @@ def no_leader(facts: Facts) -> Iterator[Diagnosis]:
     available_voters = facts.available_voters
     if latest is None or facts.cluster.leader is not None or tolerated_failures(latest, available_voters) < 0:
         return
+    if any(status.leader_id in facts.refused for status in facts.cluster.statuses.values()):
+        return  # There is a leader, and only our connection to it fails.
     electable = [server for server in available_voters if tolerated_failures(latest, votes_for(facts, server)) >= 0]
     if electable:
         yield Diagnosis(
@@ -32,6 +35,7 @@ def no_leader(facts: Facts) -> Iterator[Diagnosis]:
     log = facts.cluster.statuses[longest[0]]
     connections = "; ".join(broken_connections(facts)) or "All reach each other"
     next_leader = join_names(longest) if len(longest) == 1 else f"one of {join_names(longest)}"
+    network_remedy = f"Repair the network between {join_names(available_voters)}: addresses, firewalls, certificates."
     yield Diagnosis(
         "no-leader",
         Severity.CRITICAL,
@@ -39,8 +43,7 @@ def no_leader(facts: Facts) -> Iterator[Diagnosis]:
         f"{connections}. {with_verb(longest, 'has', 'have')} the "
         f"longest log, through entry {log.last_index} of term {log.last_term}, and will not vote for a server with a "
         "shorter one.",
-        f"Repair the network between {join_names(available_voters)}: addresses, firewalls, certificates. "
-        f"Then {next_leader} will lead. Do not "
+        f"{certificate_remedy(facts.cluster.statuses.values()) or network_remedy} Then {next_leader} will lead. Do not "
         "remove servers before that: their logs may contain committed entries.",
         available_voters,
     )

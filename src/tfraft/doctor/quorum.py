@@ -42,7 +42,7 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
             f"{server} does not answer.",
             f"It is a member of the cluster, but {why}.",
             f"Start it again with its data{data}, or check why it cannot be reached. If it is permanently lost, "
-            "remove it, and add a new server with a new id.",
+            "see docs/backup.md#what-is-left.",
             (server,),
         )
 
@@ -111,7 +111,7 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     match spare:
         case 0:
             if missing:
-                remedy = f"{restore}, or replace lost servers."
+                remedy = f"{restore}." if is_running else f"{restore}, or replace lost servers."
             else:
                 remedy = "Add servers: three voters tolerate one failure, and five tolerate two."
             what = f"If one more server fails, the cluster {'can stop' if unequal else 'stops'}."
@@ -124,8 +124,7 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
                 Severity.CRITICAL,
                 "There is no majority: writes and reads wait.",
                 f"{why}.",
-                f"{restore}. Only if a majority is permanently lost: "
-                "tf-raft recover creates a new cluster from one remaining server, and can lose the last writes.",
+                f"{restore}. Only if a majority is permanently lost, see docs/backup.md#what-is-left.",
                 tuple(missing),
             )
 

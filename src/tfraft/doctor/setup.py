@@ -20,8 +20,8 @@ _TEXTS: Final = {
     ),
     "authority": (
         "The certificate authority of {}",
-        "Add a new authority to tls_ca on all servers and clients. Then replace the certificates, and remove the old "
-        "authority. If only an intermediate authority expires, new certificates are enough. No restart is needed.",
+        "Change to a new authority (docs/reference/access.md#change-the-authority). "
+        "If only an intermediate authority expires, new certificates are enough. No restart is needed.",
     ),
 }
 """The subject and the remedy of the diagnosis, by the label `certificate` of the metric."""

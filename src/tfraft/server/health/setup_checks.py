@@ -102,7 +102,7 @@ class SetupChecks:
                 "certificate-refused",
                 "has a certificate that other servers refuse",
                 f"Only connections that are already open work, because {reason}.",
-                "Replace the certificate and its key (tf-raft cert). No restart is needed.",
+                "Give it a certificate and key from an authority in its tls_ca (tf-raft cert). No restart is needed.",
             )
 
     def _user_problems(self) -> Iterator[SetupProblem]:

@@ -1,7 +1,7 @@
 """The problems in the setup of a cluster: those that its servers report, and settings in which they differ."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, permutations
 from typing import Final
 
@@ -48,7 +48,7 @@ def setup_problems(statuses: Iterable[NodeStatus]) -> list[ServerProblem]:
 
 def undependable_servers(statuses: Sequence[NodeStatus]) -> set[ServerId]:
     """The servers that work now, but might fail the cluster or its clients after another server has stopped."""
-    harmless = set(_PART_OF_A_CHANGE)
+    harmless = {*_PART_OF_A_CHANGE, "snapshot-deleted"}
     if not redis_commands_seen(statuses):  # The servers may be getting their Redis ports right now.
         harmless.add("redis-address")
     return {found.server_id for found in setup_problems(statuses) if found.problem.kind not in harmless}
@@ -60,6 +60,20 @@ def servers_by_problem(problems: Iterable[ServerProblem]) -> dict[SetupProblem, 
     for found in problems:
         servers.setdefault(found.problem, []).append(found.server_id)
     return servers
+
+
+def certificate_remedy(statuses: Collection[NodeStatus]) -> str:
+    """The advice for servers that cannot reach each other, if their certificates can explain that; otherwise empty."""
+    for status in statuses:
+        if any(problem.kind == "certificate-refused" for problem in status.setup_problems):
+            return f"Replace the certificate of {status.server_id}, which other servers refuse."
+    digests = {status.shared_settings.get("tls_ca") for status in statuses} - {None, ""}
+    if len(digests) < 2:
+        return ""
+    return (
+        "They trust different certificate authorities. Give each server the current tls_ca and a certificate signed by "
+        "it (docs/reference/access.md#change-the-authority). No restart is needed."
+    )
 
 
 def _broken_links(statuses: Sequence[NodeStatus]) -> Iterator[ServerProblem]:
@@ -75,7 +89,8 @@ def _broken_links(statuses: Sequence[NodeStatus]) -> Iterator[ServerProblem]:
             "unreachable",
             f"cannot connect to {target.server_id}",
             f"Its last attempt at {address} has failed. After the loss of a server, these two may need each other.",
-            "Check the routes and firewalls: each server must reach every other, at its advertised address.",
+            certificate_remedy([source, target])
+            or "Check the routes and firewalls: each server must reach every other, at its advertised address.",
         )
         yield ServerProblem(source.server_id, problem)
 
