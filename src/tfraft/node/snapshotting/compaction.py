@@ -1,6 +1,9 @@
 """Log compaction on one node (ch. 5): takes snapshots, installs those from the leader, and trims the log."""
 
+import logging
 from collections.abc import Callable, Iterator
+from math import inf
+from pathlib import Path
 from typing import Final
 
 from tfraft.core.base import Base, Snapshot
@@ -11,7 +14,7 @@ from tfraft.errors import CorruptSnapshot, TfRaftError
 from tfraft.node.reporting.counters import Sample
 from tfraft.node.reporting.event_reporter import EventReporter
 from tfraft.node.reporting.memory_use import return_free_memory
-from tfraft.node.reporting.status import EventKind
+from tfraft.node.reporting.status import EventKind, ServerReports, SetupProblem
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshotting.pacing import LogPace
 from tfraft.node.snapshotting.snapshot_watch import SnapshotWatch, WatchedWriter
@@ -19,6 +22,13 @@ from tfraft.node.snapshotting.snapshots import SnapshotReceiver, SnapshotTaker
 from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
 from tfraft.store.sessions import Sessions
 
+logger = logging.getLogger(__name__)
+
+FILE_CHECK_S: Final = 1.0
+RETRY_S: Final = 10.0
+"""The pause between two checks of the snapshot's file, and the longer one while new snapshots fail."""
+REPORT_DELETION_S: Final = 300.0
+"""A deleted snapshot is reported for this long after it was replaced, because the cause is probably still there."""
 LARGE_TRIM_BYTES: Final = 4 * 1024 * 1024
 """If trimming the log frees at least this much memory, it is returned to the operating system."""
 
@@ -52,7 +62,10 @@ class Compaction:
         self._fail = fail
         self._stopped = False
         self._call_soon = loop.call_soon
+        self._call_at = loop.call_at
         self._time = loop.time
+        self._missing_file: Path | None = None
+        self._missed_at = -inf
         self._schedule_turn = schedule_turn
         self._installing: Iterator[None] | None = None
         self.watch = SnapshotWatch(loop.time)
@@ -177,3 +190,36 @@ class Compaction:
     def _on_trimmed(self, error: TfRaftError | None) -> None:
         if error is not None and not self._stopped:
             self._fail(error)
+
+    # --- A deleted snapshot ---
+
+    def watch_file(self, reports: ServerReports) -> None:
+        """From now on, report and replace a snapshot whose file is deleted: the log alone cannot restart the server."""
+        reports.setup_checks.append(self._file_problems)
+        self._check_file()
+
+    def _check_file(self) -> None:
+        if not self._stopped and hasattr(self._store, "find_missing"):
+            self._store.find_missing(self._on_file_checked)
+
+    def _on_file_checked(self, missing: Path | TfRaftError | None) -> None:
+        if missing is None:
+            self._missing_file = None
+        elif isinstance(missing, Path) and not self._stopped:
+            if missing != self._missing_file:
+                logger.warning("%s was deleted or moved, but a restart needs it: taking a new snapshot", missing)
+            self._missing_file = missing
+            self._missed_at = self._time()
+            self.taker.take_early()
+        pause_s = RETRY_S if self._missing_file and self.taker.failure else FILE_CHECK_S
+        self._call_at(self._time() + pause_s, self._check_file)
+
+    def _file_problems(self) -> Iterator[SetupProblem]:
+        if self._missing_file is not None:
+            why = f"Its snapshot {self._missing_file} was deleted or moved."
+            remedy = "Keep it running until it has written a new snapshot. If that fails, its log gives the reason."
+            yield SetupProblem("restart-fails", "would fail to restart", why, remedy)
+        elif self._time() < self._missed_at + REPORT_DELETION_S:
+            why = "Its snapshot file was deleted or moved in the last 5 minutes. Only a running server can replace it."
+            remedy = "Keep clean-up jobs out of its data directory."
+            yield SetupProblem("snapshot-deleted", "has replaced a deleted snapshot", why, remedy)
