@@ -141,7 +141,7 @@ def test_server_that_refuses_its_data_is_replaced_without_loss(cluster):
     cluster.start("n1", "n3", "n4")
     n1 = cluster.running.pop("n1")
     assert n1.exit_code() == 7
-    assert n1.last_words.endswith('not even from a copy of its files: see "What is left" in docs/backup.md')
+    assert n1.last_words.endswith("not even from a copy of its files: see docs/backup.md#what-is-left")
     cluster.site.wait_for_voters("n2", "n3", "n4")
     assert cluster.site.tf_raft("remove", "n1", at="n2").returncode == 0
     cluster.stop("n2")
@@ -196,6 +196,6 @@ def test_lone_server_with_a_damaged_snapshot_needs_the_backup_only_if_its_log_is
     operator.stop("n1")
     flip(next(operator.site.data("n1").rglob("*.snapshot")), 300)
     n1 = operator.site.serve("n1")
-    assert (n1.exit_code(), "What is left" in n1.last_words) == (7, True)
+    assert (n1.exit_code(), "what-is-left" in n1.last_words) == (7, True)
     assert operator.follow_lost_quorum("n1") == chosen
     assert operator.lost_writes() == lost

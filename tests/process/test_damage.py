@@ -228,7 +228,7 @@ def test_cluster_with_only_damaged_nodes_reports_this_and_does_not_wait_forever(
             for server_id in ("n1", "n2", "n3"):
                 assert detail_of(cluster, server_id).endswith(
                     f"{server_id} stops: no leader was found within 1 s to recover the damaged data: "
-                    'start the other servers, or see "What is left" in docs/backup.md'
+                    "start the other servers, or see docs/backup.md#what-is-left"
                 )
 
             async def all_ended() -> bool:

@@ -69,7 +69,7 @@ def test_removed_server_exits_and_refuses_to_start_under_its_id(tmp_path: Path) 
         done = site.tf_raft("remove", "n2", "--json", at="n1")
         assert (json.loads(done.stdout)["ok"], done.returncode) == (True, 0)
         assert leaving.exit_code() == 0
-        assert leaving.last_words == "n2 was removed from its cluster, and stops: its data can be deleted"
+        assert leaving.last_words == "n2 was removed from its cluster, and stops: its id cannot be used again"
 
         again = site.serve("n2")
         assert again.exit_code() == 7

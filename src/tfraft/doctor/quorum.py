@@ -8,6 +8,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts, tolerated_failures
 from tfraft.doctor.formatting import join_names, with_verb
+from tfraft.errors import SEE_WHAT_IS_LEFT
 
 _WAIT: Final = "Wait, and stop no other server until it is ready. A restart would begin again."
 
@@ -42,7 +43,7 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
             f"{server} does not answer.",
             f"It is a member of the cluster, but {why}.",
             f"Start it again with its data{data}, or check why it cannot be reached. If it is permanently lost, "
-            "see docs/backup.md#what-is-left.",
+            f"{SEE_WHAT_IS_LEFT}.",
             (server,),
         )
 
@@ -124,7 +125,7 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
                 Severity.CRITICAL,
                 "There is no majority: writes and reads wait.",
                 f"{why}.",
-                f"{restore}. Only if a majority is permanently lost, see docs/backup.md#what-is-left.",
+                f"{restore}. Only if a majority is permanently lost, {SEE_WHAT_IS_LEFT}.",
                 tuple(missing),
             )
 

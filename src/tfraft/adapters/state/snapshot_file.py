@@ -70,6 +70,4 @@ def mismatch_error(written: Snapshot, expected: Snapshot) -> CorruptSnapshot:
 
 def refuse(name: str, what: str) -> NoReturn:
     """Raise `CorruptSnapshot` for the file `name`; `what` is the reason."""
-    raise CorruptSnapshot(
-        f"{name} is damaged: {what}. Nothing was changed; this server needs a snapshot from another one"
-    )
+    raise CorruptSnapshot(f"{name} is damaged: {what}. Nothing was changed")
