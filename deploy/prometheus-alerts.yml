@@ -109,7 +109,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk takes more than 100 ms to make a write durable."
-          description: "Use a separate disk for the log, or a longer election timeout."
+          description: "Stop the server and move its data directory to a faster disk, or use a longer election timeout."
 
       - alert: TfRaftFollowerBehind
         expr: |-
@@ -129,4 +129,4 @@ groups:
           severity: warning
         annotations:
           summary: "The certificate of a server, or that of its authority, expires within 30 days."
-          description: "Replace its files, for example with tf-raft cert. No restart is needed."
+          description: "Run tf-raft doctor, which says which of the two, and how to replace it. No restart is needed."

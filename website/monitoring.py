@@ -140,7 +140,7 @@ ALERTS: Final = (
         duration="5m",
         severity="warning",
         summary="The disk takes more than 100 ms to make a write durable.",
-        remedy="Use a separate disk for the log, or a longer election timeout.",
+        remedy="Stop the server and move its data directory to a faster disk, or use a longer election timeout.",
     ),
     Alert(
         name="TfRaftFollowerBehind",
@@ -156,7 +156,7 @@ ALERTS: Final = (
         duration="5m",
         severity="warning",
         summary=f"The certificate of a server, or that of its authority, expires within {WARN_BEFORE.days} days.",
-        remedy="Replace its files, for example with tf-raft cert. No restart is needed.",
+        remedy="Run tf-raft doctor, which says which of the two, and how to replace it. No restart is needed.",
     ),
 )
 

@@ -213,7 +213,7 @@ def test_recovery_does_without_a_damaged_snapshot_if_the_log_has_all_entries(tmp
 
 
 def test_recovery_refuses_an_unreadable_log_before_it_changes_anything(tmp_path):
-    log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING), snapshot=Base(1, 1, THREE))
+    log = stored(tmp_path, Save(3, "n2", 1, LOG, FOUNDING))
     damage(log / "0000000001.wal", 3)
     with pytest.raises(CorruptState, match="No cluster can be recovered"):
         Recovery.open(tmp_path, "n1")
@@ -225,6 +225,17 @@ def set_aside(log):
     snapshots = FileSnapshotStore(log)
     opening.set_aside(state, snapshots)
     opening.close(state, snapshots)
+
+
+@pytest.mark.parametrize("was_started", [False, True])
+def test_recovery_keeps_the_snapshot_of_a_server_without_a_log(tmp_path, was_started):
+    log = stored(tmp_path, Save(2, None, 11, LOG, Base(10, 1, THREE)), snapshot=Base(12, 1, THREE))
+    (log / "0000000001.wal").unlink()
+    if was_started:
+        set_aside(log)
+    recovered(tmp_path, "h:9")
+    report = verify(log)
+    assert (report.problems, report.is_repairing, report.base.index, report.last_index) == ((), False, 12, 13)
 
 
 def end_repair(log):

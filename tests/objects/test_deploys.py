@@ -239,7 +239,7 @@ def test_an_old_host_does_not_drop_a_new_attribute_while_the_new_host_is_down():
     hosts = Hosts(old, old, new)
     hosts.caller(new).put.blocking(NewReceipt(50, 7))
     hosts.stop(2)
-    with pytest.raises(Refused, match=r"the data may have last\.tax.*the servers that are down"):
+    with pytest.raises(Refused, match=r"the data may have last\.tax.*: start the servers that are down.* are lost"):
         hosts.caller(old).add.blocking()
 
 

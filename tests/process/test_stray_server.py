@@ -161,3 +161,10 @@ def test_first_founder_that_has_lost_its_data_creates_no_cluster(site):
     first = min(NAMES, key=site.address)
     retire(site, servers[first])
     assert site.serve(first, "--founders", founders).exit_code() == 2
+
+
+def test_doctor_at_the_stray_says_that_it_lacks_the_data_and_must_not_grow(site):
+    split(site)
+    advice = " ".join(site.tf_raft("doctor", at="n1").stdout.split())
+    assert "n1 is still a member there, but was started without that cluster's data" in advice
+    assert "Add no server until" in advice

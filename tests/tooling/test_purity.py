@@ -12,7 +12,8 @@ import pytest
 
 from tests.support.project import SOURCE, from_root, source_files, syntax_tree
 
-CODECS = ["network/wire/messages.py", *(f"state/{name}.py" for name in ("json_format", "metadata", "saves", "segment"))]
+STATE_CODECS = ["json_format", "wal/metadata", "wal/saves", "wal/segment"]
+CODECS = ["network/wire/messages.py", *(f"state/{name}.py" for name in STATE_CODECS)]
 PURE_FILES = [*source_files("core", "store"), *(SOURCE / "adapters" / name for name in CODECS)]
 
 # `id` and `hash` differ between processes; the others perform input or output.

@@ -53,7 +53,7 @@ def _outdated(problem: ObjectProblem) -> Diagnosis:
         Severity.CRITICAL,
         f"No server that answers can serve the data of {problem.status.name}.",
         f"On {join_names(problem.servers)}, {problem.status.reason}. A rollback does not undo a migration.",
-        "Start the servers with the newer class, or restore a backup from before the migration.",
+        "Start the servers with the newer class. A restore from before the migration would lose all later writes.",
         problem.servers,
     )
 

@@ -113,6 +113,8 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
         case 0:
             if missing:
                 remedy = f"{restore}." if is_running else f"{restore}, or replace lost servers."
+            elif facts.foreign_servers or any(problem.kind == "two-clusters" for problem in latest.setup_problems):
+                remedy = "Add no server until only one cluster is left."
             else:
                 remedy = "Add servers: three voters tolerate one failure, and five tolerate two."
             what = f"If one more server fails, the cluster {'can stop' if unequal else 'stops'}."

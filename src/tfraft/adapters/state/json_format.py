@@ -38,7 +38,7 @@ from tfraft.core.base import NO_BASE, Base
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
-from tfraft.errors import CorruptState, ForeignData
+from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, ForeignData
 from tfraft.record import inspected, record
 
 FORMAT: Final = 3
@@ -313,5 +313,5 @@ def refuse_damaged(name: str, what: str) -> NoReturn:
     """Raise CorruptState for the file `name`; `what` is the position and the reason."""
     raise CorruptState(
         f"{name} is damaged: {what}. Nothing was changed. Do not use an older copy, since its votes would be "
-        "missing: remove the server and add a new one"
+        f"missing: {SEE_WHAT_IS_LEFT}"
     )

@@ -80,7 +80,7 @@ def warnings(remains: Remains) -> list[str]:
     if remains.others:
         lines[0] += " Later entries that the others have committed and acknowledged are LOST."
     if remains.set_aside:
-        lines.append(f"That log was set aside in {remains.set_aside}. It is more up to date than the current one.")
+        lines.append(f"That log was set aside. For tf-raft log show, its --data-dir is {remains.set_aside}")
     if remains.damage:
         lines.append(
             f"The log is damaged there, at {remains.damage}. Later entries are LOST, even acknowledged ones. "

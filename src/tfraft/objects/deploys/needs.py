@@ -154,7 +154,8 @@ class Needs:
         if search is Search.PENDING or (dropped and not is_removed):
             raise CommandFailed(
                 f"TRYAGAIN the data may have {dropped or min(missing):.200}, which the class on this server lacks: "
-                "start or remove the servers that are down, and finish or roll back the deploy".encode()
+                "start the servers that are down, and finish the deploy. Without a server whose class has it, as after "
+                "a rollback or the removal of that server, its values are lost".encode()
             )
         return is_removed
 

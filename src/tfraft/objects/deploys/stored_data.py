@@ -93,6 +93,7 @@ def _rename_advice(declared: ObjectType, new_path: str, old_paths: list[str]) ->
     renames = " or ".join(f"`{start} StoredAs({old_name})]`" for old_name in old_names)
     return (
         f"The stored data of {declared.name} have {' and '.join(old_paths)}, but its class has {new_path} instead. "
+        "Change its annotation, and keep any default. "
         f"If that was renamed, write {renames}. "
         f"If it is new, and the old values may be dropped, write `{start} NotRenamedFrom({', '.join(old_names)})]`."
     )

@@ -123,6 +123,8 @@ class OtherClusters:
             f"{untrusted(answer.server_id)} at {address} to cluster {printable(answer.cluster_id[:8])}"
             for address, answer in sorted(self._rivals.items())
         )
+        if self._former_cluster_at:
+            others += f". {self._server_id} is still a member there, but was started without that cluster's data"
         return (
             f"{self._server_id} belongs to cluster {self._cluster_id[:8]}, but {others}. A write to one cluster is "
             "missing in the other. Each restore, recover and --bootstrap creates a separate cluster."

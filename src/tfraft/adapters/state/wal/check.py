@@ -64,9 +64,9 @@ class LogReport:
 
     @property
     def is_recoverable(self) -> bool:
-        """Whether the log can be opened, and nothing is missing before `last_entry`."""
+        """Whether the log or the snapshot can be read, and nothing is missing before `last_entry`."""
         snapshot_index = 0 if self.snapshot is None else self.snapshot.base.index
-        return bool(self.segments) and snapshot_index >= self.base.index
+        return bool(self.segments or self.snapshot) and snapshot_index >= self.base.index
 
     @property
     def entries(self) -> int:

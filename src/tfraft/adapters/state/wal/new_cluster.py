@@ -10,11 +10,11 @@ from tfraft.adapters.state.lock import LOCK_NAME, DirectoryLock
 from tfraft.adapters.state.log_files import LogFiles, opened
 from tfraft.adapters.state.snapshots_on_disk import snapshots_in
 from tfraft.adapters.state.wal.check import LogReport, latest_snapshot
-from tfraft.adapters.state.wal.manager import WalStateManager
-from tfraft.adapters.state.wal.recovery import read_metadata
+from tfraft.adapters.state.wal.manager import SEGMENT_SIZE_BYTES, WalStateManager
+from tfraft.adapters.state.wal.recovery import create_log, read_metadata
 from tfraft.adapters.state.wal.repair import create_damaged_directory, read_note, set_aside, write_note
 from tfraft.adapters.state.wal.segments_on_disk import METADATA_NAME
-from tfraft.core.base import Base, Snapshot
+from tfraft.core.base import NO_BASE, Base, Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
@@ -52,6 +52,10 @@ def use_log(directory: Path, chosen: LogReport) -> None:
             files.sync_directory(directory)
             # Until the metadata have their mark, the copied segments cannot be opened.
             replace_file(files, directory / METADATA_NAME, chosen.metadata.encode())
+        if not chosen.segments:  # Only the snapshot is left.
+            set_aside(files, directory, chosen.metadata)
+            empty = chosen.metadata.with_base(NO_BASE, place=(0, 0), first_segment=1).with_last_segment(1)
+            create_log(files, directory, empty, SEGMENT_SIZE_BYTES)
         if chosen.snapshot_damage is not None:
             _move_snapshots(files, directory, create_damaged_directory(files, directory))
         if (note := read_note(files, directory)) is not None:
