@@ -64,7 +64,7 @@ def site(tmp_path):
         for name in SERVERS:
             site.serve(name, "--founders", founders, *site.options(name))
             site.shell(the_block(PAGE, "tf-raft cert").typed({"n1": name, "10.0.0.1": "127.0.0.1"}).line)
-        site.wait_for("status", "healthy")
+        site.wait_for("status", "healthy . quorum 2 of 3")
         yield site
 
 
@@ -72,7 +72,7 @@ def test_cluster_is_healthy_and_has_all_writes_after_each_step(site):
     counts = []
     for step in STEPS:
         site.copy(step, EVERYONE)
-        site.wait_for("status", "healthy")
+        site.wait_for("status", "healthy . quorum 2 of 3")
         counts.append(site.count())
     assert counts == [1, 2, 3]
 
@@ -91,7 +91,7 @@ def test_doctor_leads_back_a_server_that_was_left_out(site, missed, cause):
     assert not re.search("network|firewall", site.wait_for("doctor", cause))
     for step in STEPS[1:]:
         site.copy(step, EVERYONE)
-    site.wait_for("status", "healthy")
+    site.wait_for("status", "healthy . quorum 2 of 3")
 
 
 def test_doctor_names_the_old_certificate_of_a_restarted_server(site):

@@ -17,6 +17,7 @@ WRITES = 6_000
 def start(site, names):
     founders = ",".join(map(site.address, names))
     servers = [site.serve(name, "--founders", founders, "--resp-listen", site.address(f"r{name}")) for name in names]
+    site.wait_for_voters(*names)
     eventually(lambda: "healthy" in site.tf_raft("status", at="n1").stdout, "a healthy cluster")
     return servers
 
