@@ -12,6 +12,8 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from tfraft.core.effects import Effects, Envelope, Save
+from tfraft.core.entry import EntryKind
+from tfraft.core.state import Role
 from tfraft.errors import TfRaftError
 from tfraft.node.applying import Applier
 from tfraft.node.repair_monitor import RepairMonitor
@@ -43,6 +45,7 @@ class EffectHandler:
         self._sessions = service.node.sessions
         self._busy = service.node.busy
         self._time = service.node.loop.time
+        self._clock = service.node.clock
         self._state = state
         self._timed_disk = state if isinstance(state, TimesSaves) else None
         self._applier = applier
@@ -120,8 +123,16 @@ class EffectHandler:
 
         if self._long_log.is_pending:
             self._long_log.check(self._node.raft.state)
+        if self._node.raft.state.role is not Role.LEADER and _has_timestamps(save):
+            self._clock.start_again()
         self._busy.on_save(save)
         self._state.save(save, on_saved)
         if replies:
             # The replies wait for this save, so give it a moment to finish within this turn.
             self._state.wait()
+
+
+def _has_timestamps(save: Save) -> bool:
+    """Whether the entries of `save`, or the snapshot that is its base, can advance log time."""
+    kinds = save.entries.kinds
+    return EntryKind.COMMAND in kinds or EntryKind.REGISTER_CLIENT in kinds or save.base is not None

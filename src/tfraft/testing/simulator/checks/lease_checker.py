@@ -12,7 +12,6 @@ from typing import Final
 from tfraft.client.locking.contender import TRUSTED_FOR
 from tfraft.client.locking.leases import AsyncLease
 from tfraft.core.configuration import ServerId
-from tfraft.node.clock import LogClock
 from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
@@ -29,7 +28,7 @@ class LeaseChecker:
         self._hosts = hosts
         self._time = time
         self._latest: dict[bytes, tuple[str, AsyncLease]] = {}
-        self._leader_clock: LogClock | None = None
+        self._leader: SimulatedHost | None = None
         self._jumped_at = -inf
         """When a leader was last elected whose clock was ahead of its predecessor's."""
         self._log_times: list[tuple[float, int]] = [(-inf, 0)]
@@ -41,10 +40,9 @@ class LeaseChecker:
 
     def elected(self, leader: SimulatedHost) -> None:
         """Record an election."""
-        clock = leader.service.node.clock
-        if self._leader_clock is not None and _is_ahead(clock, self._leader_clock):
+        if self._leader is not None and leader.time_of_day() > self._leader.time_of_day():
             self._jumped_at = self._time()
-        self._leader_clock = clock
+        self._leader = leader
 
     def check_acquired(self, holder: str, lease: AsyncLease, ttl_s: float) -> None:
         """Raise Violation if another client still has a valid lease on the lock that `holder` has just acquired."""
@@ -69,9 +67,3 @@ class LeaseChecker:
         is_fast = self._plan.clock_rates[1] * TRUSTED_FOR > 1
         was_set = any(host.has_stepped_clock for host in self._hosts.values())
         return is_fast or was_set or self._jumped_at > since
-
-
-def _is_ahead(clock: LogClock, other: LogClock) -> bool:
-    """Servers whose wall clocks are behind the log count on from its last entry, and a restart sets that count back."""
-    lead_s = clock.wall_clock() - other.wall_clock()
-    return lead_s > 0 or lead_s + clock.ahead_s() > other.ahead_s()
