@@ -106,3 +106,24 @@ def test_keys_of_parallel_half_closed_loads_are_found_once_for_each_command():
     with patch("tfraft.resp.leftover_writes.written_keys", side_effect=written_keys) as counted:
         in_lab(scenario)
     assert counted.call_count == 500
+
+
+@AT_ANY_SERVER
+@pytest.mark.parametrize("keeps_sending", [False, True])
+def test_write_waits_only_for_the_abandoned_writes_that_arrived_before_it(name, keeps_sending):
+    async def scenario(lab):
+        server = server_at(lab, name)
+
+        def abandon(reads):
+            Client(server, *[look(0.4)] * reads, INCR).connection.eof_received()
+
+        abandon(reads=12)
+        client = Client(server, INCR)
+        await asyncio.sleep(0.001)
+        abandon(reads=36)
+        if keeps_sending:
+            client.connection.data_received(b" ".join(INCR) + b"\r\n")
+        await asyncio.sleep(60)
+        return client.received.split()
+
+    assert in_lab(scenario) == ([b":2", b":4"] if keeps_sending else [b":2"])

@@ -46,9 +46,10 @@ class RefusedRequest(TfRaftError):
         self.command = command
 
 
-def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
+def admit(client: ClientState, args: list[bytes], position: int = -1) -> Admitted | None:
     """The command to execute for the request `args`; None if the request has to wait.
 
+    `position` is its index in `client.unprocessed`, or -1 if it was just taken from there.
     Raises RefusedRequest if the request may not run."""
     command: AnyCommand | None = _BY_FIRST_WORD.get(args[0])
     # Most requests are short, and have only the required arguments.
@@ -61,8 +62,11 @@ def admit(client: ClientState, args: list[bytes]) -> Admitted | None:
     if pause is not None and _is_paused(client, pause, command, args):
         pause.blocked_ids.add(client.connection_id)
         return None
-    if client.server.leftovers.keys and client.server.leftovers.hold_back(client.replies, args):
-        return None
+    if client.server.leftovers.keys:
+        arrivals_s = client.arrivals_s or [client.replies.last_received_s]  # A single request bypasses `unprocessed`.
+        arrival_s = arrivals_s[position - len(client.unprocessed)]
+        if client.server.leftovers.hold_back(client.replies, args, arrival_s):
+            return None
     if client.subscriptions.are_any and client.in_resp2 and "while_subscribed" not in command.flags:
         code = b"EXECABORT Transaction discarded because of: " if command.name == "EXEC" else b"ERR "
         name = command.name.lower().replace(" ", "|")
