@@ -193,7 +193,7 @@ def chosen_python(tree):
 def test_make_help_lists_each_public_target(tree: Path) -> None:
     makefile = tree.joinpath("Makefile").read_text(encoding="utf-8")
     phony = next(line for line in makefile.splitlines() if line.startswith(".PHONY:")).split()[1:]
-    listed = {line.split()[1] for line in make(tree, "help").stdout.splitlines()}
+    listed = {line.split()[1] for line in make(tree, "help").stdout.splitlines() if line.startswith("  make")}
     assert listed == set(phony) - {"FORCE"}
 
 
