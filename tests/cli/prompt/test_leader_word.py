@@ -1,6 +1,7 @@
 """The word `leader` names a node in every verb."""
 
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -50,3 +51,16 @@ def test_verb_acts_on_the_confirmed_node_even_after_an_election():
 
 def test_help_of_a_verb_for_nodes_mentions_the_word(shell):
     assert "write leader" in shell.type("HELP SLOW")
+
+
+@pytest.mark.parametrize("stopped", [[], ["STOP n1", "STOP n3"]], ids=["stale leader", "no leader"])
+@pytest.mark.parametrize("line", EXAMPLES)
+def test_word_is_refused_if_any_node_reports_that_id_as_removed(shell, line, stopped):
+    real_status = shell.cluster.status
+
+    async def status(server_id):
+        found = await real_status(server_id)
+        return replace(found, removed=["Leader"]) if server_id == "n2" else found
+
+    shell.cluster.status = status
+    assert shell.type(*stopped, line.format("leader")).startswith("(error) the node with the id leader was removed.")
