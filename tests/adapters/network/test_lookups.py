@@ -184,3 +184,19 @@ def test_new_client_does_not_share_an_earlier_lookup(names):
         assert names.questions == 2
 
     run(story())
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("has_late_answer", [False, True], ids=["first attempt", "after an earlier attempt"])
+def test_error_of_a_client_names_a_slow_lookup(names, has_late_answer):
+    async def story():
+        async with Hosted("n1") as hosted:
+            address = hosted.address("n1").replace("127.0.0.1", names.host)
+            connecting = asyncio.ensure_future(aconnect(address, timeout_s=0.1))
+            await eventually(lambda: names.questions)
+            if has_late_answer:
+                lookups._answered[names.host] = lookups._start_lookup("127.0.0.1")
+            with pytest.raises(Unavailable, match=f"the name lookup for {address} has not finished"):
+                await connecting
+
+    run(story())

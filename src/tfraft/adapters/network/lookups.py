@@ -71,6 +71,12 @@ def forget_names(addresses: Sequence[str]) -> None:
         _running.pop((os.getpid(), host), None)  # It may have begun before the name moved.
 
 
+def is_looking_up(address: str) -> bool:
+    """Whether a lookup of the host of `host:port` is still running."""
+    lookup = _running.get((os.getpid(), host_in(address)))
+    return lookup is not None and not lookup.done()
+
+
 def host_in(address: str) -> str:
     """The host of `host:port`, without brackets."""
     return address.rpartition(":")[0].strip("[]")

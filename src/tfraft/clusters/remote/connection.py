@@ -20,6 +20,7 @@ from contextlib import suppress
 from typing import Final
 
 from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.lookups import is_looking_up
 from tfraft.adapters.network.tcp.link import OtherProtocol
 from tfraft.adapters.network.wire.identity import Claim, Identification, are_related
 from tfraft.adapters.network.wrong_port import identify_service
@@ -337,7 +338,9 @@ class ClusterConnection:
             if isinstance(server.failure, Unavailable | ConnectionResetError):
                 advice = "requires TLS (tls_ca)" if self._credentials.tls is None else "needs other TLS settings"
                 return NotLetIn(f"{server.address}: it closed the connection: maybe it {advice}")
-        return Unavailable(f"no server answers at {', '.join(self._seeds)}{self._about_relatives()}")
+        slow = [server.address for server in seeds if server.failure is None and is_looking_up(server.address)]
+        lookups = f"; the name lookup for {', '.join(slow)} has not finished in time" if slow else ""
+        return Unavailable(f"no server answers at {', '.join(self._seeds)}{lookups}{self._about_relatives()}")
 
 
 def _claims_to_lead(identification: Identification | None) -> bool:
