@@ -10,6 +10,9 @@ So each name is in two lists: `_MODULES` for Python, and the imports for type ch
 marks a name as exported.
 """
 
+import os
+import sys
+import threading
 from contextlib import suppress
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -17,8 +20,12 @@ from typing import TYPE_CHECKING
 from tfraft.version import __version__ as __version__
 
 # uvloop and gRPC need this module, and a thread cannot import it after the main thread has ended.
-with suppress(RuntimeError):
-    import_module("concurrent.futures.thread")
+# Its lock becomes reentrant: if gevent or eventlet patch later, their threads would deadlock on a plain one.
+if "concurrent.futures.thread" not in sys.modules:
+    with suppress(RuntimeError, AttributeError):  # Windows has no fork.
+        _pools = vars(import_module("concurrent.futures.thread"))
+        _pools["_global_shutdown_lock"] = threading.RLock()
+        os.register_at_fork(after_in_child=lambda: _pools.update(_global_shutdown_lock=threading.RLock()))
 
 if TYPE_CHECKING:
     from tfraft.adapters.checksum import crc32c as crc32c

@@ -1,5 +1,6 @@
 """The library works in a thread that outlives the main thread, as redis-py does."""
 
+import os
 import subprocess
 import sys
 from textwrap import indent
@@ -81,3 +82,48 @@ def test_thread_works_after_the_main_thread_has_ended(tmp_path, early, late):
         command = [sys.executable, "-c", program]
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=3 * DEADLINE_S)
     assert (done.returncode, done.stdout, "Traceback" in done.stderr) == (0, "1\n", False), done.stderr
+
+
+# Under gevent, `Thread.start` lets other green threads run in the same real thread, in the middle of `submit`.
+GREEN_SWITCH = """
+def switch(thread):
+    threading.Thread.start = start
+    print(ThreadPoolExecutor().submit(int, 1).result())
+    start(thread)
+"""
+FORK = """
+def fork():
+    if os.fork() == 0:
+        signal.alarm(60)
+        print(ThreadPoolExecutor().submit(int, 1).result(), flush=True)
+        os._exit(0)
+    os.wait()
+
+def switch(thread):
+    threading.Thread.start = start
+    other = threading.Thread(target=fork)
+    other.start()
+    other.join()
+    start(thread)
+"""
+DURING_SUBMIT = """
+import os, signal, threading, tfraft
+from concurrent.futures import ThreadPoolExecutor
+{}
+start = threading.Thread.start
+threading.Thread.start = switch
+ThreadPoolExecutor().submit(int).result()
+"""
+
+
+@pytest.mark.parametrize(
+    "switch",
+    [
+        pytest.param(GREEN_SWITCH, id="green thread", marks=pytest.mark.ci),
+        pytest.param(FORK, id="forked child", marks=pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork")),
+    ],
+)
+def test_early_import_of_thread_pools_causes_no_deadlock(switch):
+    command = [sys.executable, "-c", DURING_SUBMIT.format(switch)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S)
+    assert done.stdout == "1\n", done.stderr
