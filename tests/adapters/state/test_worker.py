@@ -1,6 +1,8 @@
 """The thread that writes the log."""
 
 import asyncio
+import subprocess
+import sys
 import threading
 import weakref
 
@@ -138,3 +140,26 @@ def test_worker_thread_ends_when_the_worker_is_garbage_collected() -> None:
 
 async def submit_one(worker: Worker) -> None:
     worker.submit(lambda: None, lambda outcome: None)
+
+
+WORK_AT_EXIT = """
+import atexit
+atexit.register(lambda: asyncio.run(write("at exit", is_last=True)))  # Runs after the exit handler of weakref.
+import asyncio
+from tfraft.adapters.state.worker import Worker
+
+async def write(text, is_last=False):
+    worker.submit(lambda: print(text), lambda _: None)
+    if is_last:
+        worker.close()
+
+worker = Worker("w")
+asyncio.run(write("before"))
+"""
+
+
+@pytest.mark.ci
+@pytest.mark.process
+def test_worker_still_works_for_exit_handlers():
+    done = subprocess.run([sys.executable, "-c", WORK_AT_EXIT], capture_output=True, text=True, timeout=120)
+    assert done.stdout == "before\nat exit\n", done.stderr
