@@ -8,9 +8,10 @@ from tests.costs.uses import costs_of
 pytestmark = pytest.mark.ci
 
 ADVICE = "if this is intended, run `python -m tests.costs.table`, and explain the difference in your commit"
+ROWS = [pytest.param(row, marks=[pytest.mark.lua] if "EVAL" in row.use.command else []) for row in recorded_rows()]
 
 
-@pytest.mark.parametrize("row", recorded_rows(), ids=lambda row: " ".join(map(str, row.use)))
+@pytest.mark.parametrize("row", ROWS, ids=lambda row: " ".join(map(str, row.use)))
 def test_no_cost_grows_by_a_fifth_and_no_failure_is_new(row):
     costs, outcomes = costs_of(row.use)
     compared = zip(COSTS, row.costs, costs, strict=True)

@@ -4,6 +4,7 @@ import asyncio
 from collections import Counter
 from contextlib import AsyncExitStack
 from functools import partial
+from itertools import cycle, islice
 from math import inf
 from random import Random
 from typing import NamedTuple
@@ -22,6 +23,7 @@ from tfraft.core.configuration import Configuration
 from tfraft.core.messages import AppendEntries, TimeoutNow
 from tfraft.errors import TfRaftError
 from tfraft.node.node import RaftNode
+from tfraft.objects.definition import ReplicatedBase, command
 from tfraft.resp.connection import Connection
 from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 from tfraft.resp.limits import RespLimits
@@ -35,7 +37,11 @@ COMMANDS = {
     "SET 100 KB": (b"SET", b"key", bytes(100_000)),
     "SADD 2000": (b"SADD", b"set", *(b"%d" % number for number in range(2000))),
     "GET": (b"GET", b"key"),
+    "method": (b"EVALMETHOD", b"Tally", b"add", b"{}"),
+    "EVAL INCR": (b"EVAL", b"return redis.call('INCR', KEYS[1])", b"1", b"count"),
+    "EVAL GET": (b"EVAL", b"return redis.call('GET', KEYS[1])", b"1", b"key"),
 }
+TRANSACTION_SIZE = 10
 LINKS = {"fast": (0.0005, inf), "far": (0.04, inf), "narrow": (0.005, 5e6)}
 """The delay in seconds, and the bytes per second, from one server to another."""
 READ_BYTES = 256 * 1024
@@ -51,6 +57,14 @@ class Use(NamedTuple):
     save_ms: int
     link: str
     timeout_s: int
+
+
+class Tally(ReplicatedBase):
+    count: int = 0
+
+    @command
+    def add(self) -> None:
+        self.count += 1
 
 
 def now():
@@ -107,11 +121,16 @@ class PythonUser:
         return "OK"
 
     async def pipeline(self, commands):
-        pipeline = self._client.pipeline()
+        return await self._send(self._client.pipeline(), commands)
+
+    async def transaction(self, commands):
+        return await self._send(self._client.transaction(), commands)
+
+    async def _send(self, queue, commands):
         try:
-            async with pipeline:
+            async with queue:
                 for words in commands:
-                    pipeline.execute(*words)
+                    queue.execute(*words)
         except TfRaftError as error:
             return [type(error).__name__] * len(commands)
         return ["OK"] * len(commands)
@@ -126,6 +145,10 @@ class RedisUser:
     async def call(self, words):
         (outcome,) = await self.pipeline([words])
         return outcome
+
+    async def transaction(self, commands):
+        *_, outcome = await self.pipeline([(b"MULTI",), *commands, (b"EXEC",)])
+        return [outcome] * len(commands)
 
     async def pipeline(self, commands):
         transport = Transport()
@@ -156,7 +179,9 @@ class Transport:
     def write(self, data):
         self._reader.feed(data)
         while (reply := self._reader.gets()) is not False:
-            self.outcomes.put_nowait(str(reply).split()[0] if isinstance(reply, Exception) else "OK")
+            parts = reply if isinstance(reply, list) else [reply]
+            errors = (str(part).split()[0] for part in parts if isinstance(part, Exception))
+            self.outcomes.put_nowait(next(errors, "OK"))
 
     def is_closing(self):
         return False
@@ -174,6 +199,7 @@ async def start_nodes(stack, network, connect, disks):
             name, server, disk, connect, configuration=Configuration.of(SERVERS), rng=Random(name)
         )
         stack.push_async_callback(nodes[name].stop, hand_over=False)
+        nodes[name].service.scripts.methods.load(Tally)  # `Equipment` would add a time limit in real time.
     nodes["leader"].receive(TimeoutNow(0, ""))
     await eventually(lambda: all(node.service.version.allowed >= CLUSTER_VERSION for node in nodes.values()))
     return nodes
@@ -194,7 +220,13 @@ def new_user(stack, use, node, connect):
 
 
 async def make_calls(user, use):
-    commands = [COMMANDS[use.command]] * use.calls
+    names = islice(cycle(use.command.split(", ")), use.calls)
+    commands = [COMMANDS[name] for name in names]
+    if use.style == "multi":
+        outcomes = []
+        for start in range(0, use.calls, TRANSACTION_SIZE):
+            outcomes += await user.transaction(commands[start : start + TRANSACTION_SIZE])
+        return outcomes
     if use.style == "single":
         return [await user.call(words) for words in commands]
     if use.style == "gather":
