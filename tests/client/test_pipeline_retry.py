@@ -10,7 +10,8 @@ from tests.client.lab import NOT_LEADER, OVERLOADED, ReadableLeader, blocking_cl
 from tfraft import AsyncClient, OutcomeUnknown, Overloaded, TfRaftError
 from tfraft.client import pipeline as pipelines
 from tfraft.client.settings import CallSettings
-from tfraft.core.requests import ClientBatch, RegisterClient
+from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, RegisterClient
+from tfraft.errors import Cause
 
 HASTY = CallSettings(0.19)
 """With this timeout, a write is sent once."""
@@ -51,6 +52,25 @@ def test_retry_of_one_command_sends_no_later_one_that_was_reported_as_not_execut
         assert await client.llen("l") == 250
 
     with_client(test, ReadableLeader(*["nothing"] * 250))
+
+
+def test_write_that_a_full_session_refused_is_not_overtaken_in_a_retry_once_there_is_room():
+    full = Answer(AnswerStatus.REFUSED, reason="full", cause=Cause.SESSION_FULL)
+    first_attempt = [full, Answer(AnswerStatus.TIMEOUT)]
+    second_attempt = [full, full]
+    leader = ReadableLeader("answered", "answered", *first_attempt, full, *second_attempt)
+
+    async def make_room(client):
+        await client.incr("has a response")
+        await client.incr("acknowledges that response between the attempts")
+
+    async def test(cluster):
+        client = AsyncClient(cluster, HASTY)
+        await client.incr("opens the session")
+        _, lengths = await asyncio.gather(make_room(client), pushes(client, 2).execute())
+        assert lengths == [1, 2]
+
+    with_client(test, leader)
 
 
 def test_blocking_pipeline_is_finished_after_a_retry_that_has_failed():

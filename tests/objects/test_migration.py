@@ -14,6 +14,7 @@ from tests.support.bank import Bank
 from tfraft import CommandError, Refused, Replicated, query
 from tfraft.node import settings
 from tfraft.objects.deploys import migration
+from tfraft.objects.fields.stored_shapes import PREFIX, SHAPES
 
 
 def bank_with(migrate):
@@ -137,6 +138,11 @@ def test_a_migration_that_writes_too_much_fails_with_the_limit():
     new = bank_with(inflate)
     with pytest.raises(CommandError, match=r"more than 500 bytes \(script_effect_bytes\): Bank\.migrate.*a batch at a"):
         deployed(new, effect_bytes=500).caller(new).balances.blocking()
+
+
+def test_stored_shapes_do_not_count_towards_the_limit_of_a_migration():
+    writes = [[b"HSET", PREFIX + b"Bank", SHAPES, bytes(1000)]]
+    assert migration.excess_of(writes, effect_bytes=500) == ""
 
 
 def test_a_migration_that_fits_into_no_entry_fails_with_the_limit(monkeypatch):

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
+from tests.support.recorder import eventually
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency
 from tfraft.store import codec
 
@@ -144,6 +145,21 @@ async def test_quit_gets_the_last_reply_and_later_commands_are_not_executed() ->
         one.gateway.release()
         assert await client.read_until_closed() == b"+OK\r\n+OK\r\n"
         assert len(one.gateway.asked) == 1
+
+
+@on_both_loops
+async def test_client_that_waits_for_a_read_before_quit_does_not_count_as_gone():
+    """The read of a client that is gone is not repeated at the next leader."""
+    async with lab() as one:
+        client = await one.client()
+        reads = []
+        one.gateway.read = lambda query, on_answer, caller: reads.append((caller, on_answer))
+        client.send(requests("GET a\nQUIT"))
+        await eventually(lambda: reads)
+        [(caller, on_answer)] = reads
+        has_left = caller.has_left
+        on_answer(Answer(AnswerStatus.OK, b"$-1\r\n"))
+        assert (has_left, await client.read_until_closed()) == (False, b"$-1\r\n+OK\r\n")
 
 
 @on_both_loops

@@ -103,3 +103,14 @@ async def test_pop_is_not_sent_in_an_old_form_while_the_version_is_unknown():
         gateway.upgrade, gateway.store.version = None, gateway.store.newest_version
         await eventually(lambda: gateway.asked)
         assert codec.decode(gateway.asked[0].command)[0] == b"TF.BLOCK"
+
+
+@on_both_loops
+async def test_write_of_a_client_with_noloop_is_marked_while_the_version_is_unknown():
+    async with lab() as one:
+        gateway = one.gateway
+        client = await one.client()
+        await client.replies_to(requests("HELLO 3\nCLIENT TRACKING ON NOLOOP"))
+        gateway.upgrade, gateway.store.version = UpgradeInProgress(Limit(1, is_pending=True)), 1
+        await client.replies_to(requests("SET key value"))
+        assert b"TF.CLIENT" in gateway.asked[-1].command
