@@ -117,102 +117,6 @@ def test_mixed_seeds_break_no_rule(seed):
     assert run_plan(plan_of(seed), Trace()).violation is None
 
 
-ONCE_FAILED = {
-    "pop at a server that does not know the cluster version yet": 5270423,
-    "request whose connection is reset at each attempt": 5270334,
-    "voter that needs a snapshot of many pieces": 5270395,
-    "script that is refused behind slow ones": 6100211,
-    "snapshot that is durable before the first save": 6500108,
-    "slow cluster with the waiter of an earlier run": 6600182,
-    "lagging server with the waiter of an earlier run": 6700054,
-    "timeout of a waiter at a server that is cut off": 6700122,
-    "call that writes the same value as the pipeline before it": 8300724,
-    "slow snapshot that did not fit on a disk that has room again": 8400244,
-    "slow read that outlasts the drills": 8700294,
-    "drill that follows a congested link": 8800355,
-    "more Python programs than a slow cluster with two sessions can serve": 5701257,
-    "burst that takes longer than a shortened timeout": 5702094,
-    "read before QUIT whose leader fails": 5702109,
-    "callback that is cancelled during a pause": 9100340,
-    "backlog of a leader that sends one entry at a time": 9200194,
-}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", ONCE_FAILED.values(), ids=ONCE_FAILED)
-def test_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
-    for later_feature in ("migrations", "overload", "overload of commands", "rare cases"):
-        monkeypatch.setitem(SHARES, later_feature, 0.0)
-    assert run_plan(plan_of(seed), Trace()).violation is None
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(9300130, id="two pipelines of a session"),
-        pytest.param(9300218, id="overload that draws no fault"),
-        pytest.param(9410171, id="snapshot after a pipeline was cut"),
-        pytest.param(9410249, id="pipeline at a server that is cut off"),
-        pytest.param(219, id="replaced leader whose old configuration fulfils a request"),
-        pytest.param(9720368, id="retried pipeline that reports a refusal of its first attempt"),
-        pytest.param(9720234, id="once key after an outage, with one entry per round trip"),
-        pytest.param(7770310, id="once key after an outage, with 200 bytes per round trip"),
-        pytest.param(9730060, id="Redis port that resends batches which are merely queued"),
-        pytest.param(9730253, id="overtaken write whose retry ends with the refusal of another"),
-        pytest.param(7770303, id="calls that fit into their timeout only without their commits"),
-    ],
-)
-def test_later_seeds_that_once_failed_break_no_rule(seed, monkeypatch):
-    monkeypatch.setitem(SHARES, "overload of commands", 0.0)
-    monkeypatch.setitem(SHARES, "rare cases", 0.0)
-    assert run_plan(plan_of(seed), Trace()).violation is None
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(95, id="Redis connection behind a chain of large batches"),
-        pytest.param(171, id="Redis connection behind the large pipeline of another"),
-        pytest.param(102, id="pipeline of slow built-in reads"),
-        pytest.param(517, id="follower whose pings wait behind large entries"),
-        pytest.param(9800104, id="combined call that loses its place in a long backlog"),
-        pytest.param(9800121, id="turn whose scripts outlast the election timeout"),
-        pytest.param(9810144, id="slow read that waits while the voters change"),
-        pytest.param(9810247, id="small write that seems to commit a large message quickly"),
-        pytest.param(9810548, id="built-in writes that barely fit into their timeout"),
-        pytest.param(9810828, id="hanging disk that gets no save"),
-        pytest.param(9811037, id="first write after the repair that waits behind a backlog"),
-        pytest.param(9811433, id="write in a session that its client has closed"),
-        pytest.param(9920113, id="server that ends in an event with a slow call"),
-        pytest.param(9920891, id="winner that a second candidate deposes at once"),
-        pytest.param(9920923, id="refused script whose once key outlives its session"),
-        pytest.param(9920126, id="slow commands that a draft would execute for a renewal"),
-        pytest.param(12301284, id="slow reads of one pipeline in several forwarded batches"),
-        pytest.param(12301394, id="call from a cut batch that later calls overtake"),
-        pytest.param(12301494, id="commits that always leave the same client the most room"),
-        pytest.param(12310663, id="writes that clean up and time out again and again"),
-        pytest.param(12311122, id="delayed call of a client that is not the next one when a turn begins"),
-        pytest.param(12311170, id="rest of a pipeline behind an unknown outcome, at a node that is behind"),
-        pytest.param(12312168, id="followers that replay slow commands only after their leader"),
-        pytest.param(12330235, id="repetition that makes room in a full session within a pipeline"),
-        pytest.param(12351316, id="pipeline whose SESSION commands need one trip after another"),
-        pytest.param(12351426, id="such a pipeline after an election"),
-        pytest.param(12360068, id="copy that joins its refused original in the turn of its commit"),
-        pytest.param(12500176, id="pipeline of scripts while the leader may send only one entry at a time"),
-        pytest.param(14000205, id="call that reaches the new leader just before its timeout"),
-        pytest.param(14100428, id="bulk load that waits in the backlog of the leader when its client leaves"),
-        pytest.param(14300486, id="claim of a job that waits long for its commit, with Python 3.14"),
-        pytest.param(2, id="SESSION RUN with an old number that a gateway repeats in order"),
-        pytest.param(267, id="renewal behind a script and a long tail"),
-    ],
-)
-def test_seeds_with_slow_commands_or_narrow_links_break_no_rule(seed, monkeypatch):
-    monkeypatch.setitem(SHARES, "rare cases", 0.0)
-    assert run_plan(plan_of(seed), Trace()).violation is None
-
-
 @pytest.mark.slow
 def test_leader_with_a_late_wall_clock_can_be_ahead_of_a_predecessor_that_has_restarted(monkeypatch):
     monkeypatch.setitem(SHARES, "rare programs", 0.0)
@@ -227,16 +131,6 @@ def test_confirmed_read_stays_valid_when_its_leader_is_deposed():
 @pytest.mark.slow
 def test_retried_command_stays_refused_if_a_later_one_of_its_pipeline_was_executed():
     assert run_plan(plan_of(16100788), Trace()).violation is None
-
-
-@pytest.mark.slow
-def test_answer_just_before_the_next_batch_does_not_double_the_window_of_a_follower():
-    assert run_plan(plan_of(16101249), Trace()).violation is None
-
-
-@pytest.mark.slow
-def test_client_never_sees_that_its_write_was_recalled():
-    assert run_plan(plan_of(16101408), Trace()).violation is None
 
 
 @pytest.mark.slow

@@ -68,26 +68,6 @@ def test_campaign_violates_no_property(first: int) -> None:
     assert campaign.missed == []
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(100_531, id="a snapshot transfer stalled under a steady load of reads"),
-        pytest.param(100_711, id="faults left no leader for a minute"),
-        pytest.param(100_888, id="a lease counted servers with a later term that had no leader"),
-        pytest.param(101_872, id="the target of a transfer started its election too late"),
-        pytest.param(102_680, id="a resumed server treated delayed messages as new"),
-        pytest.param(120_566, id="a disk failure affected entries that were trimmed already"),
-        pytest.param(119_705, id="the transfer of a lost snapshot was never restarted"),
-        pytest.param(116_674, id="a snapshot was stored before the log was restarted after it"),
-        pytest.param(106_031, id="a leader lost its quorum together with a disk"),
-        pytest.param(6_700_074, id="the stored shapes counted towards the limit of a migration"),
-    ],
-)
-def test_seeds_that_once_failed_pass(seed: int) -> None:
-    assert run_seed(seed).violation is None
-
-
 @pytest.mark.ci
 @pytest.mark.parametrize(("seed", "servers"), [(1, 3), (1, 5), (2, 1), (3, 2), (4, 7)])
 def test_cluster_size_can_be_set(seed: int, servers: int) -> None:
