@@ -118,7 +118,7 @@ def test_mixed_seeds_break_no_rule(seed):
 
 
 @pytest.mark.slow
-def test_leader_with_a_late_wall_clock_can_be_ahead_of_a_predecessor_that_has_restarted(monkeypatch):
+def test_lease_does_not_end_early_after_a_leader_that_has_restarted(monkeypatch):
     monkeypatch.setitem(SHARES, "rare programs", 0.0)
     assert run_plan(plan_of(15100263), Trace()).violation is None
 
