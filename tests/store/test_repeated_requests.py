@@ -39,3 +39,11 @@ def test_session_is_past_the_numbers_below_an_executed_one():
     sessions.register(5, Registration(1, 1000, 10).encode())
     sessions.apply(CommandEnvelope(1, INCR, 5, 7, 6).encode())
     assert [sessions.is_past(*numbers) for numbers in ((5, 7), (5, 6), (4, 6))] == [False, True, False]
+
+
+def test_request_is_refused_forever_if_it_was_acknowledged_or_its_session_has_ended():
+    sessions = Sessions(Store())
+    sessions.register(5, Registration(1, 1000, 10).encode())
+    sessions.apply(CommandEnvelope(1, INCR, 5, 7, 6).encode())
+    requests = [(4, 1), (5, 5), (5, 6), (5, 7), (6, 1)]
+    assert [request for request in requests if sessions.refuses_forever(*request)] == [(4, 1), (5, 5)]
