@@ -1,6 +1,6 @@
 """With `--resume`, a run leaves out the tests that earlier such runs have passed on this commit.
 
-So a long check can be interrupted, and continued later. Use a clone that nobody edits meanwhile.
+So a long check can be interrupted, and continued later. Do not edit the clone meanwhile.
 """
 
 import subprocess
