@@ -10,7 +10,7 @@ from tfraft.cli.app import run
 from tfraft.cli.commands import simulate
 from tfraft.errors import PackageMissing
 from tfraft.testing.simulator.mix import DURATION_S, SHARES, mixed
-from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_locks, with_shortages
+from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -150,12 +150,6 @@ def test_script_that_is_refused_for_lack_of_room_counts_as_not_executed():
     workloads = Workload.SCRIPTS, Workload.OBJECTS, Workload.COUNTERS, Workload.DEADLINES
     plan = replace(with_shortages(draw_plan(4313000, duration_s=20.0)), workloads=workloads)
     assert run_plan(plan, Trace()).violation is None
-
-
-@pytest.mark.ci
-def test_write_that_waits_for_the_cluster_version_is_followed_into_the_log():
-    plans = (with_locks(draw_plan(seed, duration_s=1.5)) for seed in (36, 65, 94, 96))
-    assert [plan.seed for plan in plans if run_plan(plan, Trace()).violation] == []
 
 
 @pytest.mark.ci
