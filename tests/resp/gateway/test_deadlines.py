@@ -64,6 +64,39 @@ def test_a_write_from_the_backlog_of_a_deposed_leader_reaches_the_next_one():
     assert at_follower(scenario) == [(1, 1)]
 
 
+def write_without_session(lab):
+    """Send a write that needs a new session. Returns the list of the callbacks that the leader gets."""
+    backlog = []
+    lab.leaders["b"].request = lambda request, on_answer: backlog.append(on_answer)
+    lab.gateway._writes._session.abandon()
+    lab.ask("write", ClientRequest(b"1"))
+    return backlog
+
+
+def test_a_write_waits_while_its_session_is_in_the_backlog_of_the_leader():
+    async def scenario(lab):
+        backlog = write_without_session(lab)
+        await commit_for(lab, 4)
+        assert "write" not in lab.answers
+        backlog.pop()(Answer(AnswerStatus.OK, b"9"))
+        await commit_for(lab, 1)
+        backlog.pop()(DONE)
+        return await lab.answered("write")
+
+    assert at_follower(scenario) == [DONE]
+
+
+@pytest.mark.parametrize(("committing_s", "silent_s"), [(0, 2.1), (8, 0)], ids=["idle", "committing"])
+def test_a_write_whose_session_never_opens_is_refused(committing_s, silent_s):
+    async def scenario(lab):
+        write_without_session(lab)
+        await commit_for(lab, committing_s)
+        await asyncio.sleep(silent_s)
+        return lab.answers["write"].status
+
+    assert at_follower(scenario) is AnswerStatus.NOT_LEADER
+
+
 def test_answers_to_later_reads_do_not_keep_a_lost_read_waiting():
     async def scenario(lab):
         lab.ask("lost", ClientQuery(b"all"))
