@@ -97,6 +97,18 @@ def test_a_write_whose_session_never_opens_is_refused(committing_s, silent_s):
     assert at_follower(scenario) is AnswerStatus.NOT_LEADER
 
 
+def test_a_write_does_not_wait_forever_if_the_leader_refuses_each_session():
+    async def scenario(lab):
+        backlog = write_without_session(lab)
+        for _ in range(8):
+            await commit_for(lab, 1)
+            if backlog:
+                backlog.pop()(Answer(AnswerStatus.OVERLOADED))
+        return lab.answers["write"].status
+
+    assert at_follower(scenario) is AnswerStatus.NOT_LEADER
+
+
 def test_answers_to_later_reads_do_not_keep_a_lost_read_waiting():
     async def scenario(lab):
         lab.ask("lost", ClientQuery(b"all"))
