@@ -15,7 +15,13 @@ pytestmark = pytest.mark.process
 ASKED = "GET string\nHLEN hash\nSISMEMBER set b\nEXISTS set\nLLEN list\nZCOUNT zset 2 3\n"
 
 
-@pytest.fixture(params=RELEASES, ids=str)
+def with_tier(release):
+    """`.ci/run` opens the files of the first and last release of each cluster version, and `make check` all of them."""
+    similar = [other for other in RELEASES if other.cluster_version == release.cluster_version]
+    return pytest.param(release, marks=pytest.mark.ci if release in (similar[0], similar[-1]) else ())
+
+
+@pytest.fixture(params=[with_tier(release) for release in RELEASES], ids=str)
 def release(request):
     return request.param
 
@@ -40,14 +46,12 @@ def held_by(site: Site, server_id: str) -> list[str]:
     return site.tf_raft("prompt", at=server_id, script=ASKED).stdout.split()
 
 
-@pytest.mark.ci
 def test_server_continues_with_the_data_of_an_earlier_version(kept, at_the_end):
     with Site(kept) as site:
         site.serve("n1")
         assert held_by(site, "n1") == at_the_end
 
 
-@pytest.mark.ci
 def test_backup_of_an_earlier_version_can_be_restored(kept, release):
     with Site(kept) as site:
         place = ("--id", "m1", "--data-dir", str(site.data("m1")), "--advertise", site.address("m1"))
@@ -57,7 +61,6 @@ def test_backup_of_an_earlier_version_can_be_restored(kept, release):
         assert held_by(site, "m1") == ["v", "1", "1", "1", "2" if release.cluster_version > 1 else "0", "0"]
 
 
-@pytest.mark.ci
 def test_cluster_continues_with_json_states_of_an_earlier_version(kept, at_the_end):
     with Site(kept) as site:
         done = site.run(
