@@ -192,7 +192,7 @@ def test_write_without_a_session_changed_nothing() -> None:
     """A session that may have been opened and is never used does no harm."""
 
     async def test(client: ClusterClient) -> None:
-        with pytest.raises(Unavailable, match=r"no answer in 0\.3 s: none of n1 is the leader"):
+        with pytest.raises(Unavailable, match=r"no answer in 0\.3 s: none of n1 answers as the leader"):
             await client.execute(ADD, timeout_s=0.3)
 
     with_client(test, SilentServer())

@@ -226,7 +226,7 @@ def test_write_that_times_out_has_an_unknown_outcome() -> None:
 
 def test_write_that_no_server_accepted_is_unavailable_and_changed_nothing() -> None:
     async def test(client: ClusterClient) -> None:
-        with pytest.raises(Unavailable, match=r"no answer in 0\.2 s: none of a b is the leader"):
+        with pytest.raises(Unavailable, match=r"no answer in 0\.2 s: none of a b answers as the leader"):
             await client.execute(SET, timeout_s=0.2)
 
     with_client(test, a=Scripted(NOT_LEADER), b=Scripted(NOT_LEADER))
