@@ -1,14 +1,15 @@
 """Messages that gRPC cannot transport, and limits."""
 
 import asyncio
-from contextlib import ExitStack
+import threading
+from contextlib import ExitStack, contextmanager
 
 import grpc
 import pytest
 from grpc import StatusCode
 
-from tests.adapters.network.grpc_lab import OK, raw_client, serving, status_of
-from tests.support.recorder import Recorder, eventually, run, vote
+from tests.adapters.network.grpc_lab import OK, foreign_server, raw_client, serving, status_of, unary
+from tests.support.recorder import DEADLINE_S, Recorder, eventually, run, vote
 from tests.support.systems import not_under_wine
 from tfraft.adapters.network import outbox
 from tfraft.adapters.network import raft_pb2 as pb
@@ -31,6 +32,7 @@ from tfraft.core.requests import (
     TransferLeadership,
     UpdateServer,
 )
+from tfraft.errors import Unavailable
 
 
 @pytest.mark.ci
@@ -135,17 +137,79 @@ def test_connection_beyond_the_limit_is_closed_and_a_later_one_accepted() -> Non
     run(story())
 
 
+@contextmanager
+def waiting_calls(server, connections, calls_each):
+    """Calls by their distinct commands. They wait in the server's queue until the caller lets the event loop run."""
+    with ExitStack() as stack:
+        calls = {}
+        for _ in range(connections):
+            channel = grpc.insecure_channel(server.address, [("grpc.use_local_subchannel_pool", 1)])
+            stub = RaftNodeStub(stack.enter_context(channel))
+            for _ in range(calls_each):
+                command = b"%d" % len(calls)
+                calls[command] = stub.clientRequest.future(pb.ClientRequest(command=command))
+        yield calls
+
+
+def codes_of(calls):
+    return {command: call.code() for command, call in calls.items()}
+
+
 @pytest.mark.slow
-def test_no_call_is_cancelled_when_several_connections_use_all_their_streams():
+def test_no_call_is_cancelled_when_four_connections_have_750_calls_each():
     async def story():
         async with serving(Recorder(answer=lambda _: OK)) as server:
-            with ExitStack() as stack:
-                calls = []
-                for _ in range(5):  # The event loop does not run meanwhile, so all calls wait for it.
-                    channel = grpc.insecure_channel(server.address, [("grpc.use_local_subchannel_pool", 1)])
-                    stub = RaftNodeStub(stack.enter_context(channel))
-                    calls += [stub.clientRequest.future(pb.ClientRequest(command=b"x")) for _ in range(1_000)]
-                assert await asyncio.to_thread(lambda: {call.code() for call in calls}) == {StatusCode.OK}
+            with waiting_calls(server, connections=4, calls_each=750) as calls:
+                codes = await asyncio.to_thread(codes_of, calls)
+        assert set(codes.values()) == {StatusCode.OK}
+
+    run(story())
+
+
+@pytest.mark.slow
+def test_calls_beyond_the_limit_of_the_queue_are_cancelled_without_being_executed():
+    executed = []
+
+    def execute(request):
+        executed.append(request.command)
+        return OK
+
+    async def story():
+        async with serving(Recorder(answer=execute)) as server:
+            with waiting_calls(server, connections=4, calls_each=800) as calls:
+                one_has_ended = threading.Event()
+                for call in calls.values():
+                    call.add_done_callback(lambda _: one_has_ended.set())
+                one_has_ended.wait(DEADLINE_S)  # This blocks the event loop, so the queue cannot shrink.
+                codes = await asyncio.to_thread(codes_of, calls)
+        assert set(codes.values()) == {StatusCode.OK, StatusCode.CANCELLED}
+        assert sorted(executed) == sorted(command for command, code in codes.items() if code is StatusCode.OK)
+
+    run(story())
+
+
+async def cancel(request, context):
+    await context.abort(StatusCode.CANCELLED, "CANCELLED")
+
+
+def test_request_that_the_server_cancels_has_an_unknown_outcome():
+    """gRPC has the same status for a full queue as for a call that was cancelled after it began."""
+
+    async def story():
+        async with foreign_server(clientRequest=unary(cancel)) as address:
+            peer = connect("n2", address)
+            answer = await peer.request(ClientRequest(b"1"), 20)
+            await peer.close()
+        assert answer.status is AnswerStatus.TIMEOUT
+
+    run(story())
+
+
+def test_identify_reports_that_a_server_which_cancels_the_call_may_be_overloaded():
+    async def story():
+        async with foreign_server(identify=unary(cancel)) as address:
+            with pytest.raises(Unavailable, match="has cancelled the call; it may be overloaded"):
+                await peer_module.identify(address, 20)
 
     run(story())
 

@@ -34,7 +34,9 @@ BUSY_PING_TIMEOUT_MS: Final = int(1000 * LIMIT_S) + 5_000
 delays them. If the connection ended for that reason, the command would be sent again. TCP still notices a machine that
 has vanished."""
 
-_UNLIMITED: Final = 2**31 - 1
+_MAX_WAITING_CALLS: Final = 3_000
+"""Maximum number of calls of one method that wait for the event loop, such as 750 from each of four connections.
+Without a limit, the calls to an overloaded server expire in this queue, and use memory until then."""
 
 _LIMITS: Final = (
     ("grpc.max_receive_message_length", MAX_MESSAGE_BYTES),
@@ -52,9 +54,9 @@ SERVER_OPTIONS: Final = (
     ("grpc.http2.max_ping_strikes", 0),
     # Limit per connection; further calls wait at the client. The default is unlimited.
     ("grpc.max_concurrent_streams", 1_000),
-    # The limits of streams and connections suffice. By default, calls get CANCELLED once 1,000 wait for the event loop.
-    ("grpc.server.max_pending_requests", _UNLIMITED),
-    ("grpc.server.max_pending_requests_hard_limit", _UNLIMITED),
+    # Further calls get CANCELLED, and never reach a handler. By default, that begins at random once 1,000 wait.
+    ("grpc.server.max_pending_requests", _MAX_WAITING_CALLS),
+    ("grpc.server.max_pending_requests_hard_limit", _MAX_WAITING_CALLS),
     # In seconds. By default, calls also get CANCELLED if a long command keeps them waiting for 30 s.
     ("grpc.server_max_unrequested_time_in_server", BUSY_PING_TIMEOUT_MS // 1000),
     # Otherwise a connection keeps the read buffer that a large request has grown (grpc/grpc#42194).

@@ -99,6 +99,8 @@ async def identify(
     except TimeoutError:
         raise Unavailable(f"the node at {address} does not answer") from None
     except grpc.RpcError as error:
+        if error.code() is StatusCode.CANCELLED:
+            raise Unavailable(f"the server at {address} has cancelled the call; it may be overloaded") from None
         raise Unavailable(f"the server at {address} is not a tf-raft node: {_error_text(error)}") from None
     finally:
         await connection.close()
