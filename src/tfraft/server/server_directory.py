@@ -16,6 +16,7 @@ import msgspec
 
 from tfraft.adapters.state.files import Files, as_data_error, make_directory, make_private, replace_file
 from tfraft.adapters.state.lock import LOCK_NAME, DirectoryLock
+from tfraft.adapters.state.own_directory import OwnDirectory
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, DataError, DataLocked, ForeignData
 from tfraft.record import inspected, record
@@ -81,6 +82,7 @@ class ServerDirectory:
         self.path = path
         self._server_id = server_id
         self._lock = lock
+        self._own = OwnDirectory()
         self._file = file
 
     @classmethod
@@ -106,6 +108,7 @@ class ServerDirectory:
         except BaseException:
             lock.release()
             raise
+        directory._own.open(path)
         return directory
 
     @property
@@ -131,6 +134,7 @@ class ServerDirectory:
 
     def close(self) -> None:
         """Release the directory. May be called more than once."""
+        self._own.close()
         self._lock.release()
 
     @property
@@ -141,6 +145,7 @@ class ServerDirectory:
     def _write(self, file: ServerFile) -> ServerFile:
         path = self.path / SERVER_FILE
         with as_data_error(path, "written"):
+            self._own.check()
             replace_file(Files(), path, file.encode())
         self._file = file
         return file

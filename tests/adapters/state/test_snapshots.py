@@ -233,10 +233,12 @@ def test_another_snapshot_of_the_same_index_is_refused(tmp_path: Path) -> None:
 def test_closing_writes_a_deleted_snapshot_again_unless_another_server_has_the_directory(tmp_path, is_taken_over):
     make(tmp_path)
     before = (tmp_path / NAME).read_bytes()
+    (tmp_path / "LOCK").touch()
     store = FileSnapshotStore(tmp_path)
     store.load()
     (tmp_path / NAME).unlink()
     if is_taken_over:
+        (tmp_path / "LOCK").unlink()
         (tmp_path / "LOCK").touch()
     store.close()
     assert [path.read_bytes() for path in tmp_path.glob("*.snapshot")] == ([] if is_taken_over else [before])

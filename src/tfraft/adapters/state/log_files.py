@@ -10,6 +10,7 @@ from typing import Final
 
 from tfraft.adapters.state.files import Files, make_directory, make_one_directory
 from tfraft.adapters.state.lock import LOCK_NAME, DirectoryLock, Lock
+from tfraft.adapters.state.own_directory import OwnDirectory
 from tfraft.system.files import allocate, open_file, pread, pwrite, sync_data
 
 logger = logging.getLogger("tfraft.adapters.state.segments_on_disk")  # A released name.
@@ -26,6 +27,12 @@ class LogFiles(Files):
     def claim(self, directory: Path, name: str = LOCK_NAME) -> Lock:
         """Lock an existing directory. Raises the same errors as `DirectoryLock`."""
         return DirectoryLock(directory, name)
+
+    def watch(self, directory: Path, lock_name: str = LOCK_NAME) -> OwnDirectory:
+        """Begin to watch a directory that this node uses. The caller closes the result."""
+        own = OwnDirectory()
+        own.open(directory, lock_name)
+        return own
 
     def report_cut(self, message: str) -> None:
         """Log that data are removed from the end of a log."""
@@ -58,6 +65,17 @@ class LogFiles(Files):
         except (FileNotFoundError, NotADirectoryError):
             return None
         return status.st_dev, status.st_ino, status.st_size
+
+    def modified_ns(self, path: Path) -> int:
+        """When the file was last written; 0 if that is unknown."""
+        try:
+            return os.stat(path).st_mtime_ns
+        except OSError:
+            return 0
+
+    def has_name(self, file: int) -> bool:
+        """Whether any directory still contains the open file."""
+        return os.fstat(file).st_nlink > 0
 
     def free_bytes(self, directory: Path) -> int:
         """The free space on the disk of `directory`; PLENTY_BYTES if the system does not report it."""
@@ -104,10 +122,11 @@ class LogFiles(Files):
 def free_some(files: LogFiles, file: int) -> bool:
     """Free some of the space of an open, deleted file; True once all of it is free and the file is closed.
 
-    If the file system cannot free space in pieces, closing the file frees all of it."""
+    If the file system cannot free space in pieces, closing the file frees all of it. A file that still has a name
+    is only closed: a user has moved it, or made a hard link."""
     with suppress(OSError):
         size = files.size(file) - FREED_AT_ONCE_BYTES
-        if size > 0:
+        if size > 0 and not files.has_name(file):
             files.truncate(file, size)
             return False
     files.close(file)

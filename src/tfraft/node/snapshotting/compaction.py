@@ -20,6 +20,7 @@ from tfraft.node.snapshotting.pacing import LogPace
 from tfraft.node.snapshotting.snapshot_watch import SnapshotWatch, WatchedWriter
 from tfraft.node.snapshotting.snapshots import SnapshotReceiver, SnapshotTaker
 from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
+from tfraft.record import record
 from tfraft.store.sessions import Sessions
 
 logger = logging.getLogger(__name__)
@@ -31,6 +32,22 @@ REPORT_DELETION_S: Final = 300.0
 """A deleted snapshot is reported for this long after it was replaced, because the cause is probably still there."""
 LARGE_TRIM_BYTES: Final = 4 * 1024 * 1024
 """If trimming the log frees at least this much memory, it is returned to the operating system."""
+
+_WAIT_FOR_REPLACEMENT: Final = (
+    "Keep it running until it has written a new snapshot. If that fails, its log gives the reason."
+)
+_SAVE_THE_DATA: Final = (
+    "It is not replaced automatically, since the node has no lock file there. Keep the node running, and have it take "
+    "a snapshot: send SAVE to its Redis port, or call take_snapshot in Python. tf-raft backup also keeps the data."
+)
+
+
+@record
+class LostSnapshot:
+    """A snapshot whose file is gone or was changed. The node `may_replace` it only while its own lock is there."""
+
+    path: Path
+    may_replace: bool
 
 
 def _size_of(log: Log) -> int:
@@ -64,7 +81,7 @@ class Compaction:
         self._call_soon = loop.call_soon
         self._call_at = loop.call_at
         self._time = loop.time
-        self._missing_file: Path | None = None
+        self._lost: LostSnapshot | None = None
         self._missed_at = -inf
         self._schedule_turn = schedule_turn
         self._installing: Iterator[None] | None = None
@@ -191,10 +208,10 @@ class Compaction:
         if error is not None and not self._stopped:
             self._fail(error)
 
-    # --- A deleted snapshot ---
+    # --- A lost snapshot ---
 
     def watch_file(self, reports: ServerReports) -> None:
-        """From now on, report and replace a snapshot whose file is deleted: the log alone cannot restart the server."""
+        """From now on, report a snapshot whose file is gone or changed: the log alone cannot restart the server."""
         reports.setup_checks.append(self._file_problems)
         self._check_file()
 
@@ -202,24 +219,27 @@ class Compaction:
         if not self._stopped and hasattr(self._store, "find_missing"):
             self._store.find_missing(self._on_file_checked)
 
-    def _on_file_checked(self, missing: Path | TfRaftError | None) -> None:
-        if missing is None:
-            self._missing_file = None
-        elif isinstance(missing, Path) and not self._stopped:
-            if missing != self._missing_file:
-                logger.warning("%s was deleted or moved, but a restart needs it: taking a new snapshot", missing)
-            self._missing_file = missing
+    def _on_file_checked(self, lost: LostSnapshot | TfRaftError | None) -> None:
+        if lost is None:
+            self._lost = None
+        elif isinstance(lost, LostSnapshot) and not self._stopped:
+            if lost != self._lost:
+                step = "Taking a new snapshot." if lost.may_replace else _SAVE_THE_DATA
+                logger.warning("%s was deleted, moved or changed, but a restart needs it. %s", lost.path, step)
+            self._lost = lost
             self._missed_at = self._time()
-            self.taker.take_early()
-        pause_s = RETRY_S if self._missing_file and self.taker.failure else FILE_CHECK_S
+            if lost.may_replace:
+                self.taker.take_early()
+        self.taker.is_latest_lost = self._lost is not None
+        pause_s = RETRY_S if self._lost and self.taker.failure else FILE_CHECK_S
         self._call_at(self._time() + pause_s, self._check_file)
 
     def _file_problems(self) -> Iterator[SetupProblem]:
-        if self._missing_file is not None:
-            why = f"Its snapshot {self._missing_file} was deleted or moved."
-            remedy = "Keep it running until it has written a new snapshot. If that fails, its log gives the reason."
+        if self._lost is not None:
+            why = f"Its snapshot {self._lost.path} was deleted, moved or changed."
+            remedy = _WAIT_FOR_REPLACEMENT if self._lost.may_replace else _SAVE_THE_DATA
             yield SetupProblem("restart-fails", "would fail to restart", why, remedy)
         elif self._time() < self._missed_at + REPORT_DELETION_S:
-            why = "Its snapshot file was deleted or moved in the last 5 minutes. Only a running server can replace it."
+            why = "Its snapshot was deleted, moved or changed in the last 5 minutes. Only a running server replaces it."
             remedy = "Keep clean-up jobs out of its data directory."
             yield SetupProblem("snapshot-deleted", "has replaced a deleted snapshot", why, remedy)

@@ -20,6 +20,7 @@ from typing import Final
 
 from tfraft.adapters.state.files import SYNC_EVERY_BYTES, temporary_of
 from tfraft.adapters.state.log_files import FREED_AT_ONCE_BYTES, PLENTY_BYTES, LogFiles, free_some, opened  # noqa: F401
+from tfraft.adapters.state.own_directory import OwnDirectory
 from tfraft.adapters.state.wal.segment import PREAMBLE_BYTES, Segment, decode_preamble, encode_preamble
 from tfraft.errors import TfRaftError
 
@@ -80,13 +81,15 @@ def read_segment(files: LogFiles, file: int, mark: bytes, number: int) -> Segmen
 class Preparation:
     """A new segment that is filled with zeros in steps. It gets its final name when it is complete and synced."""
 
-    def __init__(self, files: LogFiles, directory: Path, segment: Segment) -> None:
+    def __init__(self, files: LogFiles, directory: Path, segment: Segment, own: OwnDirectory | None = None) -> None:
         self.segment = segment
+        self._own = own or OwnDirectory()
         self._files = files
         self._path = directory / segment_name(segment.number)
         self._missing_bytes = segment.size - PREAMBLE_BYTES
         self._unsynced_bytes = 0
         self._preamble = encode_preamble(segment)
+        self._own.check()
         self._file: int | None = files.create(temporary_of(self._path))
 
     def step(self, count: int, *, may_allocate: bool = False) -> bool:
@@ -115,6 +118,7 @@ class Preparation:
             return False
         self._files.sync(self._file)
         self.close()
+        self._own.check()
         self._files.rename(temporary_of(self._path), self._path)
         self._files.sync_directory(self._path.parent)
         return True
@@ -132,9 +136,9 @@ class Preparation:
             self._files.close(file)
 
 
-def prepare_segment(files: LogFiles, directory: Path, segment: Segment) -> None:
+def prepare_segment(files: LogFiles, directory: Path, segment: Segment, own: OwnDirectory | None = None) -> None:
     """Create a new segment in one step, durably. Replaces a segment of the same number."""
-    preparation = Preparation(files, directory, segment)
+    preparation = Preparation(files, directory, segment, own)
     try:
         preparation.step(segment.size)
     finally:

@@ -7,7 +7,8 @@ After any error a writer must not be used again: the contents of the disk are un
 
 Writes to an open file still succeed after it was deleted or moved, but a restart would not find them. So after a
 sync, the writer checks that the path of the segment still leads to the same file, and that the record of the previous
-check is still there: an older copy may have been written over the file.
+check is still there: an older copy may have been written over the file. Before it creates, renames or deletes a file,
+it also checks that the directory is still its own (see `own_directory.py`).
 """
 
 import errno
@@ -101,6 +102,7 @@ class LogWriter:
         self._deleted_files: list[int] = []
         self._file = files.open(self._path(end.segment.number))
         self._note_identity()
+        self.own_directory = files.watch(directory)
         self._listed_at = monotonic()
         self._check_at = -inf
         self._saved_at = -inf
@@ -161,11 +163,12 @@ class LogWriter:
         if self.metadata.last_segment > self._segment.number:
             return
         if self._preparation is not None and self._has_become_too_large(self._preparation.segment):
+            self.own_directory.check()
             self._preparation.discard()
             self._preparation = None
         if self._preparation is None:
             segment = self._new_segment(self._segment.number + 1)
-            self._preparation = Preparation(self._files, self._directory, segment)
+            self._preparation = Preparation(self._files, self._directory, segment, self.own_directory)
         # At this rate the next segment is ready when the current one is half full.
         zeros = max(MIN_ZEROS, 2 * self._last_size * self._preparation.segment.size // self._segment.size)
         self._unchecked_zeros += zeros
@@ -203,10 +206,12 @@ class LogWriter:
         """Record durably where the log ends: if it is shorter at the next start, it is damaged."""
         if self._last_size:
             self._check_segment()
+            self.own_directory.check()
             write_end(self._files, self._directory, self.metadata.mark, (self._segment.number, self._offset))
 
     def close(self) -> None:
         """Close the files."""
+        self.own_directory.close()
         if self._preparation is not None:
             self._preparation.close()
         for file in [*self._deleted_files, self._file]:
@@ -218,6 +223,7 @@ class LogWriter:
         self._write_metadata(self.metadata.with_base(base, position, first_segment))
         self._base = base
         for number in dropped:
+            self.own_directory.check()
             if segment_size(number, self._largest_segment) > FREED_AT_ONCE_BYTES:
                 self._deleted_files.append(self._files.open(self._path(number)))
             self._files.remove(self._path(number))
@@ -254,6 +260,7 @@ class LogWriter:
 
     def _check_other_files(self) -> None:
         self._listed_at = monotonic()
+        self.own_directory.check()
         names = self._files.names(self._directory)
         numbers = range(self.metadata.first_segment, self.metadata.last_segment + 1)
         for name in (METADATA_NAME, *map(segment_name, numbers)):
@@ -307,7 +314,7 @@ class LogWriter:
             if segment.size >= FIRST_RECORD + record_bytes:
                 return file, segment
             self._files.close(file)
-        prepare_segment(self._files, self._directory, self._new_segment(number, record_bytes))
+        prepare_segment(self._files, self._directory, self._new_segment(number, record_bytes), self.own_directory)
         self._record_segment(number)
         return self._open(number)
 
@@ -331,5 +338,6 @@ class LogWriter:
             self._write_metadata(self.metadata.with_last_segment(number))
 
     def _write_metadata(self, metadata: Metadata) -> None:
+        self.own_directory.check()
         replace_file(self._files, self._directory / METADATA_NAME, metadata.encode())
         self.metadata = metadata

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.log_files import PLENTY_BYTES, LogFiles
+from tfraft.adapters.state.own_directory import OwnDirectory
 from tfraft.adapters.state.wal.segment import SECTOR
 from tfraft.errors import DataLocked
 from tfraft.record import record
@@ -274,6 +275,10 @@ class VirtualFiles(LogFiles):
         """See `LogFiles`."""
         return VirtualLock(self._locked, directory / name)
 
+    def watch(self, directory: Path, lock_name: str = "LOCK") -> OwnDirectory:
+        """Watch nothing: a simulated directory is never replaced."""
+        return OwnDirectory()
+
     def report_cut(self, message: str) -> None:
         """Log nothing: a simulation tears thousands of records on purpose."""
 
@@ -297,6 +302,12 @@ class VirtualFiles(LogFiles):
 
     def identity(self, path: Path) -> object:
         return self.inodes.get(path)
+
+    def modified_ns(self, path: Path) -> int:
+        return 0
+
+    def has_name(self, file: int) -> bool:
+        return any(inode is self._open[file] for inode in self.inodes.values())
 
     def size(self, file: int) -> int:
         """See `LogFiles`."""
