@@ -47,9 +47,17 @@ def test_limit_that_the_user_has_set_to_the_usual_number_stays():
 @pytest.mark.parametrize("case", ["wal", "snapshots in memory", "own machine"])
 def test_other_nodes_keep_the_usual_limits(case, tmp_path):
     state = WalStateManager("a", tmp_path) if case == "wal" else LocalStateManager("a", tmp_path)
-    snapshots = MemorySnapshotStore() if case == "snapshots in memory" else FileSnapshotStore(tmp_path)
+    snapshots = MemorySnapshotStore() if case == "snapshots in memory" else FileSnapshotStore(tmp_path, "a")
     machine = OwnStore() if case == "own machine" else Store()
     assert limits_for(state, snapshots, machine, RaftConfig(), NodeSettings()) == (RaftConfig(), NodeSettings())
+
+
+@pytest.mark.parametrize(("folder", "name", "entries"), [("data", "", 100_000), ("data", "a", 500), ("a", "", 500)])
+def test_log_is_shortened_only_if_the_snapshots_or_their_directory_are_named(tmp_path, folder, name, entries):
+    state = LocalStateManager("a", tmp_path / folder)
+    snapshots = FileSnapshotStore(tmp_path / folder, name)
+    _, settings = limits_for(state, snapshots, Store(), RaftConfig(), NodeSettings(), "a")
+    assert settings.snapshot_log_entries == entries
 
 
 @BOTH_KINDS

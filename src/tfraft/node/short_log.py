@@ -30,12 +30,15 @@ def rewrites_log(state: object) -> bool:
 
 
 def limits_for(
-    state: object, snapshots: object, machine: object, config: RaftConfig, settings: NodeSettings
+    state: object, snapshots: object, machine: object, config: RaftConfig, settings: NodeSettings, server_id: str = ""
 ) -> tuple[RaftConfig, NodeSettings]:
     """The settings of a node with these parts.
 
     The log is shortened early only if snapshots are known to replace it. Other snapshot stores may not be durable, and
-    the `snapshot` of a user's state machine may still be a stub."""
+    the `snapshot` of a user's state machine may still be a stub. Servers that share their snapshot files by mistake
+    would delete each other's."""
+    if hasattr(snapshots, "may_be_shared") and snapshots.may_be_shared(server_id):
+        return config, settings
     if rewrites_log(state) and isinstance(snapshots, HasSnapshotFiles) and type(machine) is DEFAULT_MACHINE:
         return with_short_log(config, settings)
     return config, settings
