@@ -170,6 +170,15 @@ def test_process_log_is_truncated_when_too_large_and_ignores_lines_of_earlier_ru
         assert log.file.stat().st_size == 0
 
 
+def test_last_line_of_a_process_is_found_after_its_log_was_replaced(tmp_path):
+    log = supervisor.ProcessLog(tmp_path / "n1.log")
+    log.file.write_text("of this node\n")
+    with log.kept_open():
+        log.file.unlink()
+        log.file.write_text("of another node\n")
+        assert log.last_line() == "of this node"
+
+
 def test_standard_error_of_nodes_is_written_to_their_log_files(
     tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
