@@ -38,7 +38,8 @@ _WAIT_FOR_REPLACEMENT: Final = (
 )
 _SAVE_THE_DATA: Final = (
     "It is not replaced automatically, since the node has no lock file there. Keep the node running, and have it take "
-    "a snapshot: send SAVE to its Redis port, or call take_snapshot in Python. tf-raft backup also keeps the data."
+    "a snapshot: send SAVE to its Redis port, or call take_snapshot in Python. tf-raft backup also keeps the data. "
+    "If the whole directory is gone or replaced, these fail: read the data with a client instead, and write nothing."
 )
 
 
