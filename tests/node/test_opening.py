@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.node_lab import VOTERS, ManualDisk, ManualSnapshotStore
 from tfraft.core.base import Base, Snapshot
+from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import CorruptSnapshot, CorruptState, SettingError
@@ -127,3 +128,11 @@ def test_all_files_are_closed_if_the_snapshot_cannot_be_read() -> None:
 def test_the_error_for_an_invalid_node_setting_contains_its_name(setting: str, value: float) -> None:
     with pytest.raises(SettingError, match=f"{setting} must be .*, not {value:g}"):
         NodeSettings(**{setting: value})  # type: ignore[arg-type]
+
+
+def test_snapshot_of_a_lone_server_must_not_be_ahead_of_its_log():
+    latest = Snapshot(Base(9, 1, Configuration.of(["a"])), 1, 1)
+    check_consistency(Saved(1), latest, "joiner")
+    check_consistency(Saved(1, repairing=True), latest, "a")
+    with pytest.raises(CorruptState, match="does not reach its own snapshot of index 9"):
+        check_consistency(Saved(1), latest, "a")

@@ -11,6 +11,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import NO_ENTRIES, Entries
 from tfraft.core.messages import Message
+from tfraft.core.raft import log_reaches
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, ChangeServers, NodeRequest, UpdateServer
 from tfraft.core.state import RaftState, Role
 from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, SettingError, TfRaftError
@@ -54,6 +55,7 @@ async def open_state(
     initial: Configuration | None,
     *,
     repair: bool = False,
+    server_id: ServerId = "",
 ) -> LoadedState:
     """Load the state from disk, and restore `sessions` from the latest snapshot.
 
@@ -63,14 +65,14 @@ async def open_state(
     files."""
     try:
         try:
-            opened = await in_thread(load, state, snapshots, sessions)
+            opened = await in_thread(load, state, snapshots, sessions, server_id)
         except CorruptState as damage:
             if not (repair and isinstance(state, Repairable)):
                 raise
             if await in_thread(state.is_alone):
                 raise CorruptState(f"{damage}. {_ALONE}") from damage
             await in_thread(set_aside, state, snapshots)
-            opened = await in_thread(load, state, snapshots, sessions)
+            opened = await in_thread(load, state, snapshots, sessions, server_id)
             opened = replace(opened, damage=str(damage))
         if opened.saved == Saved():
             opened = replace(opened, saved=await save_initial_state(state, initial))
@@ -157,13 +159,15 @@ class ListeningServer:
             self._accepts_new_servers = True
 
 
-def load(state: StateManager, snapshots: SnapshotStore | None, sessions: Sessions) -> LoadedState:
+def load(
+    state: StateManager, snapshots: SnapshotStore | None, sessions: Sessions, server_id: ServerId = ""
+) -> LoadedState:
     """Load the log and the latest snapshot, and restore `sessions` from it. Blocks."""
     saved = state.load()
     _check_loaded(state, saved, Saved)
     latest = None if snapshots is None else snapshots.load()
     _check_loaded(snapshots, latest, Snapshot)
-    check_consistency(saved, latest)
+    check_consistency(saved, latest, server_id)
     if latest is not None and snapshots is not None:
         sessions.restore(snapshots.pieces(latest))
     return LoadedState(saved or Saved(), latest)
@@ -186,13 +190,22 @@ def set_aside(state: Repairable, snapshots: object) -> None:
         snapshots.set_aside(directory)
 
 
-def check_consistency(saved: Saved | None, latest: Snapshot | None) -> None:
+def check_consistency(saved: Saved | None, latest: Snapshot | None, server_id: ServerId = "") -> None:
     """Raise CorruptState if the log or the snapshot is missing: a server must not forget its votes and entries."""
     if saved is None and latest is not None:
         raise CorruptState(f"there is a snapshot through index {latest.base.index}, but the log is lost")
     snapshot_index = latest.base.index if latest else 0
     if saved is not None and saved.base.index > snapshot_index:
         raise CorruptState(f"the log begins after index {saved.base.index}, but the snapshot of what is before is lost")
+    if saved is None or latest is None or saved.repairing:
+        return
+    # Only a snapshot from another server can be ahead of the log.
+    is_alone = latest.base.configuration.members == (server_id,)
+    if is_alone and not log_reaches(saved, latest.base):
+        raise CorruptState(
+            f"the log does not reach its own snapshot of index {snapshot_index}, so they are of different times. If "
+            "you have copied a directory over this one, copy it to a new directory instead"
+        )
 
 
 async def save_initial_state(state: StateManager, initial: Configuration | None) -> Saved:
