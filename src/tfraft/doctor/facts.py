@@ -58,7 +58,8 @@ class Facts:
     unanswered          The addresses at which no server answers, with the reason if it is known.
     starting, refused   The silent members and unanswered addresses whose servers are known to run. The reason for a
                         refusal may end with its remedy in parentheses.
-    redis_ports         Whether the address of a server for Redis clients accepts a connection, if that was tried."""
+    redis_ports         Whether the address of a server for Redis clients accepts a connection, if that was tried.
+    is_local            Whether it is a local cluster, as of `tf-raft start`."""
 
     cluster: ClusterStatus
     silent: dict[ServerId, str] = field(default_factory=dict)
@@ -69,6 +70,7 @@ class Facts:
     starting: tuple[str, ...] = ()
     refused: tuple[str, ...] = ()
     redis_ports: dict[ServerId, bool] = field(default_factory=dict)
+    is_local: bool = False
 
     @property
     def available_voters(self) -> tuple[ServerId, ...]:

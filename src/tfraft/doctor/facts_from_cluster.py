@@ -116,6 +116,7 @@ async def facts_of(cluster: Cluster) -> Facts:
         clocks={server: by_id[server].clock for server, status in statuses.items() if status.clock_s},
         starting=tuple(member.server_id for member in absent if member.state is NodeState.STARTING),
         refused=tuple(member.server_id for member in absent if member.state is NodeState.REFUSED),
+        is_local=cluster.info.is_ours,
     )
 
 

@@ -8,7 +8,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts, tolerated_failures
 from tfraft.doctor.formatting import join_names, with_verb
-from tfraft.errors import SEE_WHAT_IS_LEFT
+from tfraft.errors import FOR_LOCAL_CLUSTERS, SEE_WHAT_IS_LEFT
 
 _WAIT: Final = "Wait, and stop no other server until it is ready. A restart would begin again."
 
@@ -43,7 +43,7 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
             f"{server} does not answer.",
             f"It is a member of the cluster, but {why}.",
             f"Start it again with its data{data}, or check why it cannot be reached. If it is permanently lost, "
-            f"{SEE_WHAT_IS_LEFT}.",
+            f"{'replace it with REMOVE and ADD' if facts.is_local else SEE_WHAT_IS_LEFT}.",
             (server,),
         )
 
@@ -122,12 +122,13 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
         case number if number < 0:
             if not is_running:
                 restore += ", with their data"
+            last_resort = FOR_LOCAL_CLUSTERS if facts.is_local else SEE_WHAT_IS_LEFT
             yield Diagnosis(
                 "no-quorum",
                 Severity.CRITICAL,
                 "There is no majority: writes and reads wait.",
                 f"{why}.",
-                f"{restore}. Only if a majority is permanently lost, {SEE_WHAT_IS_LEFT}.",
+                f"{restore}. Only if a majority is permanently lost, {last_resort}.",
                 tuple(missing),
             )
 

@@ -36,7 +36,7 @@ def parse_fields(text: bytes, name: str, type_: type[T], newest_format: int) -> 
 
     Raises `CorruptState`, which names the line or the field, and `ForeignData` for a newer format."""
     try:
-        fields = tomllib.loads(text.decode())
+        fields = tomllib.loads(text.decode("utf-8-sig"))
     except ValueError as error:  # UTF-8 and TOML errors.
         refuse_damaged(name, str(error))
     stored_format = fields.get("format")

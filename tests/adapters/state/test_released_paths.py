@@ -18,7 +18,6 @@ RELEASED = [
     "wal_reader.LogReader",
     "wal_recovery.open_log",
     "wal_repair.RepairNote",
-    "wal_truncation.truncate_at_damage",
     "wal_writer.LogWriter",
 ]
 

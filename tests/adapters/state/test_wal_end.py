@@ -8,7 +8,7 @@ from tests.support.state_runs import entries, loaded, saves
 from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.adapters.state.wal.segment import FIRST_RECORD, CorruptLog
-from tfraft.adapters.state.wal.truncation import truncate_at_damage
+from tfraft.adapters.state.wal.usable import usable_log
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved
@@ -110,8 +110,7 @@ def test_log_without_its_end_can_be_continued_from_the_remaining_entries(closed,
     zero_from(directory, start)
     if note_is_damaged:
         (directory / "end.json").write_bytes(b"")
-    truncate_at_damage(directory, LogFiles())
-    assert loaded(WalStateManager("n1", directory)) == Saved(1, "n1", entries=FIRST.entries)
+    assert usable_log(LogFiles(), directory).load(LogFiles()) == Saved(1, entries=FIRST.entries)
 
 
 def test_log_without_an_end_file_is_read(closed):

@@ -1,6 +1,7 @@
 """A damaged log that was set aside: its server restarts with an empty one, and remembers not to vote."""
 
 import asyncio
+import os
 import stat
 from pathlib import Path
 from random import Random
@@ -11,6 +12,7 @@ from tests.adapters.state.wal_disks import LOSSES, MARK, PowerCut, VirtualLogFil
 from tests.support.logged_saves import read_saves
 from tests.support.systems import needs_unix
 from tfraft.adapters.state.lock import DirectoryLock
+from tfraft.adapters.state.wal.check import verify
 from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.adapters.state.wal.repair import RepairNote
 from tfraft.adapters.state.wal.segment import CorruptLog
@@ -278,3 +280,31 @@ def test_crash_while_a_log_is_set_aside_leaves_a_refused_log_or_the_note(tmp_pat
         if done:
             break
     assert outcomes == {(False, 0), (False, 1), (True, 0)}
+
+
+@pytest.mark.parametrize("size", [None, 0, 64, 300])
+def test_founder_that_has_lost_the_end_of_a_segment_does_not_count_as_alone(tmp_path, size):
+    growth = Entries.of(Entry(1, EntryKind.CONFIGURATION, Configuration.of(["n1", "n2"]).encode()))
+    save(tmp_path, Save(1, None, base=Base(0, 0, Configuration.of(["n1"]))), append(1, 1), Save(1, "n1", 2, growth))
+    if size is None:
+        (tmp_path / FIRST).unlink()
+    else:
+        os.truncate(tmp_path / FIRST, size)
+    assert not manager_of(tmp_path).is_alone()
+
+
+def test_repaired_server_that_has_lost_its_note_is_repaired_as_a_new_incarnation(tmp_path):
+    configuration = Configuration.of(["n1", "n2"], incarnations={"n1": 3})
+    save(tmp_path, Save(1, None, 1, Entries.of(Entry(1, EntryKind.CONFIGURATION, configuration.encode()))))
+    with pytest.raises(CorruptState, match=r"repair\.json is missing") as refusal:
+        loaded(tmp_path)
+    assert verify(tmp_path).problems == (str(refusal.value),)
+    manager_of(tmp_path).set_aside()
+    assert loaded(tmp_path)[0] == Saved(1, incarnation=4, repairing=True)
+
+
+@pytest.mark.parametrize("name", ["repair.json", "end.json"])
+def test_file_that_is_not_utf_8_counts_as_damaged(directory, name):
+    (directory / name).write_bytes(b'{"checksum": "\xe5"}')
+    with pytest.raises(CorruptState, match=f"{name} is damaged"):
+        loaded(directory)

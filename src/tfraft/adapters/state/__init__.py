@@ -20,5 +20,5 @@ from tfraft.moved_modules import MOVED
 
 for _name in ("metadata", "new_cluster", "saves", "segment", "segments_on_disk"):
     MOVED[f"{__name__}.{_name}"] = f"{__name__}.wal.{_name}"
-for _name in ("check", "end", "reader", "recovery", "repair", "truncation", "writer"):
+for _name in ("check", "end", "reader", "recovery", "repair", "writer"):
     MOVED[f"{__name__}.wal_{_name}"] = f"{__name__}.wal.{_name}"

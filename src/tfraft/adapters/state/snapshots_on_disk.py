@@ -55,18 +55,22 @@ def unfinished_in(files: LogFiles, directory: Path, prefix: str) -> list[Path]:
     return [directory / name for name in files.names(directory) if pattern.fullmatch(name)]
 
 
-def checked(files: LogFiles, path: Path, index: int) -> StoredSnapshot:
-    """Read and verify the whole file. Raises `CorruptSnapshot`."""
+def read_header(files: LogFiles, path: Path) -> StoredSnapshot:
+    """Read and verify everything but the data. Raises `CorruptSnapshot`."""
     name = str(path)
     with opened(files, path) as file:
         size = files.size(file)
         length = header_bytes(files.read_at(file, 0, HEAD_BYTES), name)
         header = files.read_at(file, 0, min(length, size))
         footer = files.read_at(file, max(size - FOOTER_BYTES, 0), FOOTER_BYTES)
-        snapshot = decode_file(header, footer, size, name)
-    if snapshot.base.index != index:
-        refuse(name, f"it is the snapshot of index {snapshot.base.index}")
-    stored = StoredSnapshot(snapshot, path, len(header))
+    return StoredSnapshot(decode_file(header, footer, size, name), path, len(header))
+
+
+def checked(files: LogFiles, path: Path, index: int) -> StoredSnapshot:
+    """Read and verify the whole file. Raises `CorruptSnapshot`."""
+    stored = read_header(files, path)
+    if stored.snapshot.base.index != index:
+        refuse(str(path), f"it is the snapshot of index {stored.snapshot.base.index}")
     for _ in read_pieces(files, stored):
         pass
     return stored

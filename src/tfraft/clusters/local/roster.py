@@ -11,7 +11,7 @@ from tfraft.client.background import handle_outside_the_loop
 from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.leadership import Leadership
 from tfraft.core.configuration import Configuration, ServerId, quorum_size
-from tfraft.errors import SettingError
+from tfraft.errors import SettingError, for_local_cluster
 from tfraft.node.reporting.status import Event, EventKind
 
 ALIVE: Final = (NodeState.RUNNING, NodeState.PAUSED)
@@ -147,6 +147,7 @@ class Roster:
         """Process an event of a node. Its STOPPED event may get lost, so we ignore it, and `set_state` creates one."""
         if event.kind is EventKind.STOPPED or event.server_id not in self._members:
             return
+        event = replace(event, text=for_local_cluster(event.text))
         self._publish(event)
         if event.kind is EventKind.STORAGE_FAILED:
             self.set_state(event.server_id, NodeState.FAILED, event.text)

@@ -13,8 +13,8 @@ deleted.
     writer                      appending and trimming
     end                         the position where the log ended at the last clean shutdown
     repair                      setting a damaged log aside
-    truncation                  cutting a damaged log at its first damage
-    check, new_cluster          offline tools: checking a log, and recovering from a lost quorum
+    check, usable               offline tools: checking a log, and finding the data that are left of it
+    rewrite, new_cluster        recovering from a lost quorum
 
 The *base* is the point after which the log begins (`core/base.py`). The *mark* is a random id of the log, which all its
 files contain. To *set aside* a damaged log is to move it to another directory, so that the server can start empty and

@@ -17,7 +17,7 @@ from typing import Final
 from tfraft.adapters.state.files import as_data_error, reason_of
 from tfraft.adapters.state.log_files import LogFiles, opened
 from tfraft.adapters.state.wal.end import read_end
-from tfraft.adapters.state.wal.metadata import LogPosition, Metadata
+from tfraft.adapters.state.wal.metadata import Metadata
 from tfraft.adapters.state.wal.saves import Decode, MalformedSave, decode_each
 from tfraft.adapters.state.wal.segment import (
     FIRST_RECORD,
@@ -81,17 +81,9 @@ class LogEnd:
 class LogReader:
     """Reads a log once. After the last save its attributes describe the whole log.
 
-    With `decode_joined` consecutive saves can be joined, which takes far less time. A log that ends before
-    `minimum_end` is damaged; the default is the last position that is known to have been written."""
+    With `decode_joined` consecutive saves can be joined, which takes far less time."""
 
-    def __init__(
-        self,
-        files: LogFiles,
-        directory: Path,
-        metadata: Metadata,
-        decode: Decode = decode_each,
-        minimum_end: LogPosition | None = None,
-    ) -> None:
+    def __init__(self, files: LogFiles, directory: Path, metadata: Metadata, decode: Decode = decode_each) -> None:
         self.base = metadata.base
         self.last_index = metadata.base.index
         self.segments: list[Segment] = []
@@ -102,7 +94,6 @@ class LogReader:
         self._directory = directory
         self._metadata = metadata
         self._decode = decode
-        self._minimum_end = minimum_end
         self._last: tuple[Segment, Records] | None = None
         self._offset = 0
         """The current offset in the segment that is being read."""
@@ -220,12 +211,10 @@ class LogReader:
         segment = self.end.segment.number
         offset = self.end.offset
         try:
-            minimum_end = self._minimum_end
-            if minimum_end is None:
-                closed_at = read_end(self._files, self._directory, self._metadata.mark)
-                minimum_end = max(self._metadata.place, closed_at)
+            closed_at = read_end(self._files, self._directory, self._metadata.mark)
         except CorruptState as error:
             raise self._damage(segment, f"it may have continued, since {error}", offset) from error
+        minimum_end = max(self._metadata.place, closed_at)
         if (segment, offset) < minimum_end:
             minimum_segment, minimum_offset = minimum_end
             reached = f"byte {minimum_offset} of {segment_name(minimum_segment)}"

@@ -87,7 +87,7 @@ def open_log(files: LogFiles, directory: Path, metadata: Metadata, largest_segme
     with as_data_error(directory, "written"):
         remark = ""
         if reader.torn is not None:
-            remark = cut_off(files, directory, reader.torn, end.last_index, _TORN_EXPLANATION)
+            remark = cut_off(files, directory, reader.torn, end.last_index)
         elif end.last_size:
             _rewrite_last_record(files, directory, end)
         _remove_leftovers(files, directory, metadata)
@@ -96,9 +96,9 @@ def open_log(files: LogFiles, directory: Path, metadata: Metadata, largest_segme
     return OpenLog(replay.saved() if was_used else None, writer, remark)
 
 
-def cut_off(files: LogFiles, directory: Path, torn: Torn, last_index: int, why: str) -> str:
+def cut_off(files: LogFiles, directory: Path, torn: Torn, last_index: int) -> str:
     """Copy the torn record to a separate file, log a warning, then overwrite the record with zeros. Returns the
-    warning. `last_index` is the index of the last entry that is kept, and `why` ends the warning.
+    warning. `last_index` is the index of the last entry that is kept.
 
     The header is overwritten last: until then the rest still looks torn, even if this is interrupted by a crash."""
     path = directory / segment_name(torn.segment.number)
@@ -107,7 +107,7 @@ def cut_off(files: LogFiles, directory: Path, torn: Torn, last_index: int, why: 
         replace_file(files, kept, files.read_at(file, torn.offset, torn.end - torn.offset))
         message = (
             f"{path}: cutting off {torn.end - torn.offset} bytes at byte {torn.offset}; the last index kept is "
-            f"{last_index}, and {kept.name} has a copy. {why}"
+            f"{last_index}, and {kept.name} has a copy. {_TORN_EXPLANATION}"
         )
         # Logged first: after a crash in the next steps, nothing may be left for the next start to notice.
         files.report_cut(message)

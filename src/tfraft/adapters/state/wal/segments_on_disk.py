@@ -6,6 +6,7 @@
     0000000002.wal.new      a segment that is being filled with zeros
     0000000001.wal.torn-64  an incomplete record that was cut from segment 1 at byte 64
     damaged-1/, repair.json a damaged log that was set aside, and the state of its repair: see `repair.py`
+    before-recovery-1/      the files that a recovery has replaced with those from new-log/: see `rewrite.py`
 
 A segment has its full size before it gets its final name, so a shorter file was truncated by something else. Segments
 are never reused: unwritten space must be zeros, because that is how a record whose write was interrupted is recognized
@@ -27,6 +28,7 @@ from tfraft.errors import TfRaftError
 METADATA_NAME: Final = "metadata.json"
 END_NAME: Final = "end.json"
 REPAIR_NAME: Final = "repair.json"
+NEW_LOG_NAME: Final = "new-log"
 
 _ZEROS: Final = bytes(1 << 20)
 

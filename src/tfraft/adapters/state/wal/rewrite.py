@@ -1,0 +1,119 @@
+"""Replacing the files of a server by a new log that has all their usable data.
+
+The new log is first completed in `new-log/`. While that directory exists, it is the only source of a recovery, so the
+remaining steps can be repeated after a crash. All steps stay in the directory of the log, which may be a mount point.
+"""
+
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from typing import Final
+
+from tfraft.adapters.state.files import as_data_error, temporary_of
+from tfraft.adapters.state.log_files import LogFiles
+from tfraft.adapters.state.snapshots_on_disk import snapshots_in
+from tfraft.adapters.state.wal.manager import SEGMENT_SIZE_BYTES
+from tfraft.adapters.state.wal.metadata import MARK_BYTES, Metadata
+from tfraft.adapters.state.wal.recovery import create_log, open_log
+from tfraft.adapters.state.wal.repair import NO_NOTE, damaged_directories, latest_configuration, write_note
+from tfraft.adapters.state.wal.segment import WINDOW
+from tfraft.adapters.state.wal.segments_on_disk import (
+    END_NAME,
+    METADATA_NAME,
+    NEW_LOG_NAME,
+    REPAIR_NAME,
+    segment_name,
+    segment_numbers,
+)
+from tfraft.adapters.state.wal.usable import UsableLog
+from tfraft.core.configuration import ServerId
+from tfraft.core.effects import Save, Saved
+from tfraft.core.entry import Entries
+
+_SAVE_BYTES: Final = 64 << 10
+
+
+def rewrite_log(files: LogFiles, directory: Path, log: UsableLog, server_id: ServerId) -> Path:
+    """Make `log` the only data in `directory`, durably. Returns the directory to which the old files were moved."""
+    new = directory / NEW_LOG_NAME
+    unfinished = temporary_of(new)
+    with as_data_error(directory, "written"):
+        if not new.exists():
+            shutil.rmtree(unfinished, ignore_errors=True)
+            _write_log(files, unfinished, log, server_id)
+            unfinished.rename(new)
+            files.sync_directory(directory)
+        old = _move_old_files(files, directory)
+        for path in _files_of_log(files, new):
+            _link_or_copy(files, path, directory)
+        files.sync_directory(directory)
+        new.rename(unfinished)
+        files.sync_directory(directory)
+        shutil.rmtree(unfinished)
+    return old
+
+
+def _write_log(files: LogFiles, directory: Path, log: UsableLog, server_id: ServerId) -> None:
+    saved = log.load(files)
+    files.make_directory(directory)
+    if log.snapshot is not None:
+        _link_or_copy(files, log.snapshot.path, directory)
+    if incarnation := latest_configuration(saved).incarnation_of(server_id):
+        write_note(files, directory, replace(NO_NOTE, incarnation=incarnation))
+    metadata = Metadata(log.cluster_id, server_id, os.urandom(MARK_BYTES))
+    create_log(files, directory, metadata, SEGMENT_SIZE_BYTES)
+    with closing(open_log(files, directory, metadata, SEGMENT_SIZE_BYTES).writer) as writer:
+        for save in _saves_of(saved):
+            writer.append(save)
+
+
+def _saves_of(saved: Saved) -> Iterator[Save]:
+    """`saved` in saves of moderate size: a save is read into memory as a whole, and lost as a whole."""
+    yield Save(saved.current_term, None, base=saved.base)
+    rows = []
+    size_bytes = 0
+    last_index = saved.base.index + len(saved.entries)
+    for index, entry in enumerate(saved.entries, saved.base.index + 1):
+        rows.append(entry)
+        size_bytes += len(entry.data)
+        if size_bytes >= _SAVE_BYTES or index == last_index:
+            yield Save(saved.current_term, None, index + 1 - len(rows), Entries.from_rows(rows))
+            rows = []
+            size_bytes = 0
+
+
+def _move_old_files(files: LogFiles, directory: Path) -> Path:
+    candidates = (directory / f"before-recovery-{number}" for number in count(1))
+    target = next(path for path in candidates if not path.exists())
+    files.make_directory(target)
+    files.sync_directory(directory)
+    for path in [*_files_of_log(files, directory), *damaged_directories(files, directory).values()]:
+        path.rename(target / path.name)
+    files.sync_directory(target)
+    return target
+
+
+def _files_of_log(files: LogFiles, directory: Path) -> list[Path]:
+    """The metadata come first: a server refuses to start without them, or with those of the former cluster."""
+    names: list[str] = [name for name in (METADATA_NAME, END_NAME, REPAIR_NAME) if name in files.names(directory)]
+    names += map(segment_name, segment_numbers(files, directory))
+    return [directory / name for name in names] + list(snapshots_in(files, directory, "").values())
+
+
+def _link_or_copy(files: LogFiles, source: Path, directory: Path) -> None:
+    """A link needs no space, but not every file system has links."""
+    try:
+        os.link(source, directory / source.name)
+    except OSError:
+        file = files.create(directory / source.name)
+        try:
+            with source.open("rb") as stream:
+                while piece := stream.read(WINDOW):
+                    files.write(file, piece)
+            files.sync(file)
+        finally:
+            files.close(file)
