@@ -84,3 +84,22 @@ def test_node_without_snapshots_keeps_its_long_log_and_warns_once(tmp_path, capl
 
     run(main())
     assert caplog.text.count("a rewrites its whole JSON log") == 1
+
+
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_node_takes_no_early_snapshot_once_another_shares_its_unnamed_files(tmp_path, is_shared):
+    async def main():
+        network = MemoryNetwork()
+        server = MemoryServer()
+        network.add("a", server)
+        state = LocalStateManager("a", tmp_path)
+        snapshots = FileSnapshotStore(tmp_path)
+        node = await RaftNode.create("a", server, state, network.connect, snapshots=snapshots, leader=True)
+        other = LocalStateManager("b", tmp_path if is_shared else tmp_path / "b")
+        other.load()
+        other.close()
+        async with node, AsyncClient(ClusterClient(network.connect, {"a": "a"})) as client:
+            await client.set("k", MEGABYTE * 5)
+            return node._compaction.taker.is_busy or node.raft.state.snapshots.latest is not None
+
+    assert run(main()) != is_shared

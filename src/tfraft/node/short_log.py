@@ -37,11 +37,11 @@ def limits_for(
     The log is shortened early only if snapshots are known to replace it. Other snapshot stores may not be durable, and
     the `snapshot` of a user's state machine may still be a stub. Servers that share their snapshot files by mistake
     would delete each other's."""
+    if not (rewrites_log(state) and isinstance(snapshots, HasSnapshotFiles) and type(machine) is DEFAULT_MACHINE):
+        return config, settings
     if hasattr(snapshots, "may_be_shared") and snapshots.may_be_shared(server_id):
         return config, settings
-    if rewrites_log(state) and isinstance(snapshots, HasSnapshotFiles) and type(machine) is DEFAULT_MACHINE:
-        return with_short_log(config, settings)
-    return config, settings
+    return with_short_log(config, settings)
 
 
 def with_short_log(config: RaftConfig, settings: NodeSettings) -> tuple[RaftConfig, NodeSettings]:
