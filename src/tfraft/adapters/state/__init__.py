@@ -9,6 +9,7 @@ backup_file             the format of backups, which `backup_places` writes to f
 sealed_file             the structure that snapshots and backups have in common
 base_json, replay       shared: a base as JSON, and the state that results from a series of saves
 files, log_files, lock  file operations, such as atomic replacement, and exclusive access
+own_directory           notices that another node has taken over a directory
 worker                  the thread that writes
 state_manager_wrapper   observes or changes the calls to another adapter, as `slow_disk` does
 
