@@ -60,7 +60,7 @@ def test_one_snapshot_may_be_ahead_of_its_log_as_after_a_crash_during_its_instal
     assert count_up(tmp_path) == 32
 
 
-@pytest.mark.parametrize("name", ["cluster.toml", "n1.json", "n1/metadata.json"])
+@pytest.mark.parametrize("name", ["cluster.toml", "n1.json", "n1/metadata.json", "n1/end.json"])
 def test_refusal_does_not_lead_to_recover(tmp_path, name):
     count_up(tmp_path, state="wal" if "/" in name else "json")
     (tmp_path / name).write_bytes(b"?")
