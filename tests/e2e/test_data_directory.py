@@ -1,12 +1,14 @@
 """Data stored with `--data`: all acknowledged writes survive EXIT, kill -9 of a node, and kill -9 of all nodes."""
 
 import json
+import shutil
 from pathlib import Path
 
 import pytest
 
 from tests.e2e.processes import end, node_processes, runs, wait_until
 from tests.e2e.scripts import Conversation, run
+from tests.support.systems import needs_unix
 
 pytestmark = pytest.mark.process
 
@@ -133,3 +135,15 @@ def leader_of(conversation: Conversation) -> str:
     """The name of the leader according to STATUS."""
     rows = json.loads(conversation.ask("STATUS"))["value"]
     return str(next(row["node"] for row in rows if row["role"] == "leader"))
+
+
+@needs_unix("deletes open files")
+def test_cluster_whose_directory_was_taken_over_says_why_it_fails(environ, tmp_path):
+    data = str(tmp_path / "demo")
+    with Conversation("memory", "1", "--data", data, "--timeout", "3", environ=environ) as first:
+        first.ask("PING")
+        shutil.rmtree(data)
+        run(b"SET k second\n", "--data", data, environ=environ)
+        _, errors = first.process.communicate(b"SET k first\n")
+    assert (b"was replaced" in errors, b"Data is stored" in errors) == (True, False)
+    assert run(b"GET k\n", "--data", data, environ=environ).stdout == b"second\n"

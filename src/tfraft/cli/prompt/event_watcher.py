@@ -5,6 +5,8 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+from tfraft.clusters.cluster import Cluster, NodeState
+from tfraft.clusters.remote.unsupported import UnsupportedOperations
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import Event, EventKind
 
@@ -23,6 +25,13 @@ _SAME_INCIDENT_S = 2.0
 """Events further apart than this belong to different incidents, such as two elections."""
 
 OnEvent = Callable[[Event], None]
+
+
+def is_failure(event: Event, cluster: Cluster) -> bool:
+    """Whether the event says why a node of a local cluster has failed."""
+    if event.kind is not EventKind.STOPPED or isinstance(cluster, UnsupportedOperations):
+        return False
+    return any(member.server_id == event.server_id and member.state is NodeState.FAILED for member in cluster.members)
 
 
 class EventWatcher:

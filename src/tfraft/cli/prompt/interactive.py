@@ -16,6 +16,7 @@ from prompt_toolkit.shortcuts import CompleteStyle
 
 from tfraft.cli.prompt import style
 from tfraft.cli.prompt.completion import LineCompleter, UsageHint
+from tfraft.cli.prompt.event_watcher import is_failure
 from tfraft.cli.prompt.session import Result, UserSession
 from tfraft.cli.prompt.verbs.changes import line_of
 from tfraft.cli.prompt.verbs.election_progress import event_lines, now_s
@@ -179,10 +180,13 @@ class Prompt:
                 self._write(f"no longer showing changes: {safe(str(error))}\n")
 
     async def _show_events(self, events: "asyncio.Queue[Event]") -> None:
-        """With VERBOSE on, print every event above the current input."""
+        """Print the failure of a node above the current input, and with VERBOSE on, every event."""
         started_s = now_s()
         while True:
             event = await events.get()
             if self._session.context.verbose:
                 async with in_terminal():
                     self._write("".join(f"{line}\n" for line in event_lines(event, started_s)))
+            elif is_failure(event, self._session.context.cluster):
+                async with in_terminal():
+                    self._write(f"{safe(event.text)}\n")
