@@ -288,3 +288,9 @@ def test_reference_lists_the_settings_that_must_be_equal():
 )
 def test_server_that_advertises_its_former_machine_is_reported(tmp_path, stored, kinds):
     assert Machine(tmp_path, members=MEMBERS | {"n1": stored}, advertise="10.0.0.1:7001").kinds() == kinds
+
+
+def test_repaired_server_reports_that_its_note_is_missing(tmp_path):
+    machine = Machine(tmp_path)
+    machine.checks._raft.repair.incarnation = 1
+    assert machine.kinds() == ["restart-fails"]

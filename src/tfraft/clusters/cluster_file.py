@@ -19,7 +19,7 @@ import msgspec
 from tfraft.adapters.state.json import FILE_FRIENDLY
 from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.core.configuration import ServerId
-from tfraft.errors import FOR_LOCAL_CLUSTERS, SEE_WHAT_IS_LEFT, CorruptState
+from tfraft.errors import FOR_LOCAL_CLUSTERS, CorruptState
 from tfraft.record import inspected, record
 from tfraft.server.directory_file import parse_fields, toml_table
 from tfraft.server.node_storage import StateKind
@@ -87,6 +87,7 @@ def decode(text: bytes, name: str) -> ClusterFile:
         if duplicates := sorted({server for server in ids if ids.count(server) > 1}):
             refuse_damaged(name, f"it names {duplicates[0]} twice")
     except CorruptState as error:
-        raise CorruptState(str(error).replace(SEE_WHAT_IS_LEFT, f"correct the file, {FOR_LOCAL_CLUSTERS}")) from None
+        cause, _, _ = str(error).rpartition(" Do not use an older copy")  # This file has no votes.
+        raise CorruptState(f"{cause} Correct the file, {FOR_LOCAL_CLUSTERS}") from None
     nodes = tuple(NodeRecord(node.id, node.address, node.started) for node in file.nodes)
     return ClusterFile(file.cluster_id, file.kind, file.state, nodes)

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import size, with_verb
+from tfraft.errors import FOR_LOCAL_CLUSTERS, SEE_WHAT_IS_LEFT
 
 
 def never_catches_up(facts: Facts) -> Iterator[Diagnosis]:
@@ -58,7 +59,8 @@ def repairing(facts: Facts) -> Iterator[Diagnosis]:
         if facts.cluster.leader is not None:
             remedy = "Nothing, as long as there is a leader, which sends the missing data. Check that disk."
         else:
-            remedy = "Start the other servers: only a leader can repair it."
+            last_resort = FOR_LOCAL_CLUSTERS if facts.is_local else SEE_WHAT_IS_LEFT
+            remedy = f"Start the other servers: only a leader can repair it. If too few are left, {last_resort}."
         yield Diagnosis(
             "repairing",
             Severity.WARNING,
@@ -73,7 +75,7 @@ def repairing(facts: Facts) -> Iterator[Diagnosis]:
 def no_member(facts: Facts) -> Iterator[Diagnosis]:
     """A server is running, but is not a member of a cluster."""
     for server, status in facts.cluster.statuses.items():
-        if not status.voters and not status.learners:
+        if not status.voters and not status.learners and not status.repairing:
             yield Diagnosis(
                 "no-member",
                 Severity.WARNING,

@@ -308,3 +308,9 @@ def test_file_that_is_not_utf_8_counts_as_damaged(directory, name):
     (directory / name).write_bytes(b'{"checksum": "\xe5"}')
     with pytest.raises(CorruptState, match=f"{name} is damaged"):
         loaded(directory)
+
+
+def test_lone_server_that_has_lost_only_its_unused_segment_counts_as_alone(tmp_path):
+    save(tmp_path, Save(1, None, base=Base(0, 0, Configuration.of(["n1"]))))
+    (tmp_path / "0000000002.wal").unlink()
+    assert manager_of(tmp_path).is_alone()

@@ -4,9 +4,12 @@ Open connections and loaded files hide a mistake until the next restart or failo
 a server reads its files again if they have changed, and reports what is wrong with them. `setup_problems.py` compares
 the reports of all servers."""
 
+import os
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
+from tfraft.adapters.state.wal.segments_on_disk import REPAIR_NAME
 from tfraft.adapters.state.worker import BoundedCall
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import SetupProblem
@@ -56,6 +59,7 @@ class SetupChecks:
     ) -> None:
         self._directory = directory
         self._directory_check = BoundedCall("")
+        self._note_check = BoundedCall(True)
         self._settings = settings
         self._tls = guards.servers.tls
         self._users = guards.servers.users
@@ -115,6 +119,15 @@ class SetupChecks:
     def _directory_problems(self) -> Iterator[SetupProblem]:
         if reason := self._directory_check.result_of(self._directory.why_restart_fails):
             yield restart_fails(f"Its data directory cannot be used: {reason}.")
+        note = self._directory.path / self._raft.server_id / REPAIR_NAME
+        if self._raft.repair.incarnation and not self._note_check.result_of(partial(os.path.exists, note)):
+            yield SetupProblem(
+                "restart-fails",
+                "would have no vote after a restart",
+                f"{note} is missing, and a server that was once repaired needs it to vote.",
+                "Put the file back. Or restart only this server while the others are a majority, and wait until it "
+                "has fetched the data again.",
+            )
 
     def _address_problems(self) -> Iterator[SetupProblem]:
         server = self._raft.server_id

@@ -20,6 +20,7 @@ from tfraft.adapters.state.wal.saves import decode_joined
 from tfraft.adapters.state.wal.segment import FIRST_RECORD, HEADER_BYTES, CorruptLog, Segment, end_of_data
 from tfraft.adapters.state.wal.segments_on_disk import (
     METADATA_NAME,
+    NEW_LOG_NAME,
     leftovers,
     prepare_segment,
     segment_name,
@@ -53,6 +54,14 @@ def read_metadata(files: LogFiles, directory: Path) -> Metadata | None:
     with as_data_error(path, "read"):
         text = files.read(path)
     return None if text is None else decode(text, str(path))
+
+
+def why_unfinished(files: LogFiles, directory: Path) -> str:
+    """A message if a recovery was interrupted, whose log would replace all later writes; otherwise empty."""
+    with as_data_error(directory, "read"):
+        if NEW_LOG_NAME not in files.names(directory):
+            return ""
+    return f"{directory / NEW_LOG_NAME} is left from a recovery that was interrupted: run tf-raft recover again"
 
 
 def create_log(files: LogFiles, directory: Path, metadata: Metadata, largest_segment: int) -> None:

@@ -37,16 +37,26 @@ from tfraft.core.entry import Entries
 _SAVE_BYTES: Final = 64 << 10
 
 
-def rewrite_log(files: LogFiles, directory: Path, log: UsableLog, server_id: ServerId) -> Path:
-    """Make `log` the only data in `directory`, durably. Returns the directory to which the old files were moved."""
+def prepare_new_log(files: LogFiles, directory: Path, log: UsableLog, server_id: ServerId) -> None:
+    """Write `log` to `new-log/`, durably, unless it is from there. If the disk is full, nothing is changed."""
+    new = directory / NEW_LOG_NAME
+    unfinished = temporary_of(new)
+    shutil.rmtree(unfinished, ignore_errors=True)
+    with as_data_error(directory, "written"):
+        try:
+            if not new.exists():
+                _write_log(files, unfinished, log, server_id)
+                unfinished.rename(new)
+            files.sync_directory(directory)
+        finally:
+            shutil.rmtree(unfinished, ignore_errors=True)
+
+
+def install_new_log(files: LogFiles, directory: Path) -> Path:
+    """Replace the files in `directory` by those in `new-log/`, durably. Returns where the old files are now."""
     new = directory / NEW_LOG_NAME
     unfinished = temporary_of(new)
     with as_data_error(directory, "written"):
-        if not new.exists():
-            shutil.rmtree(unfinished, ignore_errors=True)
-            _write_log(files, unfinished, log, server_id)
-            unfinished.rename(new)
-            files.sync_directory(directory)
         old = _move_old_files(files, directory)
         for path in _files_of_log(files, new):
             _link_or_copy(files, path, directory)
@@ -98,7 +108,7 @@ def _move_old_files(files: LogFiles, directory: Path) -> Path:
 
 
 def _files_of_log(files: LogFiles, directory: Path) -> list[Path]:
-    """The metadata come first: a server refuses to start without them, or with those of the former cluster."""
+    """The files that a server reads at its start."""
     names: list[str] = [name for name in (METADATA_NAME, END_NAME, REPAIR_NAME) if name in files.names(directory)]
     names += map(segment_name, segment_numbers(files, directory))
     return [directory / name for name in names] + list(snapshots_in(files, directory, "").values())
