@@ -22,9 +22,15 @@ VOTE = "        raft.voted_for = request.candidate_id"
 
 def edit(project, file, old, new):
     """Returns the place of the change."""
-    for folder in ("src", "tests/safety", "tests/scenarios", "tests/support"):
+    for folder in ("src", "tests/safety", "tests/scenarios", "tests/support", "tests/paper", "tests/core", "examples"):
         shutil.copytree(ROOT / folder, project / folder)
+    for name in ("pyproject.toml", "tests/conftest.py"):
+        shutil.copy(ROOT / name, project / name)
     (project / ".venv").symlink_to(sys.prefix)
+    return edit_again(project, file, old, new)
+
+
+def edit_again(project, file, old, new):
     path = project / "src" / "tfraft" / "core" / file
     before, after = path.read_text("utf-8").split(old)
     path.write_text(before + new + after, "utf-8")
@@ -35,7 +41,7 @@ def edit(project, file, old, new):
 def python(project, *arguments):
     environ = os.environ | {"PYTHONPATH": str(project / "src")}
     command = [project / ".venv" / "bin" / "python", *arguments]
-    return subprocess.run(command, cwd=project, env=environ, capture_output=True, text=True)
+    return subprocess.run(command, cwd=project, env=environ, input="", capture_output=True, text=True)
 
 
 def search(project, *options):
@@ -81,7 +87,7 @@ def test_figure_3_7_takes_at_most_25_moves(tmp_path):
 def test_raft_without_pre_vote_does_no_harm(tmp_path):
     edit(tmp_path, "election.py", "elif raft.config.pre_vote:", "elif False:")
     code, output = search(tmp_path, "--seeds", "1..4")
-    assert (code, output.startswith("No harm found in 400 histories")) == (0, True)
+    assert (code, "No harm found in 400 histories" in output) == (0, True)
 
 
 @pytest.mark.parametrize(("options", "expected"), [([], 0), (["--strict"], 1)])
@@ -96,3 +102,64 @@ def test_first_line_has_the_place_of_a_slip(tmp_path, slip):
     place = edit(tmp_path, "election.py", VOTE, f"        {slip}")
     code, output = search(tmp_path)
     assert (code, place in output.splitlines()[0]) == (1, True)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        ("configuration.py", "2 * count > len(voters)", "count == len(voters)"),
+        ("reads.py", "raft.configuration.quorum_value(answered)", "min(answered.values())"),
+    ],
+)
+def test_raft_that_needs_all_servers_does_harm(tmp_path, change):
+    edit(tmp_path, *change)
+    code, output = search(tmp_path, "--nodes", "3", "--fixed-membership")
+    assert (code, "although only" in output.splitlines()[0]) == (1, True)
+    assert re.search(r"^settle .*\n#   . -> . ", output, re.MULTILINE), "the story shows the messages of settle"
+
+
+def test_restarted_server_that_ignores_a_lease_causes_a_stale_read(tmp_path):
+    edit(tmp_path, "raft.py", "self.state.leader_health.heard_at = now", "pass")
+    assert "which a client had already seen" in search(tmp_path)[1].splitlines()[0]
+
+
+@pytest.mark.parametrize(("options", "expected"), [([], 0), (["--strict"], 1)])
+def test_broken_rules_are_named_if_the_search_finds_no_harm(tmp_path, options, expected):
+    edit(tmp_path, "election.py", "elif raft.config.pre_vote:", "elif False:")
+    code, output = search(tmp_path, "--seeds", "1", *options)
+    named = re.findall(r"^Warning: The core departs from .*\d: [\w ]+\.\n    make test tests/paper/", output, re.M)
+    assert (code, len(named)) == (expected, 5)
+    assert re.search(r"and \d+ more", output)
+    assert "may still be unsafe" in output.splitlines()[-2]
+
+
+def test_print_and_breakpoint_alone_show_nothing(tmp_path):
+    edit(tmp_path, "election.py", VOTE, f"{VOTE}; print('voting'); breakpoint()")
+    code, output = search(tmp_path, "--seeds", "1", "--strict")
+    assert (code, "voting" in output) == (0, False)
+
+
+@pytest.mark.parametrize(("line", "shown"), [("print('voting')", "voting"), ("breakpoint()", "(Pdb)")])
+def test_print_and_breakpoint_act_in_the_story(tmp_path, line, shown):
+    edit(tmp_path, *OLD_VOTES)
+    edit_again(tmp_path, "election.py", VOTE, f"{VOTE}; {line}")
+    _, output = search(tmp_path)
+    assert 0 < output.count(shown) < 10
+    assert re.search("# Harm with the changed core: .* two leaders", output)
+
+
+def test_timeout_from_a_normal_distribution_is_no_endless_loop(tmp_path):
+    edit(tmp_path, "state.py", "self.rng.random()", "min(1, abs(self.rng.normalvariate(0.5, 0.2)))")
+    assert search(tmp_path, "--seeds", "1")[0] == 0
+
+
+def test_story_and_trace_show_a_new_kind_of_message(tmp_path):
+    edit(tmp_path, *OLD_VOTES)
+    hello = "@record\nclass Hello:\n    server_id: str\n\n\nRequest = Hello | "
+    edit_again(tmp_path, "messages.py", "Request = ", hello)
+    edit_again(tmp_path, "messages.py", "| Busy():", "| Busy() | Hello():")
+    edit_again(tmp_path, "raft.py", "assert_never(message)", "pass")
+    send = "from tfraft.core.messages import Hello; raft.messages.append((raft.voted_for, Hello(raft.server_id)))"
+    edit_again(tmp_path, "election.py", VOTE, f"{VOTE}; {send}")
+    assert "Hello(server_id=" in search(tmp_path)[1]
+    assert "two leaders" in read_header(tmp_path / "build" / "safety" / "harm.trace").title

@@ -1,0 +1,69 @@
+"""Runs the tests of the dissertation and of the core, and puts each failure into words."""
+
+import ast
+import io
+import os
+import re
+from contextlib import redirect_stdout
+from typing import NamedTuple
+from unittest.mock import patch
+
+import pytest
+
+from tests.safety.history import ROOT
+
+FOLDERS = ("tests/paper", "tests/core")
+
+
+class BrokenRule(NamedTuple):
+    statement: str
+    test: str
+
+
+class Failures:
+    """A plugin of pytest. A test counts once, however many of its parameters fail."""
+
+    def __init__(self):
+        self.tests = set()
+
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            self.tests.add(report.nodeid.partition("[")[0])
+
+    pytest_collectreport = pytest_runtest_logreport
+
+
+def broken_rules(workers):
+    """Those of the dissertation come first, by section. Tests that cannot run count as failed."""
+    failures = Failures()
+    options = [f"--numprocesses={workers}", "--dist=worksteal", "--tb=no", "--assert=plain", "--timeout=60"]
+    with redirect_stdout(io.StringIO()), patch.dict(os.environ, PYTHONBREAKPOINT="0", PYTEST_ADDOPTS=""):
+        code = pytest.main([*(str(ROOT / folder) for folder in FOLDERS), *options], plugins=[failures])
+    if code == pytest.ExitCode.INTERRUPTED:
+        raise KeyboardInterrupt
+    if code != pytest.ExitCode.OK and not failures.tests:
+        return [BrokenRule("The tests of the rules could not run.", " ".join(FOLDERS))]
+    return [BrokenRule(statement_of(test), test) for test in sorted(failures.tests, key=position_of)]
+
+
+def section_of(test):
+    """The numbers in the name of its file."""
+    return [int(number) for number in re.findall(r"(?<=_)\d+(?=_)", test.partition("::")[0])]
+
+
+def position_of(test):
+    return not section_of(test), section_of(test), test
+
+
+def statement_of(test):
+    """The name of a test as a sentence, with the section that its docstring or its file names."""
+    file, _, name = test.partition("::")
+    if not name:
+        return "These tests cannot be imported."
+    module = ast.parse((ROOT / file).read_bytes())
+    functions = [node for node in module.body if isinstance(node, ast.FunctionDef) and node.name == name]
+    docstrings = " ".join(ast.get_docstring(node) or "" for node in [*functions, module])
+    section = re.search(r"(§|Figure |[Cc]h\. |Chapter )\d+(\.\d+)*", docstrings)
+    words = name.removeprefix("test_").replace("_", " ")
+    source = section[0] if section else "a rule of tf-raft"
+    return f"The core departs from {source}: {words}."
