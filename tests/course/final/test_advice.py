@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.course.final.nodes import edited
+from tests.course.final.nodes import ANSWER, IS_NEW, READ, edited
 from tests.course.final.stages import after_milestone
 from tfraft.cli.commands.learn_actions.results import scene_lines
 from tfraft.course.final.advice import mistake_of
@@ -171,3 +171,12 @@ def on_message(me, sender, message):
 def test_node_that_does_not_show_its_log_needs_answers_for_replication(tmp_path):
     failure = first_failure(tmp_path, f"{after_milestone(2)}\ndel on_inspect")
     assert (failure.milestone, failure.finding.symptom.name) == (2, "no answer")
+
+
+def test_missing_session_does_not_hide_a_mistake_of_the_log(tmp_path):
+    stops_reading = READ.replace(":", ' and (command[0] != "GET" or me.current_term == 1):')
+    path = tmp_path / "node.py"
+    path.write_text(edited(ANSWER, IS_NEW, "if True:", READ, stops_reading), encoding="utf-8")
+    check = NodeCheck(FileProgram(path), SCENES)
+    check.play_scene(next(scene for scene in SCENES if scene.title.startswith("an old leader has entries")))
+    assert (check.first.milestone, check.first.finding.symptom.name) == (3, "no answer")

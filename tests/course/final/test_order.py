@@ -9,6 +9,7 @@ import pytest
 from tfraft.course.final.answers import wrong_answer
 from tfraft.course.final.client_call import ClientCall
 from tfraft.course.final.order import first_impossible
+from tfraft.course.final.symptoms import Milestone
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.linearizability import judge
 
@@ -78,3 +79,16 @@ def test_reads_with_different_orders_get_advice_about_the_log():
 def test_read_is_named_with_the_append_whose_length_it_contradicts():
     calls = overlapping_appends((("APPEND", "x", "c"), 1), (("APPEND", "x", "d"), 4), (("GET", "x"), "acbd"))
     assert wrong_answer(calls).facts.startswith("s1 answers APPEND x c of c2 with 1. Later, s3 answers GET x")
+
+
+@pytest.mark.parametrize(
+    ("sent_at", "length", "milestone"),
+    [([1, 2], 3, Milestone.CLIENTS), ([1, 2], 4, Milestone.LOG), ([1], 3, Milestone.LOG), ([1, 9], 3, Milestone.LOG)],
+)
+def test_wrong_length_counts_against_sessions_only_if_earlier_copies_explain_it(sent_at, length, milestone):
+    calls = [
+        ClientCall(0, "c0", 1, ("APPEND", "x", "a"), sent_at, 3, "s1", 1),
+        ClientCall(1, "c1", 1, ("APPEND", "x", "b"), [4], 5, "s1", length),
+        ClientCall(2, "c2", 1, ("APPEND", "x", "c"), [6]),
+    ]
+    assert wrong_answer(calls).milestone is milestone
