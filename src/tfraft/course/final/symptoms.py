@@ -308,6 +308,10 @@ ORDER_OF_ACTIONS: Final = (
 
 # --- Advice if a fault has lasted for long ---
 
+OLD_REPLIES: Final = (
+    "In this scene, a server gets replies to requests from before its restart. If you match replies by a message "
+    "number that starts again after a restart, also check their term."
+)
 AFTER_A_LONG_DELAY: Final = (
     "In this scene, faults, messages and retries take up to minutes. Does anything in your node change with the time "
     "or with the number of requests, such as a timeout, the servers that count for a majority, or the requests that it "

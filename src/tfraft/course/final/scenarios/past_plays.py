@@ -130,3 +130,19 @@ def restart_after_a_no_op(world: DirectedNetwork, stranded: int) -> None:
     world.restart("s1")
     world.lead("s1", "s3")
     world.serve("s1", "s2")
+
+
+def replies_from_before_a_restart(world: DirectedNetwork, connected_ms: int) -> None:
+    """s1 restarts and leads again. If its message numbers restart too, old replies seem to confirm a new entry."""
+    world.lead("s1", "s2", "s3", writes=3)
+    world.run(3 * RETRY_MS)  # The old replies must cover all numbers that s1 uses after its restart.
+    old = [world.between(follower, "s1") for follower in ("s2", "s3")]
+    world.restart("s1")
+    world.elect("s1", "s2", "s3")
+    world.run(connected_ms)  # Some leaders ignore requests until they have committed a no-op.
+    world.strand("s1", 1)
+    world.run(RETRY_MS // 2)  # Some send the entry only with the next heartbeat.
+    for replies in old:
+        world.delayed(replies)
+    world.run(RETRY_MS)
+    world.lead("s2", "s3")
