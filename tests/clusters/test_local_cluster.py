@@ -52,7 +52,7 @@ def test_type_conflict_is_an_error_and_changes_nothing() -> None:
 def test_cluster_describes_itself_its_nodes_and_its_leader(kind: str) -> None:
     async def main() -> None:
         events: list[Event] = []
-        cluster = make(kind)
+        cluster = make(kind, calm=True)
         cluster.observe(events.append)
         async with cluster:
             assert cluster.info.kind == {"memory": "memory", "tcp": "TCP"}[kind]

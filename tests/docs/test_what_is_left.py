@@ -185,16 +185,18 @@ def test_backup_is_preferred_to_a_survivor_that_lags_behind_it(cluster):
     assert cluster.lost_writes() == 7
 
 
-@pytest.mark.parametrize(("options", "chosen", "lost"), [([], "n1", 0), (["--keep-entries=1"], "backup", 7)])
-def test_lone_server_with_a_damaged_snapshot_needs_the_backup_only_if_its_log_is_trimmed(
-    operator, options, chosen, lost
+@pytest.mark.parametrize(("has_records", "chosen", "lost"), [(True, "n1", 0), (False, "backup", 7)])
+def test_lone_server_with_a_damaged_snapshot_needs_the_backup_only_if_earlier_records_are_lost(
+    operator, has_records, chosen, lost
 ):
-    operator.start("n1", options=options)
+    operator.start("n1", options=["--keep-entries=1"])
     operator.write(50)
     operator.take_backup("n1")
     operator.write(7)
     operator.stop("n1")
     flip(next(operator.site.data("n1").rglob("*.snapshot")), 300)
+    if not has_records:
+        flip(next(operator.site.data("n1").rglob("*01.wal")), 1_000)
     n1 = operator.site.serve("n1")
     assert (n1.exit_code(), "what-is-left" in n1.last_words) == (7, True)
     assert operator.follow_lost_quorum("n1") == chosen

@@ -26,7 +26,7 @@ from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import AnswerStatus
-from tfraft.errors import CorruptState
+from tfraft.errors import FOR_LOCAL_CLUSTERS, CorruptState
 from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
 
@@ -228,7 +228,7 @@ def test_cluster_with_only_damaged_nodes_reports_this_and_does_not_wait_forever(
             for server_id in ("n1", "n2", "n3"):
                 assert detail_of(cluster, server_id).endswith(
                     f"{server_id} stops: no leader was found within 1 s to recover the damaged data: "
-                    "start the other servers, or see docs/backup.md#what-is-left"
+                    f"start the other servers, or {FOR_LOCAL_CLUSTERS}"
                 )
 
             async def all_ended() -> bool:
