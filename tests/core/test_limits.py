@@ -156,6 +156,7 @@ def test_a_deposed_leader_saves_the_rest_of_a_burst_before_it_acknowledges_it() 
 def test_only_the_latest_replies_wait_for_a_disk_that_hangs() -> None:
     raft = follower_of("b")
     hanging = receive(raft, AppendEntries(1, "b", 0, 0, log(1)))
+    raft.state.now += 2 * raft.state.config.election_timeout_s
     receive(raft, *(AppendEntries(1, "b", 1, 1, read_round=number) for number in range(MAX_HELD_REPLIES + 5)))
     save_done(raft, hanging)
     assert [reply.read_round for _, reply in raft.take_effects().replies] == list(range(5, MAX_HELD_REPLIES + 5))

@@ -172,6 +172,17 @@ def test_a_call_gets_the_one_reply_to_its_request() -> None:
     assert lab.take_sent() == [("b@b:1", AppendEntriesReply(1, "a", True))]
 
 
+def test_a_call_never_gets_an_early_reply():
+    lab = Lab()
+    lab.receive(heartbeat())
+    lab.saved()
+    replies = []
+    lab.node.receive(AppendEntries(1, "b", 0, 0, Entries.of(Entry(1, EntryKind.NO_OP)), read_round=1), replies.append)
+    lab.loop.run()
+    lab.saved()
+    assert replies == [AppendEntriesReply(1, "a", True, match_index=1, read_round=1)]
+
+
 def test_a_server_without_a_configuration_replies_to_the_address_in_the_request() -> None:
     """§4.2.1: a server that is catching up does not know the address of the leader yet."""
     lab = Lab(configuration=EMPTY)

@@ -13,6 +13,7 @@ BASIC_ANSWERS = {
     "ignores_candidate": False,
     "must_step_down": False,
     "first_entry": (EntryKind.NO_OP, b""),
+    "answer_reads_early": False,
     "accept_reply": True,
     "overload_reason": "",
 }

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import Configuration, ServerId
-from tfraft.core.effects import Piece, Token
+from tfraft.core.effects import Envelope, Piece, Token
 from tfraft.core.entry import EntryKind
 from tfraft.core.messages import PreVote
 from tfraft.core.overlap import Overlap
@@ -139,6 +139,10 @@ class ReadState:
     """The number of the latest round."""
     open_rounds: list[ReadRound] = field(default_factory=list)
     """The rounds of reads that a majority has not answered yet, oldest first."""
+    seen_round: tuple[int, int] = (0, 0)
+    """The term and number of the latest round that has reached us as a follower."""
+    early_reply: Envelope | None = None
+    """Our answer to that round, in case this turn begins a save (see `early_replies.py`)."""
     lease_broken: bool = False
     """TimeoutNow was sent in this term, so another leader may be elected before our lease ends (§6.4.1)."""
     on_follower: list[Token] = field(default_factory=list)

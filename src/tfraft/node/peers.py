@@ -5,9 +5,10 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final, get_args
 
+from tfraft.core import early_replies
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Envelope
-from tfraft.core.messages import InstallSnapshot, Message, Reply, address_in, sender_of
+from tfraft.core.messages import AppendEntries, InstallSnapshot, Message, Reply, address_in, sender_of
 from tfraft.core.state import RaftState
 from tfraft.node.peer_connections import PeerConnections
 from tfraft.node.reporting.counters import HasMetrics, Sample
@@ -54,6 +55,8 @@ class Peers:
             self._reported_addresses[sender] = address
         if on_reply is not None:
             self._reply_callbacks[sender] = on_reply
+            if isinstance(message, AppendEntries):  # A call has only one reply, which must not be an early one.
+                early_replies.note_round(self._raft, message)
 
     def heard_s(self) -> dict[ServerId, float]:
         """Seconds since the last message of any kind from each server."""

@@ -6,6 +6,7 @@ from zlib import crc32
 
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
+from tfraft.core.early_replies import is_early
 from tfraft.core.entry import Entries
 from tfraft.core.message_fields import MESSAGE_FIELDS
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, Message
@@ -28,9 +29,12 @@ def traced_message(message: Message, source: ServerId, target: ServerId) -> Trac
         value = getattr(message, name)
         if value != default:
             shown[name] = _plain(value)
+    if isinstance(message, AppendEntriesReply) and is_early(message):
+        del shown["success"]  # It is no refusal.
     kind = type(message).__name__
-    checksum = crc32(repr((kind, source, target, message.term, shown)).encode())
-    return TracedMessage(id=checksum, from_=source, to=target, kind=kind, term=message.term, fields=shown)
+    term = getattr(message, "term", 0)  # A kind that a learner has added may have none.
+    checksum = crc32(repr((kind, source, target, term, shown)).encode())
+    return TracedMessage(id=checksum, from_=source, to=target, kind=kind, term=term, fields=shown)
 
 
 def is_heartbeat(message: Message) -> bool:
@@ -39,7 +43,7 @@ def is_heartbeat(message: Message) -> bool:
         case AppendEntries():
             return not message.entries
         case AppendEntriesReply():
-            return message.success and message.match_index == message.prev_log_index
+            return is_early(message) or (message.success and message.match_index == message.prev_log_index)
         case _:
             return False
 

@@ -180,7 +180,7 @@ def is_heartbeat(step: Step) -> bool:
     if message.kind == "AppendEntries":
         return "entries" not in fields
     has_no_entries = fields.get("match_index") == fields.get("prev_log_index")
-    return message.kind == "AppendEntriesReply" and bool(fields["success"]) and has_no_entries
+    return message.kind == "AppendEntriesReply" and bool(fields.get("success", True)) and has_no_entries
 
 
 def state_after(before: Step | None, step: Step) -> Step:

@@ -51,10 +51,14 @@ const SENTENCES = {
     if (!count) return `${message.from} sends ${message.to} a heartbeat: it is the leader, and its log has ${place}.`;
     return `${message.from} sends ${message.to} ${count === 1 ? "an entry" : `${count} entries`} to follow ${place}.`;
   },
-  AppendEntriesReply: (fields, { from, to }) =>
-    fields.success === false
+  AppendEntriesReply: (fields, { from, to }) => {
+    if (fields.success === undefined && fields.read_round) {
+      return `${from} confirms that ${to} is still its leader, so that reads need not wait for its disk.`;
+    }
+    return fields.success === false
       ? `${from} refuses: its log does not have the entry before these, so ${to} must go back, or the request is of an old term.`
-      : `${from} confirms to ${to} that its log matches up to index ${fields.match_index}, and is on disk.`,
+      : `${from} confirms to ${to} that its log matches up to index ${fields.match_index}, and is on disk.`;
+  },
   InstallSnapshot: (_, { from, to }) =>
     `${from} sends a part of its snapshot to ${to}, which needs entries that were compacted away.`,
   InstallSnapshotReply: (fields, { from }) => `${from} has the first ${fields.offset} bytes of the snapshot.`,
