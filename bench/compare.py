@@ -1,12 +1,15 @@
-"""Compares a tf-raft cluster with other systems, using independent load generators.
+"""Compares a tf-raft cluster with other systems.
 
-    python -m bench.compare [rounds] [seconds]
+    python -m bench.compare [rounds] [seconds] [delay of a sync in ms]
 
 In each round, every system is started, gets all loads, and is stopped before the next one starts. The rounds are
 interleaved, so that changes in the machine's speed affect all systems alike. The table has medians, and ratios to etcd.
 Needs etcd-server, redis-server, redis-tools and nghttp2-client from Debian, pysyncobj from PyPI, and for RedisRaft the
 path of its module in REDISRAFT (see `rivals.RedisRaft`). Systems that are not installed are skipped. A system that
 fails a load is started again for the next one, and the table shows the failure.
+
+With a delay, strace imitates slow disks, and the result is a Markdown table of latencies for the systems that sync on
+a majority. These loads, and all that mix reads and writes, come from `mixed.py`; the others from independent programs.
 """
 
 import json
@@ -20,10 +23,14 @@ from pathlib import Path
 from statistics import median
 
 from bench.loads import Figure, Load
-from bench.rivals import SYSTEMS, Etcd, PySyncObj, RedisAlone, RedisRaft, System, running
-from bench.tables import show
+from bench.mixed import by_threads
+from bench.rivals import SYSTEMS, Etcd, PySyncObj, RedisAlone, RedisRaft, System, TfRaft, running
+from bench.tables import machine, show
 
+READS_BESIDE_WRITERS = (Load(1, reads=True, neighbours=1), Load(1, reads=True, neighbours=10))
+SLOW_DISK_LOADS = (Load(1, reads=True), *READS_BESIDE_WRITERS, Load(1), Load(10))
 LOADS: tuple[Load, ...] = (Load(1), Load(50), Load(256), Load(50, in_flight=16), Load(50, reads=True))
+LOADS += (*READS_BESIDE_WRITERS, Load(10, reads=True, neighbours=10), Load(10, neighbours=10))
 LOADS += (Load(50, runs_job=True), *(Load(50, value_bytes=size) for size in (1_000, 10_000, 100_000)))
 PROGRAMS = {Etcd.name: ("etcd", "h2load"), RedisAlone.name: ("redis-server",)}
 MODULES = {PySyncObj.name: ("pysyncobj",)}
@@ -42,26 +49,30 @@ def installed(kind: type[System]) -> bool:
     return not missing
 
 
-def measure(kinds: Sequence[type[System]], loads: Sequence[Load], rounds: int, seconds: float) -> Results:
+def measure(
+    kinds: Sequence[type[System]], loads: Sequence[Load], rounds: int, seconds: float, sync_delay_s: float = 0.0
+) -> Results:
     """Run each system with all loads that it supports."""
     results: Results = {kind.name: {load: [] for load in filter(kind.takes, loads)} for kind in kinds}
     for turn in range(rounds):
         for kind in kinds:
-            for load, figure in run_loads(kind, [*results[kind.name]], seconds):
+            for load, figure in run_loads(kind, [*results[kind.name]], seconds, sync_delay_s):
                 results[kind.name][load].append(figure)
                 outcome = "failed" if figure is None else f"{figure.per_s:,.0f}/s"
                 print(f"round {turn + 1}: {kind.name}, {load}: {outcome}", file=sys.stderr)
     return results
 
 
-def run_loads(kind: type[System], loads: list[Load], seconds: float) -> Iterator[tuple[Load, Figure | None]]:
+def run_loads(
+    kind: type[System], loads: list[Load], seconds: float, sync_delay_s: float
+) -> Iterator[tuple[Load, Figure | None]]:
     """Each load with its result. After a failure, a new system gets the remaining loads, unless it did not start."""
     while loads:
         has_started = False
         try:
             with (
                 tempfile.TemporaryDirectory(prefix="tf-raft-compare-") as base,
-                running(kind, Path(base, "system")) as system,
+                running(kind, Path(base, "system"), sync_delay_s) as system,
             ):
                 has_started = True
                 while loads:
@@ -77,7 +88,10 @@ def run_loads(kind: type[System], loads: list[Load], seconds: float) -> Iterator
 def run_load(system: System, load: Load, seconds: float) -> Figure:
     """The result of one load. Raises RuntimeError if its writes had no effect."""
     before = system.written()
-    figure = system.run(load, seconds)
+    if load.neighbours or system.sync_delay_s:
+        figure = by_threads(system.connector(), load, seconds, read_pause_s=system.sync_delay_s)
+    else:
+        figure = system.run(load, seconds)
     if not load.reads and system.written() <= before:
         raise RuntimeError("it has written nothing")
     return figure
@@ -111,11 +125,45 @@ def report(results: Results, loads: Sequence[Load], title: str) -> None:
     print(json.dumps(rates))
 
 
-def main(rounds: int, seconds: float) -> None:
+def latency_cell(rounds: list[Figure | None]) -> str:
+    """The medians of the rounds' p50 and p99 in milliseconds, and the number of failed rounds."""
+    figures = list(filter(None, rounds))
+    parts = []
+    if figures:
+        p50_s = median(figure.p50_s for figure in figures)
+        p99_s = median(figure.p99_s for figure in figures)
+        parts.append(f"{1000 * p50_s:.1f} ({1000 * p99_s:.1f})")
+    if None in rounds:
+        parts.append(f"{rounds.count(None)} of {len(rounds)} failed")
+    return ", ".join(parts)
+
+
+def latency_table(results: Results, loads: Sequence[Load]) -> str:
+    """A Markdown table with a row for each load, and a column for each system."""
+    lines = [f"| median (p99) in ms | {' | '.join(results)} |", "|---|" + "---|" * len(results)]
+    for load in loads:
+        latencies = " | ".join(latency_cell(by_load[load]) for by_load in results.values())
+        lines.append(f"| {load} | {latencies} |")
+    return "\n".join(lines)
+
+
+def main(rounds: int, seconds: float, sync_delay_s: float = 0.0) -> None:
     """Measure all systems that are installed, and print the results."""
-    results = measure([*filter(installed, SYSTEMS)], LOADS, rounds, seconds)
-    report(results, LOADS, f"{rounds} rounds of {seconds:g} s")
+    title = f"{rounds} rounds of {seconds:g} s"
+    if not sync_delay_s:
+        report(measure(list(filter(installed, SYSTEMS)), LOADS, rounds, seconds), LOADS, title)
+        return
+    if shutil.which("strace") is None:
+        sys.exit("a delay needs strace, which is not installed")
+    title += f", each sync delayed by {1000 * sync_delay_s:g} ms   ({machine()})"
+    kinds = list(filter(installed, (TfRaft, RedisRaft, Etcd)))
+    results = measure(kinds, SLOW_DISK_LOADS, rounds, seconds, sync_delay_s)
+    print(f"{title}\n\n{latency_table(results, SLOW_DISK_LOADS)}")
 
 
 if __name__ == "__main__":
-    main(int(sys.argv[1]) if len(sys.argv) > 1 else 3, float(sys.argv[2]) if len(sys.argv) > 2 else 3.0)
+    main(
+        rounds=int(sys.argv[1]) if len(sys.argv) > 1 else 3,
+        seconds=float(sys.argv[2]) if len(sys.argv) > 2 else 3.0,
+        sync_delay_s=float(sys.argv[3]) / 1000 if len(sys.argv) > 3 else 0.0,
+    )

@@ -41,11 +41,16 @@ class Load:
     reads: bool = False
     value_bytes: int = VALUE_BYTES
     runs_job: bool = False
+    neighbours: int = 0
+    """Further clients, which are not measured. They write beside readers, and read beside writers."""
 
     def __str__(self) -> str:
         what = "the script JOB" if self.runs_job else "GET" if self.reads else "SET"
         what += f" of {self.value_bytes // 1000} KB" if self.value_bytes != VALUE_BYTES else ""
         clients = "1 client" if self.clients == 1 else f"{self.clients} clients"
+        if self.neighbours:
+            noun = "writer" if self.reads else "reader"
+            clients += f" beside 1 {noun}" if self.neighbours == 1 else f" beside {self.neighbours} {noun}s"
         return f"{what}, {clients}" + (f" x {self.in_flight}" if self.in_flight > 1 else "")
 
 
@@ -89,7 +94,8 @@ def by_h2load(url: str, load: Load, seconds: float) -> Figure:
     This is no advantage for etcd: its work does not depend on the key."""
     with tempfile.TemporaryDirectory() as directory:
         body, log = Path(directory, "body"), Path(directory, "log")
-        body.write_bytes(grpc_frame(_text(1, b"key:1") if load.reads else _text(1, b"key:1") + _text(2, b"x" * 100)))
+        key = protobuf_field(1, b"key:1")
+        body.write_bytes(grpc_frame(key if load.reads else key + protobuf_field(2, b"x" * 100)))
         method = "Range" if load.reads else "Put"
         command = [
             "h2load",
@@ -114,7 +120,7 @@ def grpc_frame(message: bytes) -> bytes:
     return b"\0" + struct.pack(">I", len(message)) + message
 
 
-def _text(number: int, data: bytes) -> bytes:
+def protobuf_field(number: int, data: bytes) -> bytes:
     """A protobuf field with fewer than 128 bytes."""
     return bytes([number << 3 | 2, len(data)]) + data
 

@@ -22,6 +22,7 @@ from time import monotonic, sleep
 from typing import Any, TypeVar
 
 from bench.loads import Figure, Load, by_h2load, by_redis_benchmark, etcd_leads, etcd_revision, redis_says
+from bench.mixed import Connect, etcd_client, redis_client
 from bench.tables import percentile
 
 PATIENCE_S = 30.0
@@ -43,6 +44,14 @@ def free_ports(count: int) -> list[int]:
     return free
 
 
+def slow_syncs(delay_s: float) -> list[str]:
+    """A prefix for a command that delays each of its syncs. Unlike a preloaded library, strace also works for Go."""
+    # With -D, the command keeps the process id. Despite --seccomp-bpf, strace also stops some other system calls:
+    # it wakes about 5 times for a read of tf-raft, 19 times for one of etcd, and hardly ever for RedisRaft.
+    strace = ["strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.devnull, "-e", "signal=none"]
+    return [*strace, "-e", "trace=fsync,fdatasync", "-e", f"inject=fsync,fdatasync:delay_enter={round(delay_s * 1e6)}"]
+
+
 class System:
     """A running system; `processes` belong to it."""
 
@@ -53,6 +62,8 @@ class System:
         self.processes: list[subprocess.Popen[bytes]] = []
         self.environment: dict[str, str] = {}
         """Additional environment variables of its processes."""
+        self.sync_delay_s = 0.0
+        """The time that is added to each sync of the processes from `spawn`."""
 
     def start(self) -> None:
         """Start the system; returns when it accepts writes."""
@@ -66,12 +77,18 @@ class System:
         """Run a load."""
         raise NotImplementedError
 
+    def connector(self) -> Connect:
+        """A function that connects a client to the current leader."""
+        raise NotImplementedError
+
     def written(self) -> int:
         """A number that grows with each write, to verify that writes are executed."""
         raise NotImplementedError
 
     def spawn(self, *command: str) -> None:
         """Start a process of this system."""
+        if self.sync_delay_s:
+            command = (*slow_syncs(self.sync_delay_s), *command)
         log = self.directory / f"{len(self.processes)}.log"
         with log.open("wb") as out:
             environment = {**os.environ, **self.environment}
@@ -130,6 +147,9 @@ class TfRaft(System):
     def run(self, load: Load, seconds: float) -> Figure:
         return by_redis_benchmark(self.leading_port(), load, seconds)
 
+    def connector(self) -> Connect:
+        return partial(redis_client, self.leading_port())
+
     def written(self) -> int:
         return int(self._raft_section(self.leading_port())["raft_commit_index"])
 
@@ -153,10 +173,13 @@ class Etcd(System):
 
     @staticmethod
     def takes(load: Load) -> bool:
-        return load == Load(load.clients, load.in_flight, load.reads)
+        return load == Load(load.clients, load.in_flight, load.reads, neighbours=load.neighbours)
 
     def run(self, load: Load, seconds: float) -> Figure:
         return by_h2load(next(filter(etcd_leads, self.urls)), load, seconds)
+
+    def connector(self) -> Connect:
+        return partial(etcd_client, next(filter(etcd_leads, self.urls)))
 
     def written(self) -> int:
         return etcd_revision(self.urls[0])
@@ -170,11 +193,14 @@ class RedisAlone(System):
     def start(self) -> None:
         (self.port,) = free_ports(1)
         command = ["redis-server", "--port", str(self.port), "--dir", str(self.directory), "--save", ""]
-        self.spawn(*command, "--appendonly", "yes", "--appendfsync", "always")
+        self.spawn(*command, "--bind", "127.0.0.1", "--appendonly", "yes", "--appendfsync", "always")
         until(lambda: redis_says(self.port, "PING").strip() == "PONG", "Redis answers")
 
     def run(self, load: Load, seconds: float) -> Figure:
         return by_redis_benchmark(self.port, load, seconds)
+
+    def connector(self) -> Connect:
+        return partial(redis_client, self.port)
 
     def written(self) -> int:
         # Not the number of keys: on a fast machine, all keys exist soon.
@@ -196,7 +222,7 @@ class RedisRaft(System):
         for port in self.ports:
             directory = self.directory / str(port)
             directory.mkdir()
-            command = [server, "--port", str(port), "--dir", str(directory), "--save", ""]
+            command = [server, "--bind", "127.0.0.1", "--port", str(port), "--dir", str(directory), "--save", ""]
             self.spawn(*command, "--loadmodule", os.environ["REDISRAFT"], "--raft.addr", f"127.0.0.1:{port}")
             until(lambda port=port: redis_says(port, "PING").strip() == "PONG", "Redis answers")
             first = port == self.ports[0]
@@ -205,6 +231,9 @@ class RedisRaft(System):
 
     def run(self, load: Load, seconds: float) -> Figure:
         return by_redis_benchmark(self.ports[0], load, seconds)
+
+    def connector(self) -> Connect:
+        return partial(redis_client, self.ports[0])
 
     def written(self) -> int:
         return int(self._field("raft_commit_index"))
@@ -257,10 +286,11 @@ SYSTEMS = (TfRaft, RedisRaft, Etcd, RedisAlone, PySyncObj)
 
 
 @contextlib.contextmanager
-def running(make: Callable[[Path], S], directory: Path) -> Iterator[S]:
+def running(make: Callable[[Path], S], directory: Path, sync_delay_s: float = 0.0) -> Iterator[S]:
     """Start a system with its data in this directory, and stop it at the end of the block."""
     directory.mkdir()
     system = make(directory)
+    system.sync_delay_s = sync_delay_s
     try:
         system.start()
         yield system

@@ -1,14 +1,17 @@
-"""`python -m bench.compare` keeps all other results when a system fails."""
+"""`python -m bench.compare` counts no error as an answer, and keeps all other results when a system fails."""
 
 import json
 import subprocess
+from functools import partial
 
 import pytest
 
-from bench.compare import measure, report
+from bench.compare import latency_table, measure, report
 from bench.loads import Figure, Load
+from bench.mixed import READ_KEY, WRITTEN_KEY, by_threads, redis_client
 from bench.rivals import System
 from tests.support.systems import needs_unix
+from tests.testing.load.fake_redis import FakeRedis
 
 SMALL, LARGE, READS = LOADS = (Load(1), Load(1, value_bytes=100_000), Load(1, reads=True))
 FIGURE = Figure(1000.0, 0.001, 0.002)
@@ -81,3 +84,20 @@ def test_the_table_shows_the_failed_rounds_beside_the_results_of_the_others(caps
     assert " ".join(first.split()) == "SET, 1 client: etcd 2 of 2"
     assert " ".join(second.split()) == "SET, 1 client: other 1,000 1.00 ms 2.00 ms 1 of 2"
     assert json.loads(rates) == {"etcd": {"SET, 1 client": [None, None]}, "other": {"SET, 1 client": [None, 1000.0]}}
+
+
+def test_the_latency_table_shows_milliseconds_and_failed_rounds():
+    load = Load(1, reads=True, neighbours=10)
+    assert latency_table({"a": {load: [FIGURE, None]}, "b": {load: [None, None]}}, [load]).splitlines() == [
+        "| median (p99) in ms | a | b |",
+        "|---|---|---|",
+        "| GET, 1 client beside 10 writers | 1.0 (2.0), 1 of 2 failed | 2 of 2 failed |",
+    ]
+
+
+@pytest.mark.parametrize("refused", [[b"GET", READ_KEY], [b"SET", WRITTEN_KEY]])
+def test_an_error_for_a_reader_or_its_neighbour_fails_the_load(refused):
+    with FakeRedis(lambda words: b"-NOLEADER\r\n" if words[:2] == refused else None) as server:
+        connect = partial(redis_client, int(server.address.partition(":")[2]))
+        with pytest.raises(RuntimeError, match="NOLEADER"):
+            by_threads(connect, Load(1, reads=True, neighbours=1), seconds=0)
