@@ -136,7 +136,8 @@ def query(line: str) -> bytes:
         ("KEYS x", True),
         ("SCAN 0", True),
         ("RANDOMKEY", True),
-        ("TF.EXEC 0", True),
+        ("TF.EXEC 0", False),
+        ("TF.EXEC 1 other 0", True),
         ("OBJECT ENCODING k", True),
         ("GET other", False),
         ("GET later", False),
@@ -160,7 +161,7 @@ def test_a_query_needs_the_current_time_if_one_of_its_keys_has_expired(
     assert not store.needs_time(query(line), NOW_MS)
     assert store.needs_time(query(line), NOW_MS + 10_000) is needs_time
     assert store.needs_time(query(line), NOW_MS + 9_999) is (
-        needs_time and line in ("TTL later", "PTTL later", "TF.EXEC 0")
+        needs_time and line in ("TTL later", "PTTL later", "TF.EXEC 1 other 0")
     )
     store.advance(NOW_MS + 10_000)
     assert not store.needs_time(query(line), NOW_MS + 10_000)

@@ -48,6 +48,7 @@ from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp, StreamReader
 from tfraft.store.state.changes import ChangeFeed, OnChange
 from tfraft.store.state.database import Database
 from tfraft.store.state.waiters import WaitListener
+from tfraft.store.transactions import EXEC
 from tfraft.store.types.list_value import ListValue
 from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
 
@@ -55,8 +56,10 @@ _ASK_FOR_IDLE_TIME: Final = [
     name for name, command in COMMANDS.items() if command.group == "stream" and "uses_time" in command.flags
 ]
 # Searching the bytes is faster than decoding every query. The first 24 bytes may belong to a wrapper such as TF.IN.
+# In a transaction, the command may be anywhere.
 _may_ask_for_idle_time: Final = re.compile(
-    rb".{0,24}(?:%b)" % b"|".join(name.split()[0] for name in _ASK_FOR_IDLE_TIME), re.DOTALL | re.IGNORECASE
+    rb"(?:.{0,24}|.{0,8}TF\.EXEC.*)(?:%b)" % b"|".join(name.split()[0] for name in _ASK_FOR_IDLE_TIME),
+    re.DOTALL | re.IGNORECASE,
 ).match
 _SNAPSHOT_KIND: Final = b"tf-raft store"
 
@@ -378,7 +381,8 @@ class Store:
         """Whether log time must advance to `now_ms` before `query` can be answered.
 
         This is the case if one of its keys or a field in them expires by then, or if the query asks for the remaining
-        time to live, or for the time since a consumer of a stream was active."""
+        time to live, or for the time since a consumer of a stream was active. A transaction without watched keys or
+        fences needs the time only if one of its commands does."""
         try:
             return self._may_need_time(query) and self._needs_time(codec.decode(query), now_ms)
         except CommandError:
@@ -397,7 +401,11 @@ class Store:
             return False
         if now_ms <= database.time_ms:
             return False
+        if command.wraps is not None and args[:2] == [EXEC, b"0"]:
+            return any(self._needs_time(inner, now_ms) for inner in command.wraps(args))
         uses_time = "uses_time" in command.flags
+        if command.needs_draft and self.query_script and self._shared.version >= SCRIPT_EFFECTS_SINCE:
+            uses_time = False  # `query_script` notices if the script calls a command such as TTL.
         if uses_time and command.group == "stream":
             return True
         until_ms = MAX_INTEGER if uses_time else now_ms  # A reply such as that of TTL depends on any deadline.
