@@ -1,4 +1,4 @@
-"""Counts what one use of a cluster of three costs, in virtual time. Computing takes no time here."""
+"""Counts what one use of a cluster costs, in virtual time. Computing takes no time here."""
 
 import asyncio
 from collections import Counter
@@ -23,14 +23,14 @@ from tfraft.core.configuration import Configuration
 from tfraft.core.messages import AppendEntries, TimeoutNow
 from tfraft.errors import TfRaftError
 from tfraft.node.node import RaftNode
-from tfraft.objects.definition import ReplicatedBase, command
+from tfraft.objects.definition import ReplicatedBase, command, query
 from tfraft.resp.connection import Connection
 from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.state import ServerState
 from tfraft.version import CLUSTER_VERSION
 
-SERVERS = {name: name for name in ("leader", "follower", "third")}
+SERVERS = ("leader", "follower", "third", "fourth", "fifth")
 COMMANDS = {
     "SET 100 B": (b"SET", b"key", bytes(100)),
     "SET 10 KB": (b"SET", b"key", bytes(10_000)),
@@ -40,8 +40,11 @@ COMMANDS = {
     "method": (b"EVALMETHOD", b"Tally", b"add", b"{}"),
     "EVAL INCR": (b"EVAL", b"return redis.call('INCR', KEYS[1])", b"1", b"count"),
     "EVAL GET": (b"EVAL", b"return redis.call('GET', KEYS[1])", b"1", b"key"),
+    "EVAL_RO": (b"EVAL_RO", b"return redis.call('GET', KEYS[1])", b"1", b"key"),
+    "query": (b"EVALMETHOD_RO", b"Tally", b"total", b"{}"),
 }
 TRANSACTION_SIZE = 10
+WRITERS = 3
 LINKS = {"fast": (0.0005, inf), "far": (0.04, inf), "narrow": (0.005, 5e6)}
 """The delay in seconds, and the bytes per second, from one server to another."""
 READ_BYTES = 256 * 1024
@@ -65,6 +68,10 @@ class Tally(ReplicatedBase):
     @command
     def add(self) -> None:
         self.count += 1
+
+    @query
+    def total(self) -> int:
+        return self.count
 
 
 def now():
@@ -192,12 +199,11 @@ class Transport:
 
 async def start_nodes(stack, network, connect, disks):
     nodes = {}
-    for name, disk in zip(SERVERS, disks, strict=True):
+    configuration = Configuration.of({name: name for name in disks})
+    for name, disk in disks.items():
         server = MemoryServer()
         network.add(name, server)
-        nodes[name] = await RaftNode.create(
-            name, server, disk, connect, configuration=Configuration.of(SERVERS), rng=Random(name)
-        )
+        nodes[name] = await RaftNode.create(name, server, disk, connect, configuration=configuration, rng=Random(name))
         stack.push_async_callback(nodes[name].stop, hand_over=False)
         nodes[name].service.scripts.methods.load(Tally)  # `Equipment` would add a time limit in real time.
     nodes["leader"].receive(TimeoutNow(0, ""))
@@ -222,10 +228,11 @@ def new_user(stack, use, node, connect):
 async def make_calls(user, use):
     names = islice(cycle(use.command.split(", ")), use.calls)
     commands = [COMMANDS[name] for name in names]
-    if use.style == "multi":
+    if use.style in ("multi", "pipelines"):
+        send = user.transaction if use.style == "multi" else user.pipeline
         outcomes = []
         for start in range(0, use.calls, TRANSACTION_SIZE):
-            outcomes += await user.transaction(commands[start : start + TRANSACTION_SIZE])
+            outcomes += await send(commands[start : start + TRANSACTION_SIZE])
         return outcomes
     if use.style == "single":
         return [await user.call(words) for words in commands]
@@ -235,18 +242,40 @@ async def make_calls(user, use):
     return await user.pipeline(commands)
 
 
-async def measure(use):
+async def add_writers(stack, user):
+    """Other calls keep every disk busy."""
+
+    async def keep_writing():
+        while not is_over.is_set():
+            assert await user.call((b"INCR", b"other")) == "OK"
+
+    is_over = asyncio.Event()
+    for _ in range(WRITERS):
+        stack.push_async_callback(asyncio.wait_for, asyncio.create_task(keep_writing()), 10)
+        await asyncio.sleep(0.017)  # Not in step with the saves.
+    stack.callback(is_over.set)
+
+
+async def add_expiring_key(stack, user):
+    assert await user.call((b"SET", b"unrelated", b"value", b"EX", b"3600")) == "OK"
+
+
+async def measure(use, servers, neighbours):
     counts = Counter()
     network = MemoryNetwork()
     connect = partial(Link, network, counts)
-    disks = [Disk(counts) for _ in SERVERS]
+    disks = {name: Disk(counts) for name in SERVERS[:servers]}
     async with AsyncExitStack() as stack:
         nodes = await start_nodes(stack, network, partial(connect, use.link), disks)
         user = new_user(stack, use, nodes[use.server], connect)
         assert await user.call(COMMANDS["SET 100 B"]) == "OK"  # It opens a session.
-        for disk in disks:
+        for disk in disks.values():
             disk.slow_down(use.save_ms / 1000)
         assert await user.call(COMMANDS["SET 100 B"]) == "OK"
+        for add_neighbour in neighbours:
+            # Redis clients share the gateway of their server. A Python client has its own session.
+            other = user if use.client == "Redis" else new_user(stack, use, nodes[use.server], connect)
+            await add_neighbour(stack, other)
         counts.clear()
         log = nodes["leader"].raft.state.log
         first_index = log.last_index
@@ -257,7 +286,7 @@ async def measure(use):
         return [log.last_index - first_index, counts["saves"], counts["messages"], took_ms], outcomes
 
 
-def costs_of(use):
+def costs_of(use, servers=3, neighbours=()):
     """The log entries, saves, messages and milliseconds of a use; and how often each outcome occurs."""
     with patch("tfraft.node.node.WorkClock", lambda: lambda: 0.0):
-        return run_virtually(measure(use), limit_s=300)
+        return run_virtually(measure(use, servers, neighbours), limit_s=300)
