@@ -52,15 +52,13 @@ from tfraft.store.transactions import EXEC
 from tfraft.store.types.list_value import ListValue
 from tfraft.version import ABANDONED_DELIVERIES_SINCE, SCRIPT_EFFECTS_SINCE, SERVED_WAITERS_SINCE
 
-_ASK_FOR_IDLE_TIME: Final = [
-    name for name, command in COMMANDS.items() if command.group == "stream" and "uses_time" in command.flags
-]
-# Searching the bytes is faster than decoding every query. The first 24 bytes may belong to a wrapper such as TF.IN.
-# In a transaction, the command may be anywhere.
-_may_ask_for_idle_time: Final = re.compile(
-    rb"(?:.{0,24}|.{0,8}TF\.EXEC.*)(?:%b)" % b"|".join(name.split()[0] for name in _ASK_FOR_IDLE_TIME),
-    re.DOTALL | re.IGNORECASE,
-).match
+_ASK_FOR_IDLE_TIME: Final = {
+    name.split()[0] for name, command in COMMANDS.items() if command.group == "stream" and "uses_time" in command.flags
+}
+# The first 24 bytes may belong to a wrapper such as TF.IN.
+_STREAM_READ_OR_EXEC: Final = re.compile(
+    rb".{0,24}(?:%b)" % b"|".join([EXEC, *_ASK_FOR_IDLE_TIME]), re.DOTALL | re.IGNORECASE
+)
 _SNAPSHOT_KIND: Final = b"tf-raft store"
 
 _HEAD = msgspec.msgpack.Decoder(Head)
@@ -392,7 +390,7 @@ class Store:
         """Whether anything in the store can make `query` depend on the time."""
         shared = self._shared
         has_deadlines = len(shared.databases) > 1 or shared.first.may_have_deadlines()
-        return has_deadlines or (shared.is_extended and _may_ask_for_idle_time(query) is not None)
+        return has_deadlines or (shared.is_extended and _may_ask_for_idle_time(query))
 
     def _needs_time(self, args: list[bytes], now_ms: int) -> bool:
         database, args = selected(self._shared.first, args)
@@ -520,3 +518,11 @@ def rows_in(pieces: Iterable[bytes]) -> Iterator[Row]:
 
 def _refusal(error: CommandError | PackageMissing) -> bytes:
     return replies.error(b"ERR " + str(error).encode())
+
+
+def _may_ask_for_idle_time(query: bytes) -> bool:
+    """Searching the bytes is faster than decoding every query. In a transaction, the command may be anywhere."""
+    if not _STREAM_READ_OR_EXEC.match(query):
+        return False
+    text = query.upper()
+    return any(name in text for name in _ASK_FOR_IDLE_TIME)
