@@ -44,6 +44,14 @@ def limits_for(
     return with_short_log(config, settings)
 
 
+def current_limits(
+    state: object, snapshots: object, machine: object, raft: RaftState, settings: NodeSettings | None
+) -> NodeSettings:
+    """The settings of a running node. They change if another server begins to share its snapshot files."""
+    _, limits = limits_for(state, snapshots, machine, raft.config, settings or NodeSettings(), raft.server_id)
+    return limits
+
+
 def with_short_log(config: RaftConfig, settings: NodeSettings) -> tuple[RaftConfig, NodeSettings]:
     """Lower each limit of the log that the user has not set."""
     return _with_defaults(config, KEEP_LIMITS), _with_defaults(settings, SNAPSHOT_LIMITS)

@@ -16,7 +16,6 @@ from tfraft.node.reporting.event_reporter import EventReporter
 from tfraft.node.reporting.memory_use import return_free_memory
 from tfraft.node.reporting.status import EventKind, ServerReports, SetupProblem
 from tfraft.node.settings import NodeSettings
-from tfraft.node.short_log import limits_for
 from tfraft.node.snapshotting.pacing import LogPace
 from tfraft.node.snapshotting.snapshot_watch import SnapshotWatch, WatchedWriter
 from tfraft.node.snapshotting.snapshots import SnapshotReceiver, SnapshotTaker
@@ -65,7 +64,7 @@ class Compaction:
         state: StateManager,
         machine: Sessions,
         raft: Raft,
-        settings: NodeSettings,
+        limits: Callable[[], NodeSettings],
         events: EventReporter,
         loop: Scheduler,
         schedule_turn: Callable[[], None],
@@ -88,16 +87,11 @@ class Compaction:
         self._schedule_turn = schedule_turn
         self._installing: Iterator[None] | None = None
         self.watch = SnapshotWatch(loop.time)
-
-        def current_limits() -> NodeSettings:
-            _, limits = limits_for(state, store, machine.machine, raft.state.config, settings, raft.state.server_id)
-            return limits
-
         self.taker = SnapshotTaker(
             create=self._create,
             machine=machine,
             raft=raft,
-            limits=current_limits,
+            limits=limits,
             call_soon=loop.call_soon,
             on_taken=self._on_taken,
             on_refused=self._on_refused,
