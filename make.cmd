@@ -14,7 +14,7 @@ call %CHOSEN% %CHECK% >nul 2>nul
 if %errorlevel% equ 0 goto run
 
 :missing
-echo tf-raft needs Python 3.11 or newer, and %CHOSEN% is older or does not run. See https://www.python.org/downloads/ >&2
+echo tf-raft needs Python 3.11 to 3.15, and %CHOSEN% is older or does not run. See https://www.python.org/downloads/ >&2
 exit /b 2
 
 :run

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -57,6 +58,16 @@ def test_stamp_changes_with_the_dependencies(tree, name):
     before = stamp_of(tree)
     (tree / name).write_text("")
     assert stamp_of(tree) != before
+
+
+@pytest.mark.parametrize(("version", "changes"), [((3, 13, 9), False), ((3, 14, 1), True)])
+def test_stamp_changes_with_the_version_of_python_except_for_bug_fixes(tree, version, changes):
+    stamp = runpy.run_path(str(tree / "make.py"))["stamp"]
+    with patch.object(sys, "version_info", (3, 13, 1)):
+        before = stamp()
+    with patch.object(sys, "version_info", version):
+        after = stamp()
+    assert (after != before) == changes
 
 
 def test_stamp_changes_if_the_folder_is_moved(tree):
