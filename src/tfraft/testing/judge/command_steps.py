@@ -67,6 +67,11 @@ def commands_of(operation: Operation) -> Iterator[tuple[Words, CommandModel, Rep
         yield words, model, reply
 
 
+def is_read(operation: Operation) -> bool:
+    """Whether all commands of `operation` are known, and only read."""
+    return all(words[0] in COMMANDS and COMMANDS[words[0]].reads for words in operation.commands)
+
+
 def known_commands() -> str:
     """The supported commands, as text for error messages."""
     return "supported are " + ", ".join(name.decode() for name in COMMANDS) + ", each with one key and one value"

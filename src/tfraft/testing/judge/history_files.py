@@ -7,6 +7,7 @@ from typing import Final
 
 from tfraft.errors import SettingError
 from tfraft.testing.judge import jepsen, json_lines
+from tfraft.testing.judge.command_steps import is_read
 from tfraft.testing.judge.history import Operation
 from tfraft.user_text import text_of
 
@@ -35,8 +36,21 @@ def read_history(path: Path, kind: str | None = None) -> list[Operation]:
             raise SettingError("the file is a single array, but a history needs one object per line   (jq -c '.[]')")
         if _JSON.match(text):
             operations = list(json_lines.operations_in(text.encode().split(b"\n")))
+            _check_has_replies(operations)
         else:
             operations = jepsen.operations_in(text, kind)
     except ValueError as error:  # A SettingError from above, or a file in another encoding.
         raise SettingError(f"{path}: {error}") from None
     return sorted(operations, key=lambda operation: operation.invoked_at)
+
+
+def _check_has_replies(operations: list[Operation]) -> None:
+    """Raise SettingError if the replies that could contradict the history are all missing, as under another key."""
+    successful = [operation for operation in operations if operation.has_returned]
+    reads = [operation for operation in successful if is_read(operation)]
+    deciding = reads or successful
+    if deciding and not any(operation.replies for operation in deciding):
+        kind = "read" if reads else "operation"
+        raise SettingError(
+            f'no successful {kind} has the key "reply", so no result can be checked. Other keys are ignored'
+        )

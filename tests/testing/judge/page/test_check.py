@@ -48,6 +48,32 @@ def test_impossible_reply_is_reported_with_the_contradicting_operations(capsys: 
     ]
 
 
+def check_with_renamed_replies(history, *lines):
+    """Check a file in which these lines, counted from 0 after the header, have "result" in place of "reply"."""
+    path = Path("h.jsonl")
+    write_history(path, history, "test", "")
+    header, *operations = path.read_text().splitlines()
+    for number in lines:
+        operations[number] = operations[number].replace('"reply"', '"result"')
+    path.write_text("\n".join([header, *operations]))
+    return run(["check", "h.jsonl"])
+
+
+@pytest.mark.parametrize(("history", "lines"), [(STALE, range(4)), (STALE, [2, 3]), (STALE[:2], [0, 1])])
+def test_history_whose_replies_have_another_key_is_refused(history, lines, capsys):
+    assert check_with_renamed_replies(history, *lines) == ExitCode.USAGE
+    assert 'has the key "reply"' in capsys.readouterr().err
+
+
+def test_verdict_counts_the_reads_without_a_reply(capsys):
+    assert check_with_renamed_replies(STALE, 0, 2) == 0
+    assert capsys.readouterr().out.endswith('no "reply", and were not checked: 1\n')
+
+
+def test_history_whose_outcomes_are_all_unknown_is_linearizable():
+    assert check([Operation("c", ((b"SET", b"k", b"1"),), 0), Operation("c", ((b"GET", b"k"),), 1)]) == 0
+
+
 def test_json_output_is_one_object_with_operations_as_in_a_history_file(capsys: pytest.CaptureFixture[str]) -> None:
     assert check(STALE, "--json") == ExitCode.VIOLATION
     answer = json.loads(capsys.readouterr().out)
