@@ -3,6 +3,7 @@
 import asyncio
 import selectors
 import socket
+import subprocess
 import sys
 import threading
 import weakref
@@ -12,9 +13,11 @@ from contextlib import closing
 import pytest
 
 from tests.support.server_processes import eventually
+from tests.support.systems import needs_linux
 from tfraft.adapters.network.lookups import look_up
 from tfraft.adapters.network.sockets import connect_socket
 from tfraft.client.background import BackgroundLoop
+from tfraft.system.sockets import hold_port
 
 
 async def current_task():
@@ -83,3 +86,30 @@ def test_no_thread_stays_after_a_lookup():
         before = set(sys._current_frames())
         assert background.run(lambda: look_up("localhost"))
         eventually(lambda: set(sys._current_frames()) <= before, "the thread to end")
+
+
+WITHOUT_DESCRIPTORS = """
+import contextlib, os, resource, uvloop
+from tfraft import Unavailable, connect
+resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))
+files = []
+with contextlib.suppress(OSError):
+    while True:
+        files.append(os.open(os.devnull, os.O_RDONLY))
+for _ in range(6):
+    try:
+        connect({address!r}, timeout_s=0.1)
+    except Unavailable as error:
+        print(error)
+    os.close(files.pop())
+"""
+
+
+@pytest.mark.process
+@needs_linux("a limit of descriptors")
+def test_connect_names_the_lack_of_descriptors():
+    held, port = hold_port("127.0.0.1")
+    with held:
+        program = WITHOUT_DESCRIPTORS.format(address=f"127.0.0.1:{port}")
+        done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60)
+    assert (done.returncode, done.stdout.count("Too many open files")) == (0, 6)
