@@ -116,3 +116,10 @@ def test_only_a_client_with_a_certificate_learns_why_a_node_is_not_ready(setting
         eventually(lambda: server.ask("/readyz")[0] == 503, "n1 to lose its majority")
         assert server.ask("/readyz") == (503, b"not ready\n")
         assert server.ask("/readyz", certificate="ada")[1] == (b"n1 has no leader\n" if server.tls else b"not ready\n")
+
+
+def test_probes_ignore_the_number_of_workers_that_is_meant_for_another_web_server(tmp_path, monkeypatch):
+    monkeypatch.setenv("WEB_CONCURRENCY", "")
+    with running(tmp_path, "") as server:
+        assert server.site.environ["WEB_CONCURRENCY"] == ""
+        assert server.ask("/readyz")[0] == 200
