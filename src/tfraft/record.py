@@ -5,13 +5,15 @@ an instance of a frozen dataclass takes three times as long.
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass, fields
+from dataclasses import MISSING, dataclass, fields
 from operator import attrgetter
-from typing import Any, TypeVar, dataclass_transform
+from typing import Any, TypeVar, cast, dataclass_transform
 
 import msgspec
 
 T = TypeVar("T")
+_State = tuple[dict[str, Any] | None, dict[str, Any]]
+"""What Python pickles of an object with slots: its `__dict__`, and its slots."""
 
 
 @dataclass_transform(frozen_default=True)
@@ -27,6 +29,27 @@ def record(cls: type[T]) -> type[T]:
         value.__repr__ = _representation([field.name for field in fields(value) if field.repr])
     made: type[T] = value
     return made
+
+
+class KeepsDefaults:
+    """A base for records whose code tells a default from an equal value of the user by `is`. Pickling keeps that."""
+
+    __slots__ = ()
+
+    def __getstate__(self) -> object:
+        attributes, slots = cast(_State, super().__getstate__())
+        defaults = _defaults_of(self)
+        chosen = {name: value for name, value in slots.items() if value is not defaults.get(name, MISSING)}
+        return attributes, chosen
+
+    def __setstate__(self, state: _State) -> None:
+        attributes, slots = state
+        for name, value in (_defaults_of(self) | slots | (attributes or {})).items():
+            setattr(self, name, value)
+
+
+def _defaults_of(instance: Any) -> dict[str, Any]:
+    return {field.name: field.default for field in fields(instance) if field.default is not MISSING}
 
 
 def inspected(cls: type[T]) -> type[T]:

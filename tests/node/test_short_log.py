@@ -1,6 +1,8 @@
 """A log that each save rewrites is kept short, but only if that can lose nothing."""
 
 import asyncio
+import copy
+import pickle
 
 import pytest
 
@@ -42,6 +44,15 @@ def test_only_limits_that_the_user_has_not_set_are_lowered():
 def test_limit_that_the_user_has_set_to_the_usual_number_stays():
     config, settings = with_short_log(RaftConfig(keep_entries=5_000), NodeSettings(snapshot_log_entries=100_000))
     assert (config.keep_entries, settings.snapshot_log_entries) == (5_000, 100_000)
+
+
+@pytest.mark.parametrize("copied", [copy.copy, copy.deepcopy, lambda limits: pickle.loads(pickle.dumps(limits))])  # noqa: S301
+@pytest.mark.parametrize(
+    "chosen",
+    [(RaftConfig(), NodeSettings()), (RaftConfig(keep_entries=5_000), NodeSettings(snapshot_log_entries=100_000))],
+)
+def test_copy_of_the_settings_gets_the_same_limits(copied, chosen):
+    assert with_short_log(*map(copied, chosen)) == with_short_log(*chosen)
 
 
 @pytest.mark.parametrize("case", ["wal", "snapshots in memory", "own machine"])

@@ -1,7 +1,7 @@
 """The settings of a server: times in seconds, limits in entries, messages and bytes."""
 
 from tfraft.errors import SettingError
-from tfraft.record import record
+from tfraft.record import KeepsDefaults, record
 
 MAX_ENTRY_BYTES = 24 * 1024 * 1024
 """Maximum size of a command: a single AppendEntries must be able to carry it."""
@@ -22,7 +22,7 @@ FIELDS_WITH_MINIMUM_0 = ("keep_entries", "keep_bytes", "priority")
 
 
 @record
-class RaftConfig:
+class RaftConfig(KeepsDefaults):
     """The settings of one server. The defaults suit real clusters. For a cluster in one process, use `IN_PROCESS`.
 
     Raises `SettingError` for values that cannot work (§3.9: the broadcast time must be well below the election

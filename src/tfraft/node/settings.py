@@ -1,7 +1,7 @@
 """Settings for snapshots, client sessions, scripts, watches, repair and upgrades."""
 
 from tfraft.errors import SettingError
-from tfraft.record import record
+from tfraft.record import KeepsDefaults, record
 
 DEFAULT_SNAPSHOT_LOG_BYTES = 64 * 1024 * 1024
 MIN_SCRIPT_MEMORY_BYTES = 4 * 1024 * 1024
@@ -9,7 +9,7 @@ MIN_SCRIPT_MEMORY_BYTES = 4 * 1024 * 1024
 
 
 @record
-class NodeSettings:
+class NodeSettings(KeepsDefaults):
     """The settings of one node besides those of Raft (`RaftConfig`). Raises `SettingError` for invalid values."""
 
     snapshot_log_bytes: int = DEFAULT_SNAPSHOT_LOG_BYTES
