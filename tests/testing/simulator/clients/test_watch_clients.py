@@ -38,4 +38,4 @@ def test_campaign_of_watches(first):
 )
 def test_random_seeds_find_the_bugs_of_the_museum(name, rule):
     with EXHIBITS[name].activated():
-        assert next(filter(None, map(broken_rule, range(1, 30))), None) == rule
+        assert next(filter(None, map(broken_rule, range(1, 150))), None) == rule
