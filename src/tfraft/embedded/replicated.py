@@ -144,8 +144,9 @@ class ObjectContext(Generic[R]):
 
     async def __aexit__(self, *error: object) -> None:
         if self.node is not None:
-            await self.node.__aexit__()
-        await self._clients.aclose()
+            await self.node.__aexit__()  # It closes the clients, too.
+        else:
+            await self._clients.aclose()
 
     def _open(self, *, expects_blocking: bool) -> R:
         if self.node is None and self._clients.is_closed:  # A node has its own error.

@@ -28,6 +28,7 @@ from tfraft.ports import (
 )
 from tfraft.record import record
 from tfraft.store.sessions import Sessions
+from tfraft.system.closing import uninterruptible
 from tfraft.system.threads import in_thread
 
 _ALONE: Final = f"This is the only server of its cluster, so no other can repair it. Keep its files: {SEE_WHAT_IS_LEFT}"
@@ -63,16 +64,18 @@ async def open_state(
     `repair`, damaged data are set aside if the state manager supports it and there are other servers: the server starts
     without a vote, and gets all data from the other servers. Raises DataError for unusable data, after closing all
     files."""
+    # A cancellation does not stop a thread, which would open and lock the files after they have been closed.
+    to_the_end = uninterruptible(in_thread)
     try:
         try:
-            opened = await in_thread(load, state, snapshots, sessions, server_id)
+            opened = await to_the_end(load, state, snapshots, sessions, server_id)
         except CorruptState as damage:
             if not (repair and isinstance(state, Repairable)):
                 raise
-            if await in_thread(state.is_alone):
+            if await to_the_end(state.is_alone):
                 raise CorruptState(f"{damage}. {_ALONE}") from damage
-            await in_thread(set_aside, state, snapshots)
-            opened = await in_thread(load, state, snapshots, sessions, server_id)
+            await to_the_end(set_aside, state, snapshots)
+            opened = await to_the_end(load, state, snapshots, sessions, server_id)
             opened = replace(opened, damage=str(damage))
         if opened.saved == Saved():
             opened = replace(opened, saved=await save_initial_state(state, initial))
@@ -99,21 +102,27 @@ class ListeningServer:
 
         The configuration contains the server's address. With port 0, which selects a free port, that address is only
         known once the server listens."""
-        await self._server.start(self)
-        self._is_listening = True
+        await self._listen(self)
         return Configuration.of({server_id: self._server.address})
 
     async def attach(self, node: Handler, raft: RaftState) -> None:
         """Start listening if necessary, and pass all input to `node` from now on. `raft` is the node's state."""
         self._node = node
         address = self._server.address
-        if not self._is_listening:
-            await self._server.start(node)
+        was_listening = self._is_listening
+        if not was_listening:
+            await self._listen(node)
         # If a configuration was passed in, it may have been created before the port was known.
-        may_correct = self._is_listening or self._server.address != address
+        may_correct = was_listening or self._server.address != address
         if may_correct and raft.configuration.members == (raft.server_id,):
             self._accepts_new_servers = raft.configuration.address_of(raft.server_id) == self._server.address
             self._correct_address(raft, MAX_CHECKS)
+
+    @uninterruptible
+    async def _listen(self, handler: Handler) -> None:
+        """A server that is half started could not be closed."""
+        await self._server.start(handler)
+        self._is_listening = True
 
     async def wait_until_leading(self, raft: RaftState, halted: asyncio.Event) -> None:
         """Wait until the node leads and accepts new servers, or has stopped. Gives up if its disk takes seconds."""
@@ -123,8 +132,9 @@ class ListeningServer:
                 return
             await asyncio.sleep(ELECTION_CHECK_S)
 
+    @uninterruptible
     async def close(self) -> None:
-        """Stop listening, if that was started before the node existed."""
+        """Stop listening, if that was started."""
         if self._is_listening:
             await self._server.stop()
 

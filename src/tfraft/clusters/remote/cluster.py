@@ -36,6 +36,7 @@ from tfraft.errors import SettingError, Unavailable
 from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus
 from tfraft.server.health.cluster_status import ClusterStatus, members_of
 from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, STATUS_TIMEOUT_S, Presence, Survey
+from tfraft.system.closing import uninterruptible
 from tfraft.trace.step_observers import StepObservers
 from tfraft.trace.traced_raft import OnStep
 
@@ -167,6 +168,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
     ) -> None:
         await self._close()
 
+    @uninterruptible
     async def _close(self) -> None:
         if self._refresh_task is not None:
             self._refresh_task.cancel()

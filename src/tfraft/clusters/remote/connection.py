@@ -40,6 +40,7 @@ from tfraft.clusters.remote.succession import (
 )
 from tfraft.core.configuration import ServerId
 from tfraft.errors import NotLetIn, Unavailable
+from tfraft.system.closing import uninterruptible
 
 logger = logging.getLogger(__name__)
 logger.addFilter(handle_outside_the_loop)
@@ -137,7 +138,13 @@ class ClusterConnection:
         if self._successor_task is not None:
             self._successor_task.cancel()
             tasks.append(self._successor_task)
-        await self.client.close()
+        try:
+            await self.client.close()
+        finally:
+            await self._disconnect(tasks)
+
+    @uninterruptible
+    async def _disconnect(self, tasks: list[asyncio.Task[None]]) -> None:
         for server in list(self._servers.values()):
             await server.close()
         if tasks:

@@ -17,6 +17,7 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.trace.feed import Feed, Watchable
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import Event
+from tfraft.system.closing import uninterruptible
 from tfraft.system.threads import in_thread
 from tfraft.trace.traced_raft import OnStep
 from tfraft.trace.watch import watch
@@ -35,15 +36,27 @@ class Recording:
         self._writing: asyncio.Task[None] | None = None
 
     async def __aenter__(self) -> Self:
-        file = await in_thread(_private_file, self._path)
-        self._writing = asyncio.create_task(self._write(file), name=f"trace to {self._path}")
-        # Let the writer start, so that it misses nothing.
-        await asyncio.sleep(0)
+        try:
+            await self.__start_writing()
+        except asyncio.CancelledError:
+            await self.__finish_writing()
+            raise
         return self
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
+        await self.__finish_writing()
+
+    @uninterruptible
+    async def __start_writing(self) -> None:
+        file = await in_thread(_private_file, self._path)
+        self._writing = asyncio.create_task(self._write(file), name=f"trace to {self._path}")
+        # Let the writer start, so that it misses nothing.
+        await asyncio.sleep(0)
+
+    @uninterruptible
+    async def __finish_writing(self) -> None:
         self._feed.close()
         if self._writing is not None:
             await self._writing
