@@ -3,8 +3,6 @@
 import os
 import re
 import runpy
-import shlex
-import subprocess
 import sys
 from pathlib import Path
 
@@ -63,13 +61,8 @@ def test_prompt_shows_what_its_page_shows(tmp_path, environ):
 
 @pytest.fixture
 def address(tmp_path):
-    """The address of the server that the page about the client starts."""
     with Site(tmp_path) as site:
-        line = the_block("docs/client.md", "tf-raft serve").text.replace("127.0.0.1:7001", site.address("n1"))
-        name, *words = shlex.split(line)
-        server = subprocess.Popen([BIN / name, *words], cwd=tmp_path, env=site.environ, stderr=subprocess.DEVNULL)
-        site.processes.append(server)
-        site.wait_for_voters("n1")
+        site.serve("n1", "--bootstrap").wait_until_it_leads()
         yield site.address("n1")
 
 
