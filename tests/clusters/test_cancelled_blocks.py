@@ -2,6 +2,8 @@
 
 import asyncio
 import itertools
+import subprocess
+import sys
 from contextlib import asynccontextmanager, suppress
 from types import SimpleNamespace
 
@@ -15,6 +17,7 @@ from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually, run
 from tests.support.systems import needs_unix
 from tfraft import ClusterClient, Dashboard, EmbeddedNode, MemoryCluster, Recording, Store, TcpCluster, aconnect
+from tfraft.system.sockets import hold_port
 
 pytestmark = [pytest.mark.slow, needs_unix("counts descriptors")]
 
@@ -210,3 +213,48 @@ def test_worker_that_is_cancelled_at_any_moment_loses_no_job(cancelling):
                     break
 
     run(main(), limit_s=10 * DEADLINE_S)
+
+
+def test_end_of_asyncio_run_releases_the_lock_of_a_task():
+    async def hold(site, is_held):
+        async with lock(site):
+            is_held.set()
+            await asyncio.Event().wait()
+
+    async def leave_running(site):
+        is_held = asyncio.Event()
+        site.task = asyncio.create_task(hold(site, is_held))
+        await is_held.wait()
+
+    async def main():
+        async with Hosted("n1") as hosted, await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S) as observer:
+            await asyncio.to_thread(asyncio.run, leave_running(SimpleNamespace(address=hosted.address("n1"))))
+            assert await observer.holders() == {}
+
+    run(main())
+
+
+NODE_IN_A_TASK = """
+import asyncio, sys, tfraft
+
+async def serve(has_started):
+    async with await tfraft.start_node("a", {"a": sys.argv[1]}, sys.argv[2], tfraft.Store()) as node:
+        has_started.set()
+        await node.wait_stopped()
+
+async def main():
+    has_started = asyncio.Event()
+    task = asyncio.create_task(serve(has_started))
+    await has_started.wait()
+
+asyncio.run(main())
+"""
+
+
+def test_end_of_asyncio_run_stops_the_node_of_a_task(tmp_path):
+    """With grpcio 1.85, the process crashes."""
+    held, port = hold_port("127.0.0.1")
+    with held:
+        words = [sys.executable, "-c", NODE_IN_A_TASK, f"127.0.0.1:{port}", tmp_path]
+        done = subprocess.run(words, capture_output=True, text=True, timeout=2 * DEADLINE_S)
+    assert (done.returncode, done.stderr) == (0, "")

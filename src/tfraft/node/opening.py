@@ -218,6 +218,7 @@ def check_consistency(saved: Saved | None, latest: Snapshot | None, server_id: S
         )
 
 
+@uninterruptible
 async def save_initial_state(state: StateManager, initial: Configuration | None) -> Saved:
     """Save the first state of a server, with this configuration before the log. Empty if it waits for a leader."""
     if initial is None:

@@ -203,9 +203,11 @@ class TcpRequester:
 
         An idle client does not reconnect: a server at its connection limit would have to evict another client for
         it."""
-        if not await self._connect():
-            await self._pause(FIRST_PAUSE_S)
-        self._is_pausing = False
+        try:
+            if not await self._connect():
+                await self._pause(FIRST_PAUSE_S)
+        finally:  # `asyncio.run` cancels this task at its end, while other tasks still release their locks.
+            self._is_pausing = False
 
     async def _pause(self, seconds: float) -> None:
         await asyncio.sleep(_REFUSED_PAUSE_S if self.refusal else seconds)
