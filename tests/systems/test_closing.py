@@ -5,7 +5,8 @@ import asyncio
 import anyio
 import pytest
 
-from tests.support.recorder import run_virtually
+from tests.support.recorder import run, run_virtually
+from tfraft.adapters.network.sockets import listen
 from tfraft.system.closing import CANCELLED_WAIT_S, uninterruptible
 
 
@@ -84,3 +85,18 @@ def test_task_that_is_cancelled_just_before_the_end_of_the_loop_still_closes():
     closed = []
     asyncio.run(main())
     assert closed == [0]
+
+
+def test_port_whose_start_is_cancelled_leaves_no_reader_in_the_loop():
+    """A later socket with the same descriptor would get no events."""
+
+    async def main():
+        selector = asyncio.get_running_loop().clock
+        before = len(selector.get_map())
+        starting = asyncio.create_task(listen(asyncio.Protocol, "127.0.0.1", 0))
+        await asyncio.sleep(0)
+        starting.cancel()
+        await asyncio.wait([starting])
+        return len(selector.get_map()) - before
+
+    assert run(main()) == 0

@@ -102,27 +102,21 @@ class ListeningServer:
 
         The configuration contains the server's address. With port 0, which selects a free port, that address is only
         known once the server listens."""
-        await self._listen(self)
+        await self._server.start(self)
+        self._is_listening = True
         return Configuration.of({server_id: self._server.address})
 
     async def attach(self, node: Handler, raft: RaftState) -> None:
         """Start listening if necessary, and pass all input to `node` from now on. `raft` is the node's state."""
         self._node = node
         address = self._server.address
-        was_listening = self._is_listening
-        if not was_listening:
-            await self._listen(node)
+        if not self._is_listening:
+            await self._server.start(node)
         # If a configuration was passed in, it may have been created before the port was known.
-        may_correct = was_listening or self._server.address != address
+        may_correct = self._is_listening or self._server.address != address
         if may_correct and raft.configuration.members == (raft.server_id,):
             self._accepts_new_servers = raft.configuration.address_of(raft.server_id) == self._server.address
             self._correct_address(raft, MAX_CHECKS)
-
-    @uninterruptible
-    async def _listen(self, handler: Handler) -> None:
-        """A server that is half started could not be closed."""
-        await self._server.start(handler)
-        self._is_listening = True
 
     async def wait_until_leading(self, raft: RaftState, halted: asyncio.Event) -> None:
         """Wait until the node leads and accepts new servers, or has stopped. Gives up if its disk takes seconds."""
@@ -134,7 +128,7 @@ class ListeningServer:
 
     @uninterruptible
     async def close(self) -> None:
-        """Stop listening, if that was started."""
+        """Stop listening, if that was started before the node existed."""
         if self._is_listening:
             await self._server.stop()
 

@@ -15,6 +15,7 @@ from tfraft.adapters.network.grpc.service import GuardedService
 from tfraft.adapters.network.raft_pb2_grpc import add_RaftNodeServicer_to_server
 from tfraft.errors import SettingError
 from tfraft.ports import Handler
+from tfraft.system.closing import uninterruptible
 
 _GRACE_S: Final = 0.5
 """Maximum time that a stopping server waits for calls to finish."""
@@ -47,10 +48,16 @@ class RunningGrpc:
             port = server.add_insecure_port(target)
         except RuntimeError as error:
             raise SettingError(f"cannot listen on {target}: {error}") from None
-        await server.start()
+        running = cls(server, calls, port)
+        try:
+            await uninterruptible(server.start)()  # gRPC cannot stop a server that is half started.
+        except asyncio.CancelledError:
+            await running.stop()
+            raise
         open_endpoints.add(server)
-        return cls(server, calls, port)
+        return running
 
+    @uninterruptible
     async def stop(self) -> None:
         """Stop listening and free the address, after sending the answers that are ready."""
         stopped = asyncio.create_task(self._server.stop(2 * _GRACE_S))  # Rejects new calls; active ones continue.

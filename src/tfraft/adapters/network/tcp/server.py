@@ -34,6 +34,7 @@ from tfraft.adapters.network.tcp.peer import TcpPeerConnection
 from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
 from tfraft.core.configuration import ServerId
 from tfraft.ports import Handler, PeerConnection
+from tfraft.system.closing import uninterruptible
 
 # The limits of the outbox are exported for the contract tests of each network (tests/contracts/networks.py).
 __all__ = [
@@ -135,6 +136,7 @@ class TcpServer(BaseServer):
             raise
         self._running = listener, grpc
 
+    @uninterruptible
     async def stop(self) -> None:
         """Stop listening and free the address, after sending the answers that are ready."""
         if self._running is None:
