@@ -22,9 +22,14 @@ from tfraft.system.sockets import hold_port
 pytestmark = [pytest.mark.slow, needs_unix("counts descriptors")]
 
 
+def connect_twice(site):
+    """A client with two connections to the server, because an interrupted client would still close its first one."""
+    return aconnect([site.address, site.address.replace("127.0.0.1", "localhost")])
+
+
 @asynccontextmanager
 async def client(site):
-    async with await aconnect(site.address) as opened:
+    async with await connect_twice(site) as opened:
         await opened.set("key", "value")
         yield
 
@@ -38,13 +43,13 @@ async def cluster_client(site):
 
 @asynccontextmanager
 async def lock(site):
-    async with await aconnect(site.address) as opened, opened.lock("lock", ttl_s=3600):
+    async with await connect_twice(site) as opened, opened.lock("lock", ttl_s=3600):
         yield
 
 
 @asynccontextmanager
 async def lease(site):
-    async with await aconnect(site.address) as opened, await opened.election("lock", ttl_s=3600).campaign():
+    async with await connect_twice(site) as opened, await opened.election("lock", ttl_s=3600).campaign():
         yield
 
 
@@ -57,7 +62,7 @@ async def watcher(site):
 
 @asynccontextmanager
 async def transaction(site):
-    async with await aconnect(site.address) as opened, opened.transaction(watch=["key"]) as commands:
+    async with await connect_twice(site) as opened, opened.transaction(watch=["key"]) as commands:
         commands.set("key", "value")
         yield
 
