@@ -71,6 +71,15 @@ class Terminal:
         """Wait until a line matches, and return it."""
         return self._wait_for(lambda: next((line for line in self.lines if re.search(pattern, line)), ""), pattern)
 
+    def see_above_prompt(self, pattern: str) -> None:
+        """Wait for a message that arrives while the prompt is shown. The prompt is erased, and drawn again below."""
+
+        def is_above() -> bool:
+            last_prompt = max(self._prompts(), default=0)
+            return any(re.search(pattern, line) for line in self.lines[:last_prompt])
+
+        self._wait_for(is_above, pattern)
+
     def ready(self) -> list[str]:
         """Wait for the first prompt, and return the lines above it."""
         self._wait_for(lambda: self._prompts(), "the first prompt")

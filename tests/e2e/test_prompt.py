@@ -242,7 +242,7 @@ def test_node_that_crashes_is_reported_and_can_be_restarted(environ: dict[str, s
         terminal.ready()
         terminal.ask("SET a 1")
         end(node_processes(terminal.pid)["n2"])
-        terminal.see(r"n2 failed")
+        terminal.see_above_prompt(r"n2 failed: ")
         assert " n2    –" in "\n".join(terminal.ask("STATUS"))
         assert "n2 started from its saved state" in terminal.ask("START n2")[-1]
         assert "healthy" in terminal.ask("STATUS")[-1]
