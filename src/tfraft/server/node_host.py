@@ -131,16 +131,17 @@ async def start_hosted_node(
             observe=publish,
             repair=repair,
         )
-    connect_for_notices = connector(host.cluster_id, host.server_id, host.guards.credentials)
-    _refuse_older_nodes(node, server, connect, connect_for_notices)
-    NoticeSender(node, connect_for_notices, partial(_current_address, host), links).start()
-    ReplayPauses(node).start()
-    node.raft.skip_first_timeout()
-    redis_address = "" if redis_listener is None else redis_listener.redis_address
-    node.reports.redis_address = redis_address or OFF
-    server.show(partial(_leader_info, host, node, redis_address))
-    server.report_rivals(host.rivals.add)
-    admin.attach(node)
+        # This must precede the node's first turn, which sets its election timer. Leaving the block may await.
+        connect_for_notices = connector(host.cluster_id, host.server_id, host.guards.credentials)
+        _refuse_older_nodes(node, server, connect, connect_for_notices)
+        NoticeSender(node, connect_for_notices, partial(_current_address, host), links).start()
+        ReplayPauses(node).start()
+        node.raft.skip_first_timeout()
+        redis_address = "" if redis_listener is None else redis_listener.redis_address
+        node.reports.redis_address = redis_address or OFF
+        server.show(partial(_leader_info, host, node, redis_address))
+        server.report_rivals(host.rivals.add)
+        admin.attach(node)
     if redis_listener is not None:
         on_redis_port(redis_listener.redis_port)
     if host.owns_process:

@@ -43,7 +43,8 @@ class StartingServer(TcpServer):
             self._timer.cancel()
         if self._opening is not None:
             await asyncio.wait([self._opening])
-        await super().stop()
+        if self._running is not None:  # Otherwise the caller need not wait for a turn of the loop.
+            await super().stop()
 
     def _open(self) -> None:
         self._opening = asyncio.create_task(self._listen(), name="announce the start")
