@@ -117,8 +117,7 @@ async def start_hosted_node(
     connect = connector_of(host.transport, host.cluster_id, host.server_id, host.guards.credentials)
     budget = RequestBudget()
     server = _create_server(host, admin, budget)
-    connect_to_known_address = partial(_connect_to_known_address, host, connect)
-    peers = links.wrap(host.moved_members.wrap(connect_to_known_address))
+    peers = links.wrap(host.moved_members.wrap(partial(_connect_to_known_address, host, connect)))
     async with _announced_start(host, server):
         node, redis_listener = await build_node(
             host.server_id,
