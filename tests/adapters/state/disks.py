@@ -65,6 +65,9 @@ class DeletingFiles(LogFiles):
             return status.st_ino in self._deleted_inodes
         return status.st_nlink == 0
 
+    def has_name(self, file: int) -> bool:
+        return not self.is_deleted(file) if IS_WINE else super().has_name(file)
+
     def create(self, path: Path) -> int:
         file = super().create(path)
         self._deleted_inodes.discard(os.fstat(file).st_ino)
