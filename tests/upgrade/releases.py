@@ -52,6 +52,7 @@ RELEASES = (
     Release("14e571b4", "0.6.0", 7),
     Release("3a35b6e0", "0.7.0", 7),
     Release("86bf56fa", "0.8.0", 7),
+    Release("c6ba593b", "0.9.0", 7),
 )
 """Each has two files here, named after its commit: see `keep.py` and `interface.py`."""
 
