@@ -5,9 +5,11 @@ import socket
 from collections.abc import AsyncIterator
 from contextlib import suppress
 from functools import partial
+from unittest.mock import patch
 
 import grpc
 import pytest
+from grpc import ChannelConnectivity
 
 from tests.adapters.network.grpc_lab import foreign_server, serving, streaming
 from tests.adapters.network.relay import Relay
@@ -42,6 +44,34 @@ def test_grpc_channel_can_be_closed_while_a_task_starts_waiting_for_it() -> None
         await asyncio.sleep(0)
         await connection.close()
         assert not await waiting
+
+    run(story())
+
+
+class ChannelThatIsIdleAgain:
+    """A gRPC channel whose first connection is made and closed before anything watches its state."""
+
+    def __init__(self):
+        self._attempts = 0
+        self._changed = asyncio.Event()
+
+    def get_state(self, try_to_connect=False):
+        self._attempts += try_to_connect
+        if self._attempts < 2:
+            return ChannelConnectivity.IDLE
+        self._changed.set()
+        return ChannelConnectivity.READY
+
+    async def wait_for_state_change(self, state):
+        await self._changed.wait()
+
+
+def test_channel_that_is_idle_again_before_it_is_watched_connects_again():
+    async def story():
+        connection = GrpcChannel("127.0.0.1:1")
+        with patch.object(connection, "_channel", ChannelThatIsIdleAgain()):
+            assert await connection.connect()
+        await connection.close()
 
     run(story())
 

@@ -34,6 +34,9 @@ BUSY_PING_TIMEOUT_MS: Final = int(1000 * LIMIT_S) + 5_000
 delays them. If the connection ended for that reason, the command would be sent again. TCP still notices a machine that
 has vanished."""
 
+_IDLE_CHECK_S: Final = 0.1
+"""An idle channel that should connect is asked again after this time."""
+
 _MAX_WAITING_CALLS: Final = 3_000
 """Maximum number of calls of one method that wait for the event loop, such as 750 from each of four connections.
 Without a limit, the calls to an overloaded server expire in this queue, and use memory until then."""
@@ -242,7 +245,10 @@ class GrpcChannel:
         if self._state_watch is None or self._state_watch.done():
             self._state_watch = asyncio.create_task(self._watch(state))
         tasks = [self._state_watch] if probe is None else [self._state_watch, probe]
-        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        # gRPC connects in its own threads. If the server closes that connection at once, as a founder does that gets
+        # its node, the channel can be idle again before the watch begins. The watch would then never end.
+        timeout_s = _IDLE_CHECK_S if state is ChannelConnectivity.IDLE else None
+        await asyncio.wait(tasks, timeout=timeout_s, return_when=asyncio.FIRST_COMPLETED)
 
     async def _watch(self, state: ChannelConnectivity) -> None:
         with suppress(grpc.aio.UsageError):  # Closed before the watch began, which is a change as well.
