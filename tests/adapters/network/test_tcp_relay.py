@@ -5,6 +5,7 @@ import socket
 import struct
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from unittest.mock import Mock
 
 import pytest
 
@@ -242,3 +243,12 @@ def test_grpc_preface_with_following_data_arrives_completely(loop_factory: LoopF
                     await wire.reader.readuntil(http2_frame(PING, payload, ACK))
 
     run(story(), loop_factory)
+
+
+def test_side_that_a_stopping_server_has_ended_drops_further_data():
+    transport = Mock(asyncio.Transport, **{"is_closing.return_value": False})
+    outer = RelayEnd()
+    outer.join(RelayEnd(transport))
+    outer.eof_received()
+    outer.data_received(b"late")
+    transport.write.assert_not_called()  # After `write_eof`, asyncio would log a traceback.

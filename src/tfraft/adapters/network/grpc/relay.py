@@ -47,7 +47,8 @@ class RelayEnd(asyncio.Protocol):
         self._transport = cast(asyncio.Transport, transport)
 
     def data_received(self, data: bytes) -> None:
-        if self._other_transport is not None:
+        # A stopping server ends this side, although its client may still be sending.
+        if self._other_transport is not None and not self._has_ended:
             self._other_transport.write(data)
 
     def eof_received(self) -> bool:
