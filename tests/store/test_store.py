@@ -190,3 +190,24 @@ def test_item_bytes_measures_strings_and_the_ends_of_lists(filled, run):
     run("RPUSH jobs a longest last")
     places = (0, b"word"), (0, b"jobs"), (0, b"hash"), (5, b"word")
     assert [filled.item_bytes(*place) for place in places] == [3, 4, 0, 0]
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        ["SET a 1", "FLUSHALL"],
+        ["TF.IN 3 SET a 1"],
+        pytest.param(["SCRIPT LOAD 'return 1'"], marks=pytest.mark.lua),
+        pytest.param(
+            ["FUNCTION LOAD \"#!lua name=a\nredis.register_function('f', function() end)\""], marks=pytest.mark.lua
+        ),
+    ],
+)
+def test_snapshot_shows_that_a_store_has_had_data(store, run, lines):
+    run("DEL a")
+    assert not store.has_had_data
+    for line in lines:
+        run(line)
+    restored = Store()
+    restored.restore(store.snapshot())
+    assert restored.has_had_data

@@ -121,6 +121,12 @@ class Store:
         """A number that increases whenever a key changes."""
         return sum(database.changes for database in self._shared.databases.values())
 
+    @property
+    def has_had_data(self) -> bool:
+        """Whether a key was ever written, or there are functions, scripts or settings."""
+        shared = self._shared
+        return bool(self.changes or shared.libraries.by_name or shared.scripts or shared.settings)
+
     def apply(self, command: bytes) -> bytes:
         """Execute a committed command, encoded by `codec`, and return the reply."""
         try:

@@ -36,8 +36,8 @@ def command(
         str | None, typer.Option("--config", metavar="FILE", help="The settings file of the server, as for serve.")
     ] = None,
 ) -> int:
-    """For health checks. A server is not ready without a leader, while it catches up, or if it has found a second
-    cluster among its peers."""
+    """For health checks. A server is not ready without a leader, while it catches up, until all founders of a new
+    cluster vote, or if it has found a second cluster among its peers."""
     if config is None and not any(name.startswith("TFRAFT_") for name in os.environ):
         raise SettingError("the settings of the server are missing: give its --config FILE, or its TFRAFT_ variables")
     is_ready, message = request_readiness(settings_of(context, config, {}))

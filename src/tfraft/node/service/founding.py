@@ -1,0 +1,51 @@
+"""A new cluster accepts no write until all its founders vote.
+
+The first founder creates the cluster alone, and the others join it one by one (`server/joining/join.py`). A write that
+it confirmed meanwhile would be lost with that one server. So until then, the leader opens no session and answers each
+write with NOT_LEADER, which clients repeat within their timeouts, as during an election.
+
+The rule stores nothing: a cluster is new for as long as its store has never had data. Founders are counted rather than
+compared by address, since a server may have several names. A founder that an operator has removed is not awaited.
+"""
+
+from tfraft.core.requests import AnswerStatus
+from tfraft.core.state import RaftState
+from tfraft.ports import OnAnswer
+from tfraft.store.store import Store
+
+
+class Founding:
+    """The rule for a server whose settings list this many `founders`."""
+
+    def __init__(self, raft: RaftState, store: Store, founders: int) -> None:
+        self._raft = raft
+        self._store = store
+        # A first founder begins with the configuration of index 0. Restore and recover write a later one.
+        is_restored = len(raft.configuration.members) == 1 and raft.configuration_index > 0
+        self.founders = 0 if is_restored else founders
+        """How many founders must vote before the first write; 0 once the cluster is known not to be new."""
+
+    def is_pending(self) -> bool:
+        """Whether writes must wait. After a restart, they also wait until the log has shown that there are data."""
+        if self.founders and self._store.has_had_data:
+            self.founders = 0
+        configuration = self._raft.configuration
+        return len(configuration.voters) + len(configuration.removed) < self.founders
+
+    def reason(self) -> str:
+        """Why writes wait; empty if they do not, or if this server has not yet applied enough to know that."""
+        raft = self._raft
+        is_up_to_date = raft.leader_id is not None and raft.log.term_at(raft.last_applied) == raft.current_term
+        if not is_up_to_date or not self.is_pending():
+            return ""
+        return (
+            f"the cluster is new, and accepts no write until all {self.founders} founders vote. So far, the voters are "
+            f"{' '.join(raft.configuration.ids)}: start the other founders, or read their logs"
+        )
+
+    def refuse_if_pending(self, on_answer: OnAnswer) -> bool:
+        """Answer a write, or the opening of a session, if it must wait. Returns whether it was answered."""
+        if not self.is_pending():
+            return False
+        self._raft.settle(on_answer, AnswerStatus.NOT_LEADER, self.reason())
+        return True
