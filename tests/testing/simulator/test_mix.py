@@ -9,6 +9,7 @@ import pytest
 from tfraft.cli.app import run
 from tfraft.cli.commands import simulate
 from tfraft.errors import PackageMissing
+from tfraft.node.service.founding import Founding
 from tfraft.testing.simulator.mix import DURATION_S, SHARES, mixed
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages
 from tfraft.testing.simulator.replays import read_replay, write_replay
@@ -19,6 +20,7 @@ FEATURES = {
     *("upgrades", "long commands", "locks", "shortages", "overlapping round trips", "a watch", "queues", "drills"),
     *("scripts of Redis clients", "races at deadlines", "the Python client", "small limits", "scripts", "objects"),
     *("random pipelines of Redis clients", "an outage", "migrations", "an overload", "rare cases"),
+    "founders that join in turn",
 }
 
 
@@ -75,7 +77,7 @@ def test_list_of_faults_leaves_out_all_other_faults(plans_of):
 
 
 def test_list_of_workloads_leaves_out_all_other_operations(plans_of):
-    left = {"upgrades", "long commands", "shortages", "small limits", "an outage"}
+    left = {"upgrades", "long commands", "shortages", "small limits", "an outage", "founders that join in turn"}
     assert features_in(plans_of("--workload", "counters")) == left
 
 
@@ -167,3 +169,11 @@ def test_fixed_membership_changes_no_voter_and_loses_no_disk(plans_of):
     for plan in plans_of("--fixed-membership"):
         assert plan.change_every_s is None
         assert FaultKind.LOSE_DISK not in {*plan.allowed, *plan.fault_every_s}
+
+
+@pytest.mark.ci
+@pytest.mark.lua
+def test_write_before_all_founders_vote_is_found(monkeypatch):
+    monkeypatch.setattr(Founding, "is_pending", lambda self: False)
+    plan = next(plan for seed in range(1, 101) if (plan := plan_of(seed, 3.0)).founds_in_turn and plan.servers > 2)
+    assert run_plan(plan, Trace()).violation.rule == "a new cluster stores nothing until all founders vote"

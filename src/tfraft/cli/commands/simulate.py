@@ -470,6 +470,7 @@ def features(plan: Plan) -> list[str]:
         "an outage": plan.outage,
         "small limits": plan.has_small_limits,
         "rare cases": plan.has_rare_cases,
+        "founders that join in turn": plan.founds_in_turn,
         "drills": plan.has_drills,
         "an overload": plan.overload,
     }

@@ -53,6 +53,7 @@ SHARES: Final = {
     "bursts": 0.7,
     "rare cases": 0.5,
     "rare programs": 0.7,
+    "founding": 0.25,
 }
 """The probability that a seed has each feature. Of drills, overloads and calm, only the first that is drawn applies."""
 DURATION_S: Final = 24.0
@@ -267,6 +268,6 @@ def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, 
         return with_overload(plan, pick(RandomStreams(plan.seed).stream("mix", "slow work"), SLOW_COMMANDS))
     if may_drill and has(plan, "calm"):
         return with_limits_only(plan)
-    plan = with_drawn_faults(plan)
+    plan = replace(with_drawn_faults(plan), founds_in_turn=has(plan, "founding"))
     has_all_features = plan.upgrade_every_s is None
     return replace(plan, has_rare_programs=plan.has_rare_cases and has_all_features and has(plan, "rare programs"))

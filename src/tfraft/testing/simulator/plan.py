@@ -243,6 +243,8 @@ class Plan:
     """Whether clients and limits bring about what chance alone hardly does, such as a claim that races its deadline."""
     has_rare_programs: bool = False
     """Whether the rare cases include `clients/rare_programs.py`, whose calls move the leadership."""
+    founds_in_turn: bool = False
+    """Whether the servers join the first one while clients already write, as with `tf-raft serve --founders`."""
 
     @property
     def has_full_links(self) -> bool:
