@@ -17,6 +17,7 @@ from tfraft import Consistency, aconnect
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.tcp import requester, sessions
 from tfraft.clusters.remote import connect, connection
+from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AddServer, RemoveServer, TransferLeadership
 from tfraft.errors import Unavailable
@@ -149,6 +150,18 @@ def test_server_that_has_not_joined_is_named():
             await hosted.start("n4")
             with pytest.raises(Unavailable, match="n4 answers, but has not joined a cluster yet"):
                 await aconnect(hosted.address("n4"), timeout_s=0.5)
+
+    run(main())
+
+
+def test_client_that_reaches_only_a_follower_is_told_how_to_reach_the_leader():
+    async def main():
+        async with Hosted("n1", "n2", "n3", config=RaftConfig(election_timeout_s=FOREVER_S)) as hosted:
+            await eventually(lambda: hosted.nodes["n2"].status().leader_id == "n1")
+            await hosted.nodes["n1"]._server.stop()  # The others still get its heartbeats.
+            async with await aconnect(hosted.address("n2"), timeout_s=DEADLINE_S) as client:
+                with pytest.raises(Unavailable, match=r"n2 follows the leader n1, .*: list an address for each server"):
+                    await client.with_timeout(0.3).get("a")
 
     run(main())
 

@@ -8,12 +8,18 @@ STILL_STARTING: Final = "the node is still starting"
 """A server's error text until its node exists. Clients of all releases treat this error like a missing answer."""
 LOADING: Final = "it is still loading its snapshot and its log"
 """The explanation of `STILL_STARTING` for the user."""
+NOT_JOINED: Final = "answers, but has not joined a cluster yet"
+"""A server that waits for its founders or its cluster answers with its id, this text, and the reason."""
 
 
 class StillStarting(Unavailable):
     """The server runs, but is still loading its data."""
 
 
+class NotJoined(Unavailable):
+    """The server runs without data, and waits for its founders or its cluster."""
+
+
 def reason_at(address: str, error: Unavailable) -> str:
-    """The text of `NotLetIn` or `StillStarting`, without the `address` that it begins with."""
+    """The text of `NotLetIn`, `StillStarting` or `NotJoined`, without the `address` that it begins with."""
     return str(error).removeprefix(f"{address}: ")

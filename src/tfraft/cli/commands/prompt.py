@@ -1,5 +1,6 @@
 """The command `prompt`: answers lines from a terminal or a pipe at a remote cluster."""
 
+import sys
 from collections.abc import Sequence
 
 from tfraft.adapters.network.access.credentials import Credentials
@@ -13,6 +14,7 @@ from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.server.config.addresses import addresses_in
 from tfraft.system import loops
+from tfraft.system.console import is_terminal
 from tfraft.terminal.escapes import safe
 from tfraft.version import __version__
 
@@ -40,9 +42,11 @@ def command(
     """Without a terminal, it executes the lines of standard input."""
     addresses = addresses_in(connect)
     settings = SessionSettings(as_json, yes, checked_timeout(timeout_s))
+    # A script may have just started the servers. A person rather gets the reason at once.
+    wait_s = 0.0 if is_terminal(sys.stdin) else settings.timeout_s
 
     async def work(signals: Signals) -> ExitCode:
-        return await run_session(RemoteCluster(addresses, credentials), RemoteMessages(), settings, signals)
+        return await run_session(RemoteCluster(addresses, credentials, wait_s), RemoteMessages(), settings, signals)
 
     return loops.run(run_until_signal(work))
 

@@ -12,7 +12,7 @@ from contextlib import suppress
 from types import TracebackType
 from typing import Final, NoReturn, Self
 
-from tfraft.adapters.network.absence import StillStarting, reason_at
+from tfraft.adapters.network.absence import NOT_JOINED, NotJoined, StillStarting, reason_at
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.server import connector, identify
 from tfraft.client.sending.routing import ClusterClient
@@ -32,7 +32,7 @@ from tfraft.core.requests import (
     RemoveServer,
     TransferLeadership,
 )
-from tfraft.errors import SettingError, Unavailable
+from tfraft.errors import NotLetIn, SettingError, Unavailable
 from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus
 from tfraft.server.health.cluster_status import ClusterStatus, members_of
 from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, STATUS_TIMEOUT_S, Presence, Survey
@@ -44,6 +44,9 @@ logger = logging.getLogger(__name__)
 
 REFRESH_INTERVAL_S: Final = 1.0
 """How often the members are refreshed. Events that announce a change trigger a refresh at once."""
+LISTEN_WAIT_S: Final = 2.0
+"""The longest wait for addresses at which nothing listens: enough for a process to start, and short for a mistake."""
+RETRY_INTERVAL_S: Final = 0.1
 
 Listeners = dict[ServerId, tuple[str, EventSubscription]]
 """The address and the listener of each member that we listen to."""
@@ -55,13 +58,16 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
     """The cluster at `addresses`; one server that answers is enough.
 
     Faults, and other operations on the processes themselves, raise `SettingError`. Entering raises
-    `Unavailable` if no server answers."""
+    `Unavailable` if no server answers. It first waits up to `wait_s` for servers that have only just been started."""
 
-    def __init__(self, addresses: Sequence[str], credentials: Credentials = NO_CREDENTIALS) -> None:
+    def __init__(
+        self, addresses: Sequence[str], credentials: Credentials = NO_CREDENTIALS, wait_s: float = 0.0
+    ) -> None:
         if not addresses:
             raise SettingError("no address is given: use that of at least one server")
         self._survey = Survey(addresses, credentials=credentials)
         self._credentials = credentials
+        self._wait_s = wait_s
         self._status = ClusterStatus({}, {})
         self._client: ClusterClient | None = None
         self._leadership = Leadership()
@@ -127,7 +133,10 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
     def _member(self, server_id: ServerId, address: str) -> Member:
         if server_id in self._status.statuses:
             return Member(server_id, address, NodeState.RUNNING)
-        if (obstacle := self._survey.obstacles.get(address)) is not None:
+        obstacle = self._survey.obstacles.get(address)
+        if isinstance(obstacle, NotJoined):  # It has no data, so it is not the member that had this address.
+            return Member(server_id, address, NodeState.FAILED, reason_at(address, obstacle))
+        if obstacle is not None:
             state = NodeState.STARTING if isinstance(obstacle, StillStarting) else NodeState.REFUSED
             return Member(server_id, address, state, reason_at(address, obstacle))
         if address in self._survey.foreign_addresses:
@@ -152,9 +161,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
 
     async def __aenter__(self) -> Self:
         try:
-            await self._refresh()
-            if self._client is None:
-                raise Unavailable(self._why_unavailable())
+            await self._wait_for_a_member()
             self._refresh_task = asyncio.create_task(
                 self._refresh_regularly(), name="request the members of the cluster"
             )
@@ -162,6 +169,22 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
             await self._close()
             raise
         return self
+
+    async def _wait_for_a_member(self) -> None:
+        now = asyncio.get_running_loop().time
+        began_at = now()
+        wait_s = min(self._wait_s, LISTEN_WAIT_S)
+        while True:
+            await self._refresh()
+            if self._client is not None:
+                return
+            obstacles = self._survey.obstacles.values()
+            is_refused = any(isinstance(obstacle, NotLetIn) for obstacle in obstacles)
+            if obstacles or self._status.statuses:  # A server runs, so the address is right.
+                wait_s = self._wait_s
+            if is_refused or now() - began_at >= wait_s:
+                raise Unavailable(self._why_unavailable())
+            await asyncio.sleep(RETRY_INTERVAL_S)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
@@ -186,9 +209,8 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
         return self._client
 
     def _why_unavailable(self) -> str:
-        if self._status.statuses:
-            names = " ".join(self._status.statuses)
-            return f"{names} answers, but has not joined a cluster yet"
+        for server_id, status in self._status.statuses.items():
+            return status.why_not_ready if NOT_JOINED in status.why_not_ready else f"{server_id} {NOT_JOINED}"
         return self._survey.failure_reason
 
     # --- Refreshing members and listeners ---

@@ -19,6 +19,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
+from tfraft.adapters.network.absence import NOT_JOINED
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.lookups import is_looking_up
 from tfraft.adapters.network.tcp.link import OtherProtocol
@@ -28,6 +29,7 @@ from tfraft.backoff import Backoff
 from tfraft.client.background import handle_outside_the_loop
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.client.sending.routing import ClusterClient
+from tfraft.client.sending.session import NO_EFFECT
 from tfraft.clusters.remote.followed_server import FollowedServer
 from tfraft.clusters.remote.succession import (
     PROBE_INTERVAL_S,
@@ -39,6 +41,7 @@ from tfraft.clusters.remote.succession import (
     successor_among,
 )
 from tfraft.core.configuration import ServerId
+from tfraft.core.requests import ClientQuery
 from tfraft.errors import NotLetIn, Unavailable
 from tfraft.system.closing import uninterruptible
 
@@ -81,6 +84,8 @@ class ClusterConnection:
         self._members: dict[ServerId, str] = {}
         self._server_id_by_seed: dict[str, ServerId] = {}
         """The server that has answered at each seed."""
+        self._reached: set[str] = set()
+        """The addresses at which a member has ever answered."""
         self._advertised: list[str] = []
         """The addresses at which the members reach each other."""
         self._leader: ServerId = ""
@@ -114,7 +119,7 @@ class ClusterConnection:
                 raise NeedsGrpc(f"the servers at {', '.join(self._seeds)} do not report their members")
             await self._raise_if_hopeless(seeds)
             if deadline.left_s <= FIRST_PAUSE_S:
-                raise self._timeout_error(seeds)
+                raise await self._timeout_error(seeds)
             await asyncio.sleep(FIRST_PAUSE_S)
 
     def _choose_cluster(self, members: Sequence[Identification]) -> None:
@@ -211,6 +216,7 @@ class ClusterConnection:
         if identification.cluster_id != self.client.cluster_id:
             server.disconnect()
             return
+        self._reached.add(server.address)
         if server.address in self._seeds:
             self._server_id_by_seed[server.address] = identification.server_id
         leader = identification.leader_hint or self._leader
@@ -314,6 +320,12 @@ class ClusterConnection:
             return "there is no leader, or it is busy"
         if silent == [self._leader] and servers[self._leader].is_connected:
             return f"the leader {self._leader} does not answer: it may be busy with a long command"
+        followers = [found.server_id for found in self._our_identifications() if found.leader_hint == self._leader]
+        if followers and self._leader in silent and self._members[self._leader] not in {*self._seeds, *self._reached}:
+            return (
+                f"{followers[0]} follows the leader {self._leader}, which cannot be reached from here at "
+                f"{self._members[self._leader]}: list an address for each server, or connect from their network"
+            )
         count = f"{len(servers) - len(silent)} of {len(servers)} left"
         return f"{' '.join(silent)} cannot be reached, {count}{self._about_relatives()}"
 
@@ -338,10 +350,12 @@ class ClusterConnection:
             if isinstance(server.failure, OtherProtocol):
                 raise NeedsGrpc(f"{server.address}: {server.failure}")
 
-    def _timeout_error(self, seeds: Sequence[FollowedServer]) -> Unavailable:
+    async def _timeout_error(self, seeds: Sequence[FollowedServer]) -> Unavailable:
         for server in seeds:
             if server.identification is not None:
-                return Unavailable(f"{server.identification.server_id} answers, but has not joined a cluster yet")
+                unexplained = f"{server.identification.server_id} {NOT_JOINED}"
+                answer = await server.request(ClientQuery(NO_EFFECT), FIRST_PAUSE_S)  # Its refusal has the reason.
+                return Unavailable(answer.reason if NOT_JOINED in answer.reason else unexplained)
             if isinstance(server.failure, Unavailable | ConnectionResetError):
                 advice = "requires TLS (tls_ca)" if self._credentials.tls is None else "needs other TLS settings"
                 return NotLetIn(f"{server.address}: it closed the connection: maybe it {advice}")

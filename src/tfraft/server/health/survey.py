@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 
-from tfraft.adapters.network.absence import StillStarting
+from tfraft.adapters.network.absence import NotJoined, StillStarting
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.adapters.network.lookups import forget_names
@@ -31,8 +31,8 @@ class Survey:
         self._admins: dict[str, AdminClient] = {}
         self._cluster_id = cluster_id
         self._credentials = credentials
-        self.obstacles: dict[str, NotLetIn | StillStarting] = {}
-        """The errors of the latest query, by address, from servers that have refused us or are still starting."""
+        self.obstacles: dict[str, NotLetIn | StillStarting | NotJoined] = {}
+        """The errors of the latest query, by address, from servers that have refused us, are starting, or wait."""
         self.starting_addresses: set[str] = set()
         """Addresses whose servers were loading their data or catching up at the latest query. They get more time."""
         self._other_cluster_ids: dict[str, str] = {}
@@ -146,7 +146,7 @@ class Survey:
         try:
             status = await self.admin(address).status(timeout_s)
             self.obstacles.pop(address, None)
-        except (NotLetIn, StillStarting) as error:
+        except (NotLetIn, StillStarting, NotJoined) as error:
             self.obstacles[address] = error
         except Unavailable:
             self.obstacles.pop(address, None)

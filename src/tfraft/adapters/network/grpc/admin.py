@@ -24,7 +24,7 @@ import msgspec
 from grpc import StatusCode
 
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.absence import LOADING, STILL_STARTING, StillStarting
+from tfraft.adapters.network.absence import LOADING, NOT_JOINED, STILL_STARTING, NotJoined, StillStarting
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.backups import PART_TIMEOUT_S, BackupHandler, receive_backup, send_backup
 from tfraft.adapters.network.grpc.calls import Calls
@@ -293,10 +293,10 @@ class AdminClient:
 
     async def status(self, timeout_s: float = 1.0) -> NodeStatus:
         """The current status. Raises `Unavailable` if the node does not run or does not answer in time; if the reason
-        is known, the error is its subclass `NotLetIn` or `StillStarting`."""
+        is known, the error is its subclass `NotLetIn`, `StillStarting` or `NotJoined`."""
         try:
             status = await self._ask("status", None, NodeStatus, timeout_s)
-        except StillStarting:
+        except (StillStarting, NotJoined):
             raise
         except Unavailable:
             if not self._has_answered:
@@ -400,6 +400,8 @@ class AdminClient:
         except grpc.aio.AioRpcError as error:
             if error.details() == STILL_STARTING:
                 raise StillStarting(f"{self._address}: {LOADING}") from None
+            if NOT_JOINED in (error.details() or ""):
+                raise NotJoined(f"{self._address}: {error.details()}") from None
             if why := refusal_reason(error, self._credentials):
                 error_class = RoleMissing if read_refusal(why).cause is Cause.ROLE_MISSING else NotLetIn
                 raise error_class(f"{self._address}: {why}") from None
