@@ -10,7 +10,7 @@ import tfraft
 from tests.support.server_processes import CALM, Site, eventually
 from tfraft.cli.exit_codes import ExitCode
 
-pytestmark = [pytest.mark.process, pytest.mark.slow]
+pytestmark = pytest.mark.process
 
 NAMES = "n1", "n2", "n3"
 

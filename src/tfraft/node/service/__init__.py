@@ -9,6 +9,7 @@ methods/         replicated objects
 waiting/         clients that wait for a change: watches, locks and blocking pops
 cluster_version  which commands all servers understand
 equipment        the options with which a server sets up the service
+founding         a new cluster accepts no write until all founders vote
 slow_log         the commands that took long
 freeing          large values are freed between turns
 
