@@ -83,6 +83,11 @@ class Facts:
         return tuple(server for server in voters if server in working)
 
     @property
+    def out_of_reach(self) -> set[ServerId]:
+        """See `ClusterStatus`. Empty for a local cluster, where the state of each node is known."""
+        return set() if self.is_local else self.cluster.out_of_reach
+
+    @property
     def replaying(self) -> tuple[ServerId, ...]:
         """The servers that are still applying their logs after a start."""
         return tuple(server for server, status in self.cluster.statuses.items() if entries_to_replay(status))

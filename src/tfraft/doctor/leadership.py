@@ -17,7 +17,7 @@ def no_leader(facts: Facts) -> Iterator[Diagnosis]:
     available_voters = facts.available_voters
     if latest is None or facts.cluster.leader is not None or tolerated_failures(latest, available_voters) < 0:
         return
-    if any(status.leader_id in facts.refused for status in facts.cluster.statuses.values()):
+    if facts.out_of_reach or any(status.leader_id in facts.refused for status in facts.cluster.statuses.values()):
         return  # There is a leader, and only our connection to it fails.
     electable = [server for server in available_voters if tolerated_failures(latest, votes_for(facts, server)) >= 0]
     if electable:

@@ -9,6 +9,7 @@ from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts, tolerated_failures
 from tfraft.doctor.formatting import join_names, with_verb
 from tfraft.errors import FOR_LOCAL_CLUSTERS, SEE_WHAT_IS_LEFT
+from tfraft.server.health.cluster_status import HOW_TO_REACH
 
 _WAIT: Final = "Wait, and stop no other server until it is ready. A restart would begin again."
 
@@ -49,7 +50,8 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def _running_but_absent(facts: Facts, name: str, why: str) -> Diagnosis | None:
-    """The diagnosis for a server that gives no status because it is starting, or refuses our connection; else None.
+    """The diagnosis for a server that gives no status because it is starting, refuses our connection, or is out of
+    our reach; else None.
 
     `name` is the id of a member, or an address."""
     subject = name if name in facts.silent else f"The server at {name}"
@@ -64,6 +66,10 @@ def _running_but_absent(facts: Facts, name: str, why: str) -> Diagnosis | None:
             f"{reason}.",
             _as_sentence(remedy.removesuffix(")") or "check the address, the certificates and the login"),
         )
+    if name in facts.out_of_reach:
+        what = f"The cluster works with a quorum, but {name} cannot be reached from here."
+        why = f"It gives us no answer at {facts.cluster.addresses[name]}."
+        return Diagnosis("out-of-reach", Severity.WARNING, what, why, _as_sentence(HOW_TO_REACH))
     return None
 
 
@@ -84,6 +90,8 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
     latest = facts.cluster.latest
     if latest is None or not latest.voters:
         return
+    if facts.out_of_reach and facts.cluster.leader is None:
+        return  # There is a quorum, and only its leader could tell how large it is.
     voters = {**latest.old_voters, **latest.voters}
     working = working_voters(facts)
     configuration = Configuration.of(latest.voters, old_voters=latest.old_voters)
@@ -139,9 +147,9 @@ def working_voters(facts: Facts) -> tuple[ServerId, ...]:
     available_voters = facts.available_voters
     if leader is not None:
         connected = [server for server in available_voters if facts.connected(server, leader.server_id)]
-        # A server whose certificate or login fails only for us still works for the cluster.
-        refused = [server for server in facts.refused if server in leader.voters]
-        return (*connected, *(server for server in refused if facts.reaches(server, leader.server_id)))
+        # A server whose address, certificate or login fails only for us still works for the cluster.
+        heard = facts.out_of_reach | {server for server in facts.refused if facts.reaches(server, leader.server_id)}
+        return (*connected, *(server for server in leader.old_voters | leader.voters if server in heard))
     groups = [
         tuple(server for server in available_voters if facts.connected(server, centre)) for centre in available_voters
     ]

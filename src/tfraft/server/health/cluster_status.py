@@ -3,11 +3,14 @@
 from collections.abc import Iterable
 from typing import Final
 
-from tfraft.core.configuration import ServerId
+from tfraft.core.configuration import Configuration, ServerId
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
 
 _RECENT_S: Final = 2.0
+_CONTACT_HEARTBEATS: Final = 5
+"""A server is in contact with another for this many heartbeat intervals after a message from it."""
+HOW_TO_REACH: Final = "give --connect a working address for each server, or run tf-raft in their network"
 
 
 @record
@@ -44,6 +47,26 @@ class ClusterStatus:
         """The most recent status: the leader's, otherwise the one with the highest term and index."""
         newest = max(self.statuses.values(), key=lambda status: (status.current_term, status.last_index), default=None)
         return self.leader or newest
+
+    @property
+    def out_of_reach(self) -> set[ServerId]:
+        """The members that give no status while a quorum works, except those that are silent for the leader, too.
+
+        Outside the network of the servers, as behind a tunnel, the addresses that they advertise lead nowhere."""
+        absent = self.addresses.keys() - self.statuses.keys()
+        leader = self.leader
+        if leader is None:
+            # Any follower shows that a quorum works, since a leader without one steps down (§6.2).
+            is_led = any(status.leader_id in absent & _contacts_of(status) for status in self.statuses.values())
+            return absent if is_led else set()
+        contacts = _contacts_of(leader)
+        configuration = Configuration.of(leader.voters, old_voters=leader.old_voters)
+        return absent & contacts if configuration.can_commit({leader.server_id, *contacts}) else set()
+
+
+def _contacts_of(status: NodeStatus) -> set[ServerId]:
+    limit_s = min(_CONTACT_HEARTBEATS * status.heartbeat_interval_s, status.election_timeout_s)
+    return {server for server, heard_s in status.heard_s.items() if heard_s < limit_s}
 
 
 def members_of(status: NodeStatus) -> dict[ServerId, str]:
