@@ -4,9 +4,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.support.outside_view import RECENT_S, SILENT_S, status_of
 from tfraft.clusters.cluster import Member, NodeState
-from tfraft.clusters.health import ClusterHealth, quorum_in
+from tfraft.clusters.health import ClusterHealth, describe_health, quorum_in
 from tfraft.node.reporting.status import PeerStatus
+from tfraft.server.health.cluster_status import HOW_TO_REACH
 from tfraft.trace.step import Network
 
 WELL = {"current_term": 1, "last_index": 1, "is_behind": False, "leader_id": "a", "catching_up": False}
@@ -35,3 +37,31 @@ def test_a_voter_whose_disk_hangs_or_that_does_not_keep_up_is_missing(saving_s, 
     statuses = {"a": leader, "b": SimpleNamespace(role="follower", **WELL), "c": slow}
     members = tuple(Member(name, name, NodeState.RUNNING) for name in "abc")
     assert quorum_in(ClusterHealth(members, statuses, Network())).spare == spare
+
+
+def summary(*answers, is_local=False):
+    """The health in one line, if only these nodes answer."""
+    statuses = dict.fromkeys(answers[0].voters) | {status.server_id: status for status in answers}
+    members = [Member(name, name, NodeState.RUNNING if statuses[name] else NodeState.FAILED) for name in statuses]
+    health = ClusterHealth(tuple(members), statuses, Network(), is_local)
+    return describe_health(health, quorum_in(health))
+
+
+@pytest.mark.parametrize(("server", "heard", "others"), [("a", "bc", "b c"), ("b", "a", "a c")])
+def test_summary_from_one_node_of_a_working_cluster_says_how_to_reach_the_others(server, heard, others):
+    assert summary(status_of(server, "abc", **dict.fromkeys(heard, RECENT_S))) == (
+        f"partial view · the cluster works with a quorum, but {others} cannot be reached from here: {HOW_TO_REACH}"
+    )
+
+
+def test_voter_that_is_out_of_reach_does_not_count_as_a_spare():
+    answers = status_of("a", "abc", b=RECENT_S, c=RECENT_S), status_of("b", "abc", a=RECENT_S)
+    assert summary(*answers).startswith("degraded · quorum 2 of 3 · can lose 0 nodes · the cluster works with a quorum")
+
+
+def test_leader_without_recent_replies_has_no_quorum():
+    assert summary(status_of("a", "abc", b=SILENT_S, c=SILENT_S)).startswith("no quorum")
+
+
+def test_local_cluster_has_no_quorum_before_its_leader_notices():
+    assert summary(status_of("a", "abc", b=RECENT_S, c=RECENT_S), is_local=True).startswith("no quorum")

@@ -8,7 +8,13 @@ from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.core.configuration import Configuration, ServerId, quorum_size
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
-from tfraft.server.health.cluster_status import awaits_first_contact, entries_to_replay, shortages_among
+from tfraft.server.health.cluster_status import (
+    HOW_TO_REACH,
+    ClusterStatus,
+    awaits_first_contact,
+    entries_to_replay,
+    shortages_among,
+)
 from tfraft.server.health.object_problems import ObjectProblem, describe_object, object_problems
 from tfraft.server.health.setup_problems import ServerProblem, setup_problems, undependable_servers
 from tfraft.trace.step import Network
@@ -37,16 +43,25 @@ class ClusterHealth:
     is_local: bool = False
 
     @property
+    def answers(self) -> ClusterStatus:
+        """The members, and the statuses of those that answered."""
+        answered = {server: status for server, status in self.statuses.items() if status is not None}
+        return ClusterStatus({member.server_id: member.address for member in self.members}, answered)
+
+    @property
+    def out_of_reach(self) -> set[ServerId]:
+        """See `ClusterStatus`. Empty for a local cluster, where the state of each node is known."""
+        return set() if self.is_local else self.answers.out_of_reach
+
+    @property
     def latest(self) -> NodeStatus | None:
         """The most recent status: the one with the highest term, preferably the leader's, then the highest index."""
-        answered = [status for status in self.statuses.values() if status is not None]
-        return max(answered, key=_recency, default=None)
+        return max(self.answers.statuses.values(), key=_recency, default=None)
 
     @property
     def leader(self) -> NodeStatus | None:
         """The leader of the highest term: a deposed leader may not have noticed yet."""
-        leaders = [status for status in self.statuses.values() if status is not None and status.role == "leader"]
-        return max(leaders, key=lambda status: status.current_term, default=None)
+        return self.answers.leader
 
     @property
     def object_problems(self) -> list[ObjectProblem]:
@@ -226,8 +241,7 @@ def _shortage_in(health: ClusterHealth) -> str:
     """Why the leader refuses writes; empty if it does not."""
     if health.leader is None:
         return ""
-    answered = [status for status in health.statuses.values() if status is not None]
-    shortages = shortages_among(answered, health.leader)
+    shortages = shortages_among(health.answers.statuses.values(), health.leader)
     if not shortages:
         return ""
     server, missing = next(iter(shortages.items()))
@@ -255,7 +269,8 @@ def _is_recovering(health: ClusterHealth, server: ServerId) -> bool:
 
 
 def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
-    """The health in one line: the state, how many nodes the cluster can lose, and the first problem of a setup."""
+    """The health in one line: the state, how many nodes the cluster can lose, the nodes that are out of our reach, and
+    the first problem of a setup."""
     voters = len(quorum.voters)
     size = Configuration.of(quorum.voters).describe_unequal_quorums() or f"quorum {quorum.majority} of {voters}"
     if not quorum.holds:
@@ -266,6 +281,10 @@ def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
         parts = [_state_of(health, quorum), size]
     losses = tolerated_losses(health, quorum)
     parts.append("can lose 1 node" if losses == 1 else f"can lose {losses} nodes")
+    if unreached := " ".join(sorted(health.out_of_reach)):
+        if health.leader is None or not quorum.holds:
+            parts = [_shortage_in(health) or "partial view"]  # The counts above describe only our own connections.
+        parts.append(f"the cluster works with a quorum, but {unreached} cannot be reached from here: {HOW_TO_REACH}")
     if problems := health.setup_problems:
         parts.append(problems[0].summary)
     return " · ".join(parts)

@@ -161,9 +161,12 @@ class UserSession:
 
     async def _print_delay_reason(self, command: StoreCommand) -> None:
         await asyncio.sleep(_NOTICE_AFTER_S)
-        quorum = await health.quorum_of(self.context.cluster)
+        found = await health.request_health(self.context.cluster)
+        quorum = health.quorum_in(found)
         needed = f"need {quorum.majority} of {len(quorum.voters)}, have {len(quorum.connected)}"
-        if not quorum.holds:
+        if found.out_of_reach and found.leader is None:
+            missing = "the leader, which cannot be reached from here"
+        elif not quorum.holds and not found.out_of_reach:
             missing = f"a quorum ({needed})"
         elif command.wait_s:
             missing = "an item"

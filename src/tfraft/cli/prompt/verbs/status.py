@@ -23,6 +23,8 @@ from tfraft.server.health.setup_problems import servers_by_problem
 
 _COLUMNS = ("node", "role", "term", "log", "commit", "applied", "match", "health")
 _CHANGES_WITHIN_S = 600.0
+_NOTICED_WITHIN_S = 1.5
+"""With the default timeouts, a leader has noticed a failure after this time, and its followers a lost quorum."""
 
 
 async def status(context: Context, args: list[str]) -> None:
@@ -42,7 +44,7 @@ async def status(context: Context, args: list[str]) -> None:
         if changes is not None:
             counted = "1 leader change" if changes == 1 else f"{changes} leader changes"
             text += f" · {counted} in the last 10 min"
-    answers = [status for status in cluster_health.statuses.values() if status is not None]
+    answers = cluster_health.answers.statuses.values()
     version = cluster_version_of(answers)
     if version and any(status.version for status in answers):
         text += f" · cluster version {version}"
@@ -55,6 +57,8 @@ async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int
     While clients write, every follower lacks the newest entries most of the time. So a follower counts as behind only
     if it has not reached the goal index an election timeout later."""
     first = await health.request_health(cluster)
+    # A node that has just failed seems to be merely out of our reach, until the others notice.
+    first = await health.query_while(cluster, first, lambda current: bool(current.out_of_reach), _NOTICED_WITHIN_S)
     if first.leader is None:
         return first, 0
     goal_index = first.leader.last_index
@@ -79,7 +83,7 @@ def _reached_index(status: NodeStatus, peer: PeerStatus) -> int:
 
 def _table(cluster_health: ClusterHealth, goal_index: int) -> Table:
     """A row for each node. There are columns for addresses and for versions only if a node has one."""
-    answers = {server: status for server, status in cluster_health.statuses.items() if status is not None}
+    answers = cluster_health.answers.statuses
     versions = {server: describe_version(status, answers.values()) for server, status in answers.items()}
     redis_cells = [_redis_cell(member, answers.get(member.server_id)) for member in cluster_health.members]
     addresses = {} if cluster_health.is_local or cluster_health.latest is None else members_of(cluster_health.latest)
@@ -116,7 +120,7 @@ def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
         server_id = member.server_id
         status = cluster_health.statuses[server_id]
         if status is None:
-            yield TableRow((server_id, None, None, None, None, None, None, _absence(member)), "faint")
+            yield TableRow((server_id, None, None, None, None, None, None, _absence(member, cluster_health)), "faint")
             continue
         is_leader = leader is not None and server_id == leader.server_id
         if is_leader:
@@ -126,7 +130,7 @@ def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
         else:
             match_index = None
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match_index)
-        health = _health(status, leader, peers.get(server_id), goal_index)
+        health = _health(status, cluster_health, peers.get(server_id), goal_index)
         health = _with_problems(health, status, cluster_health)
         if server_id not in cluster_health.voters:
             is_learner = leader is not None and server_id in leader.learners
@@ -149,14 +153,17 @@ def _with_problems(health: str, status: NodeStatus, cluster_health: ClusterHealt
     return ", ".join(parts)
 
 
-def _absence(member: Member) -> str:
+def _absence(member: Member, cluster_health: ClusterHealth) -> str:
+    if member.state is NodeState.FAILED and member.server_id in cluster_health.out_of_reach:
+        return f"out of reach: {member.detail}"
     if member.state is NodeState.RUNNING:
         return "does not answer"
     return f"{member.state.value}: {member.detail}" if member.detail else member.state.value
 
 
-def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | None, goal_index: int) -> str:
+def _health(status: NodeStatus, cluster_health: ClusterHealth, peer: PeerStatus | None, goal_index: int) -> str:
     """The most important problem of a node, or `ok`."""
+    leader = cluster_health.leader
     if status.saving_s > status.election_timeout_s:
         return f"waiting for its disk for {status.saving_s:.1f} s"
     if missing := shortage_of(status):
@@ -164,7 +171,7 @@ def _health(status: NodeStatus, leader: NodeStatus | None, peer: PeerStatus | No
     if entries_to_replay(status):
         return f"starting: it is replaying its log, at entry {status.last_applied} of {status.commit_index}"
     if leader is None:
-        return "no leader"
+        return f"follows {status.leader_id}" if status.leader_id in cluster_health.out_of_reach else "no leader"
     if status.server_id == leader.server_id:
         return "ok"
     if peer is None or peer.heard_s is None:

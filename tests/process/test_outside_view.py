@@ -1,0 +1,107 @@
+"""An operator outside the network of the servers, who reaches them only at other addresses than they advertise."""
+
+import asyncio
+import json
+import signal
+import subprocess
+import sys
+import time
+
+import pexpect
+import pytest
+
+from tests.deploy.containers import needs_namespaces
+from tests.process.machines import machines
+from tests.support.recorder import DEADLINE_S
+from tests.support.server_processes import CALM, Site, eventually
+from tfraft.cli.output.json_lines import JsonOutput
+from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.verb import Context
+from tfraft.cli.prompt.verbs.status import status
+from tfraft.cli.prompt.verbs.table import VERBS
+from tfraft.clusters.remote.cluster import RemoteCluster
+
+pytestmark = [pytest.mark.process, pytest.mark.slow]
+
+TF_RAFT = [sys.executable, "-m", "tfraft"]
+PUBLISHED = {"n1": "10.0.0.1:7001", "n2": "10.0.0.2:7001", "n3": "10.0.0.3:7001"}
+
+
+def ask(command, *servers):
+    connect = ",".join(PUBLISHED[server] for server in servers)
+    words = [*TF_RAFT, command, "--json", "--connect", connect]
+    done = subprocess.run(words, capture_output=True, text=True, timeout=DEADLINE_S)
+    return done.returncode, json.loads(done.stdout or "{}")
+
+
+@pytest.fixture(scope="module")
+def hidden_cluster(tmp_path_factory):
+    """A leader n1 with two followers. They advertise addresses in 10.0.1.0/24, to which the operator has no route."""
+    path = tmp_path_factory.mktemp("cluster")
+    with machines() as network:
+        for number, server in enumerate(PUBLISHED, 1):
+            host = f"10.0.0.{number}"
+            assert network.start(host, ["ip", "address", "add", f"10.0.1.{number}/24", "dev", "eth0"]).wait() == 0
+            options = [f"--id={server}", f"--data-dir={path / server}", "--listen=0.0.0.0:7001", "--insecure", CALM]
+            start = "--bootstrap" if server == "n1" else "--join=10.0.1.1:7001"
+            network.start(host, [*TF_RAFT, "serve", *options, f"--advertise=10.0.1.{number}:7001", start])
+            eventually(lambda server=server: ask("status", server)[1].get("ok"), f"{server} to join")
+        healthy = "healthy · quorum 2 of 3"
+        eventually(lambda: ask("status", *PUBLISHED)[1].get("text", "").startswith(healthy), "a healthy cluster")
+        yield
+
+
+@needs_namespaces
+@pytest.mark.usefixtures("hidden_cluster")
+@pytest.mark.parametrize(
+    ("server", "rows"),
+    [("n1", ["ok", "out of reach", "out of reach"]), ("n2", ["out of reach", "follows n1", "out of reach"])],
+)
+def test_status_through_one_server_fails_without_calling_the_others_down(server, rows):
+    def outcome():
+        code, answer = ask("status", server)
+        return code, [row["health"].partition(":")[0] for row in answer["value"]]
+
+    eventually(lambda: outcome() == (5, rows), "the rows of a working cluster")
+
+
+@needs_namespaces
+@pytest.mark.usefixtures("hidden_cluster")
+@pytest.mark.parametrize("server", ["n1", "n2"])
+def test_doctor_through_one_server_finds_only_that_the_others_are_out_of_reach(server):
+    def outcome():
+        code, answer = ask("doctor", server)
+        diagnoses = answer["value"]["diagnoses"]
+        return code, [diagnosis["name"] for diagnosis in diagnoses if diagnosis["severity"] != "note"]
+
+    eventually(lambda: outcome() == (5, ["out-of-reach", "out-of-reach"]), "the diagnoses of a working cluster")
+
+
+@needs_namespaces
+@pytest.mark.usefixtures("hidden_cluster")
+def test_prompt_through_a_follower_waits_for_the_leader_and_not_for_a_quorum():
+    terminal = pexpect.spawn(TF_RAFT[0], [*TF_RAFT[1:], "prompt", "--connect", PUBLISHED["n2"]], timeout=DEADLINE_S)
+    try:
+        terminal.expect("> ")
+        terminal.send("SET a 1\r")
+        terminal.expect("waiting for the leader, which cannot be reached from here")
+    finally:
+        terminal.close(force=True)
+
+
+def test_status_just_after_the_loss_of_the_majority_says_no_quorum(tmp_path):
+    async def status_after_the_end_of(servers):
+        lines = []
+        output = JsonOutput(lines.append)
+        for server in servers:
+            server.end(signal.SIGKILL)
+        async with RemoteCluster([site.address("n1")]) as cluster:
+            await status(Context(cluster, output, EventWatcher(time.time()), VERBS, DEADLINE_S), [])
+        output.end()
+        return json.loads(lines[0])["text"]
+
+    with Site(tmp_path) as site:
+        site.serve("n1", "--bootstrap", CALM)
+        followers = [site.serve(server, "--join", site.address("n1"), CALM) for server in ("n2", "n3")]
+        site.wait_for_voters("n1", "n2", "n3")
+        assert asyncio.run(status_after_the_end_of(followers)).startswith("no quorum")
