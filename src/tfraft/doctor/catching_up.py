@@ -80,7 +80,7 @@ def no_member(facts: Facts) -> Iterator[Diagnosis]:
                 "no-member",
                 Severity.WARNING,
                 f"{server} is running, but has not joined a cluster yet.",
-                "It waits until a leader contacts it, and starts no election before.",
+                f"{status.why_not_ready or 'It waits until a leader contacts it, and starts no election before'}.",
                 "Check that the cluster has a leader, and that the addresses of --join belong to this cluster.",
                 (server,),
             )

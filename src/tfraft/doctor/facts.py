@@ -58,6 +58,7 @@ class Facts:
     unanswered          The addresses at which no server answers, with the reason if it is known.
     starting, refused   The silent members and unanswered addresses whose servers are known to run. The reason for a
                         refusal may end with its remedy in parentheses.
+    waiting             The unanswered addresses at which a server without data waits to join a cluster.
     redis_ports         Whether the address of a server for Redis clients accepts a connection, if that was tried.
     is_local            Whether it is a local cluster, as of `tf-raft start`."""
 
@@ -71,6 +72,7 @@ class Facts:
     refused: tuple[str, ...] = ()
     redis_ports: dict[ServerId, bool] = field(default_factory=dict)
     is_local: bool = False
+    waiting: tuple[str, ...] = ()
 
     @property
     def available_voters(self) -> tuple[ServerId, ...]:

@@ -128,6 +128,7 @@ def facts_of_replies(replies: Mapping[str, StatusReply]) -> Facts:
         foreign_servers=tuple(foreign_servers),
         starting=tuple(starting),
         refused=tuple(refused),
+        waiting=tuple(address for address in unanswered if replies[address].is_waiting),
     )
 
 

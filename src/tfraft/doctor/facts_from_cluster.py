@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import field
 from typing import Final
 
-from tfraft.adapters.network.absence import StillStarting
+from tfraft.adapters.network.absence import NotJoined, StillStarting
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
 from tfraft.doctor.quorum import working_voters
@@ -40,6 +40,7 @@ class StatusReply:
     clock: ClockReading = field(default_factory=lambda: ClockReading(0.0, 0.0))
     is_starting: bool = False
     is_refused: bool = False
+    is_waiting: bool = False
 
 
 async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
@@ -54,6 +55,8 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
         return StatusReply(failure=str(error), is_refused=True)
     except StillStarting as error:
         return StatusReply(failure=str(error), is_starting=True)
+    except NotJoined as error:
+        return StatusReply(failure=str(error).partition(": ")[2], is_waiting=True)
     except Unavailable as error:
         # The text before the last colon describes the attempts of the network library.
         return StatusReply(failure=f"there is no answer ({str(error).rpartition(': ')[2]})")
@@ -91,6 +94,8 @@ def may_change(facts: Facts) -> bool:
     leader = facts.cluster.leader
     if latest is None:
         return False
+    if leader is None and facts.out_of_reach:
+        return True  # The leader may just have lost its quorum, which its followers notice later.
     if tolerated_failures(latest, facts.available_voters) < 0:
         return len(working_voters(facts)) < len(facts.available_voters)
     if leader is None or any(awaits_first_contact(status, leader) for status in facts.cluster.statuses.values()):

@@ -50,14 +50,17 @@ def down(facts: Facts) -> Iterator[Diagnosis]:
 
 
 def _running_but_absent(facts: Facts, name: str, why: str) -> Diagnosis | None:
-    """The diagnosis for a server that gives no status because it is starting, refuses our connection, or is out of
-    our reach; else None.
+    """The diagnosis for a server that gives no status because it is starting, waits to join, refuses our connection,
+    or is out of our reach; else None.
 
     `name` is the id of a member, or an address."""
     subject = name if name in facts.silent else f"The server at {name}"
     reason, _, remedy = why.partition("   (")  # Error messages have the form "reason   (remedy)".
     if name in facts.starting:
         return Diagnosis("starting", Severity.WARNING, f"{subject} is starting.", f"{reason}.", _WAIT)
+    if name in facts.waiting:
+        remedy = "Remove that cause. The server keeps trying, and needs a restart only if you change its settings."
+        return Diagnosis("no-member", Severity.WARNING, f"{subject} is waiting to join.", f"{why}.", remedy)
     if name in facts.refused:
         return Diagnosis(
             "refused",

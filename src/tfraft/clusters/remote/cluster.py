@@ -34,7 +34,7 @@ from tfraft.core.requests import (
 )
 from tfraft.errors import NotLetIn, SettingError, Unavailable
 from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus
-from tfraft.server.health.cluster_status import ClusterStatus, members_of
+from tfraft.server.health.cluster_status import HOW_TO_REACH, ClusterStatus, members_of
 from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, STATUS_TIMEOUT_S, Presence, Survey
 from tfraft.system.closing import uninterruptible
 from tfraft.trace.step_observers import StepObservers
@@ -154,6 +154,8 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
         silent = [member.server_id for member in self.members if member.state is not NodeState.RUNNING]
         if not silent:
             return "there is no leader, or it is busy"
+        if self._status.out_of_reach and self._status.leader is None:
+            return f"there is a leader, but {' '.join(silent)} cannot be reached from here: {HOW_TO_REACH}"
         total = len(self.members)
         return f"{' '.join(silent)} cannot be reached, {total - len(silent)} of {total} left"
 
