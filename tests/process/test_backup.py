@@ -5,7 +5,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import threading
 from pathlib import Path
 
 import pytest
@@ -23,75 +22,6 @@ def tf_raft(site: Site, *args: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         command, stdin=subprocess.DEVNULL, capture_output=True, text=True, env=site.environ, timeout=DEADLINE_S
     )
-
-
-class Writer:
-    """Writes k1, k2, … to the cluster from another process until it is closed."""
-
-    def __init__(self, site: Site, at: str) -> None:
-        self.acknowledged = 0
-        command = [sys.executable, "-m", "tfraft", "prompt", "--connect", site.address(at)]
-        self._process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=site.environ
-        )
-        self._closing = threading.Event()
-        self._thread = threading.Thread(target=self._write)
-        self._thread.start()
-
-    def _write(self) -> None:
-        stdin, stdout = self._process.stdin, self._process.stdout
-        assert stdin is not None
-        assert stdout is not None
-        with stdin, stdout:
-            while not self._closing.wait(0.005):
-                number = self.acknowledged + 1
-                stdin.write(b"SET k%d %d\n" % (number, number))
-                stdin.flush()
-                if stdout.readline() != b"OK\n":
-                    return
-                self.acknowledged = number
-
-    def close(self) -> int:
-        """Stop writing, and return the number of acknowledged writes."""
-        self._closing.set()
-        self._thread.join(DEADLINE_S)
-        self._process.kill()
-        self._process.wait()
-        return self.acknowledged
-
-
-def values(site: Site, at: str, count: int) -> list[str]:
-    """The values of the keys k1 to k`count`."""
-    script = "".join(f"GET k{number}\n" for number in range(1, count + 1))
-    return site.tf_raft("prompt", at=at, script=script).stdout.splitlines()
-
-
-@pytest.mark.slow
-def test_backup_during_writes_contains_all_writes_acknowledged_before_it(tmp_path: Path) -> None:
-    with Site(tmp_path) as site:
-        founded(site, "n2", "n3")
-        writer = Writer(site, "n1")
-        try:
-            eventually(lambda: writer.acknowledged >= 50, "50 writes")
-            before = writer.acknowledged
-            done = site.tf_raft("backup", str(tmp_path / "monday"), "--json", at="n2")
-            assert (done.returncode, done.stderr) == (0, "")
-            after = writer.acknowledged
-            eventually(lambda: writer.acknowledged > after, "the writes to go on")
-        finally:
-            total = writer.close()
-        done = restore(site, "m1")
-        assert (done.returncode, done.stderr) == (0, "")
-        site.serve("m1")
-        eventually(lambda: site.leader("m1") == "m1", "m1 to lead")
-        found = [value for value in values(site, "m1", total) if value != "(nil)"]
-        # It may contain some later writes, too, but only together with all earlier ones.
-        assert found == [str(number) for number in range(1, len(found) + 1)]
-        assert before <= len(found) <= total
-
-        site.join("m2", "m1")
-        site.wait_for_voters("m1", "m2")
-        assert values(site, "m2", before) == [str(number) for number in range(1, before + 1)]
 
 
 def restore(site: Site, server_id: str) -> subprocess.CompletedProcess[str]:

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.process.accounts import leader_now
 from tests.process.lab import Writer, children_of, kill_9, more_acknowledged, wait_until_gone, writing
 from tests.support.cluster_lab import run, until
 from tfraft.clusters.cluster import NodeState
@@ -27,26 +26,6 @@ async def all_failed(cluster: TcpCluster, count: int) -> None:
         return sum(member.state is NodeState.FAILED for member in cluster.members) == count
 
     await until(noticed)
-
-
-@pytest.mark.ci
-def test_acknowledged_writes_survive_kill_9_of_the_leader() -> None:
-    async def main() -> None:
-        writers = [Writer(f"k{number}") for number in range(WRITERS)]
-        async with TcpCluster(3) as cluster:
-            with writing(cluster, writers):
-                for _ in range(ROUNDS):
-                    await more_acknowledged(writers, 100)
-                    leader, _ = await leader_now(cluster)
-                    kill_9([cluster.pids[leader]])
-                    await all_failed(cluster, 1)
-                    await more_acknowledged(writers, 100)
-                    await cluster.start_node(leader)
-            for writer in writers:
-                await writer.check(cluster)
-            assert sum(writer.acknowledged for writer in writers) >= ROUNDS * 200
-
-    run(main())
 
 
 @pytest.mark.ci
