@@ -6,8 +6,8 @@ import pytest
 
 from tests.support.outside_view import RECENT_S, SILENT_S, status_of
 from tfraft.clusters.cluster import Member, NodeState
-from tfraft.clusters.health import ClusterHealth, describe_health, quorum_in
-from tfraft.node.reporting.status import PeerStatus
+from tfraft.clusters.health import ClusterHealth, describe_health, quorum_in, tolerated_losses
+from tfraft.node.reporting.status import NodeStatus, PeerStatus
 from tfraft.server.health.cluster_status import HOW_TO_REACH
 from tfraft.trace.step import Network
 
@@ -65,3 +65,20 @@ def test_leader_without_recent_replies_has_no_quorum():
 
 def test_local_cluster_has_no_quorum_before_its_leader_notices():
     assert summary(status_of("a", "abc", b=RECENT_S, c=RECENT_S), is_local=True).startswith("no quorum")
+
+
+@pytest.mark.parametrize(("index_of_c", "losses"), [(7, 1), (3, 0)])
+def test_a_voter_without_the_latest_configuration_allows_no_loss(index_of_c, losses):
+    """As after `update c`: the leader sends to the new address, while c still runs at the old one."""
+
+    def status(name, role, index):
+        voters = dict.fromkeys("abc", "")
+        return NodeStatus(name, role, 1, "a", "a", 1, index, index, index, voters, [], configuration_index=index)
+
+    statuses = {
+        "a": status("a", "leader", 7),
+        "b": status("b", "follower", 7),
+        "c": status("c", "follower", index_of_c),
+    }
+    health = ClusterHealth(tuple(Member(name, name, NodeState.RUNNING) for name in "abc"), statuses, Network())
+    assert tolerated_losses(health, quorum_in(health)) == losses

@@ -253,6 +253,10 @@ def tolerated_losses(health: ClusterHealth, quorum: Quorum) -> int:
     if health.leader is None:
         return 0
     at_risk = undependable_servers([status for status in health.statuses.values() if status is not None])
+    # After `update`, no server reaches the one that has yet to move, but it counts as connected for SILENT_S.
+    for server, status in health.statuses.items():
+        if status and not health.is_local and status.configuration_index < health.leader.configuration_index:
+            at_risk.add(server)
     dependable = [voter for voter in quorum.connected if voter not in at_risk and not _is_recovering(health, voter)]
     return max(0, quorum.spare_among(dependable))
 
