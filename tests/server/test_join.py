@@ -101,7 +101,7 @@ def test_new_server_does_not_join_if_its_name_is_taken_meanwhile() -> None:
     async def main() -> None:
         async with Hosted("n1", "n2") as hosted:
             await hosted.leader()
-            with pytest.raises(SettingError, match="n2 is already a member"):
+            with pytest.raises(SettingError, match=r"n2 is already a member, and runs at .*: give each server its own"):
                 await joining(hosted, "n2").run()
             await joining(hosted, "n2", is_new=False).run()
 
