@@ -59,6 +59,13 @@ def test_voter_that_is_out_of_reach_does_not_count_as_a_spare():
     assert summary(*answers).startswith("degraded · quorum 2 of 3 · can lose 0 nodes · the cluster works with a quorum")
 
 
+def test_server_that_refuses_us_gets_no_advice_on_addresses():
+    statuses = {"a": status_of("a", "abc", b=RECENT_S, c=RECENT_S), "b": status_of("b", "abc", a=RECENT_S), "c": None}
+    members = [Member(name, name, NodeState.RUNNING if statuses[name] else NodeState.REFUSED) for name in statuses]
+    health = ClusterHealth(tuple(members), statuses, Network())
+    assert HOW_TO_REACH not in describe_health(health, quorum_in(health))
+
+
 def test_leader_without_recent_replies_has_no_quorum():
     assert summary(status_of("a", "abc", b=SILENT_S, c=SILENT_S)).startswith("no quorum")
 

@@ -86,10 +86,11 @@ def test_redis_client_of_an_incomplete_cluster_learns_why_nothing_was_executed(o
         client.set("a", 1)
 
 
-def test_incomplete_cluster_is_degraded(one_id_for_all):
+def test_status_of_an_incomplete_cluster_fails(one_id_for_all):
     site, first = one_id_for_all
-    summary = site.tf_raft("status", at=first).stdout.splitlines()[-1]
-    assert summary.startswith("degraded · quorum 1 of 1 · can lose 0 nodes · n1 accepts no write until all founders")
+    done = site.tf_raft("status", at=first)
+    assert "degraded · quorum 1 of 1 · can lose 0 nodes · n1 accepts no write until all founders vote" in done.stdout
+    assert done.returncode == ExitCode.UNHEALTHY
 
 
 def test_incomplete_cluster_is_not_ready(one_id_for_all):

@@ -24,6 +24,7 @@ SILENT_S = 1.0
 _RECONNECT_S = 1.0
 """A leader connects to a restarted server within this time: it tries twice a second."""
 _POLL_S = 0.02
+_RUNS_WITHOUT_STATUS = (NodeState.REFUSED, NodeState.STARTING)
 
 
 def _recency(status: NodeStatus) -> tuple[int, bool, int]:
@@ -285,7 +286,9 @@ def describe_health(health: ClusterHealth, quorum: Quorum) -> str:
         parts = [_state_of(health, quorum), size]
     losses = tolerated_losses(health, quorum)
     parts.append("can lose 1 node" if losses == 1 else f"can lose {losses} nodes")
-    if unreached := " ".join(sorted(health.out_of_reach)):
+    # A server that refuses us, or is starting, has answered at its address.
+    answering = {member.server_id for member in health.members if member.state in _RUNS_WITHOUT_STATUS}
+    if unreached := " ".join(sorted(health.out_of_reach - answering)):
         if health.leader is None or not quorum.holds:
             parts = [_shortage_in(health) or "partial view"]  # The counts above describe only our own connections.
         parts.append(f"the cluster works with a quorum, but {unreached} cannot be reached from here: {HOW_TO_REACH}")

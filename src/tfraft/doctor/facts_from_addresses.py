@@ -136,4 +136,6 @@ def _why_silent(replies: Mapping[str, StatusReply], address: str) -> str:
     """Why the member that should be at `address` has not answered."""
     if address not in replies:
         return "its address is unknown"
+    if replies[address].is_waiting:
+        return f"a server without its data runs at {address} ({replies[address].failure})"
     return replies[address].failure or f"another server answers at {address}"

@@ -32,7 +32,7 @@ Exit codes:
   4 the command failed
 """
 _STATUS_EXITS: Final = """\
-  5 there is no leader
+  5 there is no leader, or a new cluster waits for founders
   7 a migration has failed, or a class does not fit its data
   75 a migration is pending or running
 """

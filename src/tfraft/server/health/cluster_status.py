@@ -10,7 +10,10 @@ from tfraft.record import record
 _RECENT_S: Final = 2.0
 _CONTACT_HEARTBEATS: Final = 5
 """A server is in contact with another for this many heartbeat intervals after a message from it."""
-HOW_TO_REACH: Final = "give --connect a working address for each server, or run tf-raft in their network"
+HOW_TO_REACH: Final = (
+    "give --connect a working address for each server, or run tf-raft in their network. If the addresses are right, "
+    "a server may be busy with a long command"
+)
 
 
 @record
