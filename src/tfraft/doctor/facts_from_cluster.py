@@ -94,8 +94,6 @@ def may_change(facts: Facts) -> bool:
     leader = facts.cluster.leader
     if latest is None:
         return False
-    if leader is None and facts.out_of_reach:
-        return True  # The leader may just have lost its quorum, which its followers notice later.
     if tolerated_failures(latest, facts.available_voters) < 0:
         return len(working_voters(facts)) < len(facts.available_voters)
     if leader is None or any(awaits_first_contact(status, leader) for status in facts.cluster.statuses.values()):

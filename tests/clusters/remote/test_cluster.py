@@ -272,7 +272,7 @@ def test_find_cluster_returns_the_cluster_id_through_the_leader() -> None:
             leader = await hosted.leader()
             follower = next(name for name in hosted.nodes if name != leader)
             assert await find_cluster([hosted.address(follower)], "n3") == "c" * 32
-            with pytest.raises(SettingError, match="n2 is already a member; if its data is lost, remove n2 and join"):
+            with pytest.raises(SettingError, match=r"n2 is already a member, and runs at .*: give each server its own"):
                 await find_cluster([hosted.address(follower)], "n2")
 
     run(main())

@@ -4,8 +4,9 @@ The first founder creates the cluster alone, and the others join it one by one (
 it confirmed meanwhile would be lost with that one server. So until then, the leader opens no session and answers each
 write with NOT_LEADER, which clients repeat within their timeouts, as during an election.
 
-The rule stores nothing: a cluster is new for as long as its store has never had data. Founders are counted rather than
-compared by address, since a server may have several names. A founder that an operator has removed is not awaited.
+The rule stores nothing: a cluster is new for as long as its store has never had data, unless it was restored
+or recovered. Founders are counted rather than compared by address, since a server may have several names. A founder
+that an operator has removed is not awaited.
 """
 
 from tfraft.core.requests import AnswerStatus
@@ -20,17 +21,19 @@ class Founding:
     def __init__(self, raft: RaftState, store: Store, founders: int) -> None:
         self._raft = raft
         self._store = store
-        # A first founder begins with the configuration of index 0. Restore and recover write a later one.
-        is_restored = len(raft.configuration.members) == 1 and raft.configuration_index > 0
-        self.founders = 0 if is_restored else founders
+        self.founders = founders
         """How many founders must vote before the first write; 0 once the cluster is known not to be new."""
 
     def is_pending(self) -> bool:
         """Whether writes must wait. After a restart, they also wait until the log has shown that there are data."""
-        if self.founders and self._store.has_had_data:
+        if self.founders and (self._store.has_had_data or self._is_restored()):
             self.founders = 0
         configuration = self._raft.configuration
         return len(configuration.voters) + len(configuration.removed) < self.founders
+
+    def _is_restored(self) -> bool:
+        # A first founder is alone in the configuration of index 0. Restore and recover write a later one.
+        return any(index and len(configuration.members) == 1 for index, configuration in self._raft.configurations)
 
     def reason(self) -> str:
         """Why writes wait; empty if they do not, or if this server has not yet applied enough to know that."""

@@ -1,0 +1,35 @@
+"""What a server reports while its cluster has fewer servers than its setting `founders` lists."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from tfraft.core.state import RaftState, Role
+from tfraft.node.node import RaftNode
+from tfraft.node.reporting.status import SetupProblem
+from tfraft.node.service.founding import Founding
+from tfraft.node.service.store_service import StoreService
+
+_REMEDY: Final = (
+    "Start the other founders, each with its own id, or read their logs. If they are not meant to join, remove their "
+    "addresses from founders, and restart this server."
+)
+
+
+def attach_founder_checks(node: RaftNode, founders: int) -> None:
+    """Make the readiness and the status of `node` depend on this many `founders`."""
+    founding = StoreService.of(node.service).admission.founding
+    node.reports.readiness_checks.append(founding.reason)
+    node.reports.setup_checks.append(partial(_problems, node.raft.state, founding, founders))
+
+
+def _problems(raft: RaftState, founding: Founding, founders: int) -> Iterator[SetupProblem]:
+    if raft.role is not Role.LEADER:  # A follower may not know the latest members yet.
+        return
+    members = raft.configuration.members
+    if founding.reason():
+        why = f"A new cluster accepts no write until all {founders} founders vote."
+        yield SetupProblem("founding", "accepts no write until all founders vote", why, _REMEDY)
+    elif len(members) + len(raft.configuration.removed) < founders:
+        why = f"Its setting founders has {founders} addresses, but the members are {' '.join(members)}."
+        yield SetupProblem("founders-missing", "lacks founders", why, _REMEDY)
