@@ -101,3 +101,18 @@ def test_a_script_that_names_only_reads_cannot_write(script):
 )
 def test_any_other_script_may_write(script):
     assert not cannot_write(script.encode())
+
+
+@pytest.mark.parametrize(
+    ("script", "is_read"),
+    [
+        ("return server.call('GET', 'a')", True),
+        ("local call = server.call; return call('GET', 'a')", True),
+        ("return cjson.decode(redis.call('GET', 'server:1')).server", True),
+        ("return server.call('DEL', 'a')", False),
+        ("local other = server; return other.call('DEL', 'a')", False),
+        ("return 'a'..server['call']('INCR', 'a')", False),
+    ],
+)
+def test_server_counts_as_another_name_for_redis(script, is_read):
+    assert cannot_write(script.encode()) is is_read

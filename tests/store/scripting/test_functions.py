@@ -190,3 +190,13 @@ def test_missing_keys_are_counted_in_any_database(leader):
 
 def test_a_script_may_declare_an_empty_list_of_flags(leader):
     assert leader.evaluate("#!lua flags=\nreturn 1") == b":1\r\n"
+
+
+def test_library_from_valkey_can_use_the_name_server():
+    leader = Leader()
+    leader.run("FUNCTION", "LOAD", CODE.replace("redis.", "server."))
+    assert leader.run("FCALL", "add", 1, "n", 2) == replies.integer(2)
+
+
+def test_name_server_remains_an_error_where_scripts_are_replayed():
+    assert Store().apply(encoded("EVAL", "return server.call('SET', 'a', 1)", 0)).startswith(b"-ERR ")
