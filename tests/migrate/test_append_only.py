@@ -212,3 +212,8 @@ def test_a_renewed_deadline_of_a_field_is_kept_under_any_name(move, cluster, sou
     deadlines = (f"HPEXPIREAT h {deadline_ms} FIELDS 1 f" for deadline_ms in (1000, FAR_MS))
     Path("data").write_bytes(resp("SELECT 0", "DEL h", "HSET h f v", *deadlines))
     assert (move("import", "data"), cluster.hgetall("h")) == (0, {b"f": b"v"})
+
+
+def test_files_of_valkey_9_name_the_missing_program(refusal):
+    Path(BASE).write_bytes(b"VALKEY080" + Path(BASE).read_bytes()[9:])
+    assert "the format of Valkey 9, which only valkey-server reads: install that" in refusal("appendonlydir")

@@ -131,6 +131,8 @@ def _text_in(log: IO[bytes]) -> str:
 
 def _explain(log: str, files: RedisFiles) -> str:
     """The first warning after the start, or else the last line, and what to do."""
+    if files.is_of_valkey and "Valkey version" not in log:  # Some systems install Valkey as redis-server.
+        return "it has the format of Valkey 9, which only valkey-server reads: install that   (--redis-server PROGRAM)"
     _, _, after_start = log.rpartition("Server initialized")
     lines = after_start.strip().splitlines()
     warnings = [line.partition(" # ")[2] for line in lines if " # " in line and "WARNING" not in line]
