@@ -418,3 +418,36 @@ def test_a_file_with_too_many_databases_is_refused_with_a_remedy(move, loader):
         source.run("SELECT 1999", "SET a 1", "SAVE")
         assert move("import", f"{source.directory}/dump.rdb") == 7
     assert "import its URL" in move.err
+
+
+@pytest.fixture
+def member_deadlines(monkeypatch):
+    """Imitates SPEXPIRETIME of Redis 8.12 as https://redis.io/commands/spexpiretime/ describes it. Returns the replies
+    by member; all others get -1."""
+    deadlines_ms = {}
+    read = RedisEndpoint.read
+
+    def read_with_deadlines(server, database, commands):
+        replies = read(server, database, commands)
+        for position, command in enumerate(commands):
+            if command[0] == b"SPEXPIRETIME":
+                assert command[2:4] == [b"MEMBERS", b"%d" % len(command[4:])]
+                replies[position] = [deadlines_ms.get(member, -1) for member in command[4:]]
+        return replies
+
+    monkeypatch.setattr(RedisEndpoint, "read", read_with_deadlines)
+    return deadlines_ms
+
+
+def test_set_with_a_member_that_expires_is_left_out(move, source, cluster, member_deadlines):
+    source.run("SADD sessions a brief")
+    source.run("SADD plain a b")
+    member_deadlines[b"brief"] = FAR_MS
+    assert (move("import", source.url) != 0, cluster.keys("*")) == (True, [b"plain"])
+    assert 'not carried: key "sessions" in database 0: it has members that expire' in move.err
+
+
+def test_member_that_expires_during_the_scan_is_not_copied(move, source, cluster, member_deadlines):
+    source.run("SADD sessions a gone")
+    member_deadlines[b"gone"] = -2
+    assert (move("import", source.url), cluster.smembers("sessions")) == (0, {b"a"})
