@@ -22,10 +22,6 @@ WRONG_PASSWORD = "-WRONGPASS invalid username-password pair or user is disabled.
 BAD_NAME = "-ERR Client names cannot contain spaces, newlines or special characters."
 NOT_A_NUMBER = "-ERR value is not an integer or out of range"
 BAD_SETTING = "-ERR CONFIG SET failed (possibly related to argument"
-ROLE = (
-    "*3\r\n$6\r\nmaster\r\n:10\r\n*2\r\n*3\r\n$8\r\n10.0.0.2\r\n$1\r\n2\r\n$2\r\n10\r\n"
-    "*3\r\n$8\r\n10.0.0.3\r\n$1\r\n3\r\n$1\r\n8"
-)
 HELP_OF_READMODE = "-ERR READMODE takes linearizable, lease, follower, or stale and a number of seconds"
 
 
@@ -128,7 +124,6 @@ HELP_OF_READMODE = "-ERR READMODE takes linearizable, lease, follower, or stale 
         ("COMMAND INFO foo", "*1\r\n$-1"),
         ("INFO foo", "$0\r\n"),
         ("INFO keyspace", "$12\r\n# Keyspace\r\n"),
-        ("ROLE", ROLE),
         ("WAIT 1", "-ERR wrong number of arguments for 'wait' command"),
         ("WAIT x 0", NOT_A_NUMBER),
         ("WAIT 0 x", "-ERR timeout is not an integer or out of range"),

@@ -1,0 +1,79 @@
+"""ROLE and the replicas in INFO agree with SENTINEL."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.resp.resp_lab import STATUS, lab, on_both_loops, requests
+from tfraft.resp.redis_addresses import RedisAddresses
+
+ADDRESSES = {"b": "10.0.1.2:7002", "c": "[fd00::3]:7003"}
+FOLLOWER = replace(STATUS, role="follower", leader_id="b", peers=[])
+LEARNER = replace(FOLLOWER, voters={"b": "10.0.0.2:2"}, learners={"a": "10.0.0.1:1"})
+
+SLAVE_OF_B = b"*5\r\n$5\r\nslave\r\n$8\r\n10.0.1.2\r\n:7002\r\n$9\r\nconnected\r\n:10\r\n"
+MASTER = b"*3\r\n$6\r\nmaster\r\n:10\r\n"
+REPLICA_B = b"*3\r\n$8\r\n10.0.1.2\r\n$4\r\n7002\r\n$2\r\n10\r\n"
+REPLICA_C = b"*3\r\n$7\r\nfd00::3\r\n$4\r\n7003\r\n$1\r\n8\r\n"
+
+
+def set_up(one, status, addresses=ADDRESSES):
+    """Give the server this status, and let the other servers report these Redis addresses."""
+
+    async def address_of(server_id, address):
+        return addresses.get(server_id, "")
+
+    one.gateway.current = status
+    one.server.state.redis_addresses = RedisAddresses(address_of)
+
+
+@pytest.mark.parametrize("status", [FOLLOWER, LEARNER], ids=["follower", "learner"])
+@pytest.mark.parametrize("protocol", [2, 3])
+@on_both_loops
+async def test_role_of_a_follower_is_slave_with_the_redis_address_of_the_leader(status, protocol):
+    async with lab() as one:
+        set_up(one, status)
+        client = await one.client()
+        await client.replies_to(requests(f"HELLO {protocol}"))
+        assert await client.replies_to(requests("ROLE")) == SLAVE_OF_B
+
+
+@pytest.mark.parametrize(
+    ("addresses", "replicas"),
+    [
+        pytest.param(ADDRESSES, b"*2\r\n" + REPLICA_B + REPLICA_C, id="all"),
+        pytest.param({"c": ADDRESSES["c"]}, b"*1\r\n" + REPLICA_C, id="one has no Redis port"),
+    ],
+)
+@on_both_loops
+async def test_role_of_the_leader_lists_the_redis_addresses_of_the_others(addresses, replicas):
+    async with lab() as one:
+        set_up(one, STATUS, addresses)
+        client = await one.client()
+        assert await client.replies_to(requests("ROLE")) == MASTER + replicas
+
+
+@pytest.mark.parametrize("leader", [None, "b"], ids=["no leader", "leader without a Redis port"])
+@on_both_loops
+async def test_role_is_master_while_sentinel_names_this_server(leader):
+    async with lab() as one:
+        set_up(one, replace(FOLLOWER, leader_id=leader), {"c": ADDRESSES["c"]})
+        client = await one.client()
+        assert await client.replies_to(requests("ROLE")) == MASTER + b"*0\r\n"
+
+
+@on_both_loops
+async def test_role_keeps_its_place_in_a_pipeline():
+    async with lab() as one:
+        set_up(one, FOLLOWER)
+        client = await one.client()
+        assert await client.replies_to(requests("ROLE\nSET a 1")) == SLAVE_OF_B + b"+OK\r\n"
+
+
+@on_both_loops
+async def test_role_in_a_transaction_uses_the_known_addresses():
+    async with lab() as one:
+        set_up(one, FOLLOWER)
+        client = await one.client()
+        await client.replies_to(requests("SENTINEL MASTERS"))
+        assert await client.replies_to(requests("MULTI\nROLE\nEXEC")) == b"+OK\r\n+QUEUED\r\n*1\r\n" + SLAVE_OF_B
