@@ -36,6 +36,12 @@ class Advertised:
     """For INFO."""
 
 
+def host_and_port(address: str) -> tuple[str, str]:
+    """The two parts of `host:port`. An IPv6 host has no brackets."""
+    host, _, port = address.rpartition(":")
+    return host.strip("[]"), port
+
+
 async def _no_address(server_id: ServerId, address: str) -> str:
     return ""
 

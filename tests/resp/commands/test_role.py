@@ -1,10 +1,14 @@
 """ROLE and the replicas in INFO agree with SENTINEL."""
 
+import asyncio
 from dataclasses import replace
 
 import pytest
 
 from tests.resp.resp_lab import STATUS, lab, on_both_loops, requests
+from tests.support.recorder import eventually
+from tfraft.node.reporting.status import PeerStatus
+from tfraft.resp.commands.sentinel import LeaderWatch
 from tfraft.resp.redis_addresses import RedisAddresses
 
 ADDRESSES = {"b": "10.0.1.2:7002", "c": "[fd00::3]:7003"}
@@ -77,3 +81,56 @@ async def test_role_in_a_transaction_uses_the_known_addresses():
         client = await one.client()
         await client.replies_to(requests("SENTINEL MASTERS"))
         assert await client.replies_to(requests("MULTI\nROLE\nEXEC")) == b"+OK\r\n+QUEUED\r\n*1\r\n" + SLAVE_OF_B
+
+
+async def replicas_in_info(client):
+    lines = (await client.replies_to(requests("INFO replication"))).decode().splitlines()
+    return [line.partition(",state=")[0] for line in lines if line.startswith("slave")]
+
+
+@on_both_loops
+async def test_info_lists_the_redis_addresses_that_an_earlier_info_has_looked_up():
+    async with lab() as one:
+        set_up(one, replace(STATUS, peers=[STATUS.peers[0], PeerStatus("c", 0, 1, 0, 0.1)]))
+        client = await one.client()
+        await replicas_in_info(client)
+        await eventually(lambda: one.server.state.redis_addresses.known == ADDRESSES)
+        assert await replicas_in_info(client) == ["slave0:ip=10.0.1.2,port=7002", "slave1:ip=fd00::3,port=7003"]
+
+
+@on_both_loops
+async def test_info_reports_port_0_instead_of_waiting_for_an_address():
+    async with lab() as one:
+        one.server.state.redis_addresses = RedisAddresses(lambda server_id, address: asyncio.Future())
+        client = await one.client()
+        assert await replicas_in_info(client) == ["slave0:ip=10.0.0.2,port=0", "slave1:ip=10.0.0.3,port=0"]
+        one.server.state.redis_addresses.close()
+
+
+class RecordedLookups:
+    """Has the addresses in `known`, and records the servers of each lookup."""
+
+    def __init__(self, known):
+        self.known = known
+        self.lookups = []
+
+    def look_up(self, servers, on_addresses):
+        self.lookups.append(list(servers))
+
+
+@pytest.mark.parametrize(
+    ("known", "match_index", "lookups"),
+    [
+        pytest.param({"b": ADDRESSES["b"]}, 8, [["b", "c"]], id="an address is missing"),
+        pytest.param(ADDRESSES, 8, [], id="all are known"),
+        pytest.param({}, 0, [], id="a follower has not answered yet"),
+    ],
+)
+@on_both_loops
+async def test_leader_looks_up_missing_addresses_once_all_followers_have_answered(known, match_index, lookups):
+    async with lab() as one:
+        one.gateway.current = replace(STATUS, peers=[STATUS.peers[0], PeerStatus("c", match_index, 9, 0, 0.1)])
+        addresses = RecordedLookups(known)
+        one.server.state.redis_addresses = addresses
+        LeaderWatch(one.server.state).check()
+        assert addresses.lookups == lookups

@@ -15,6 +15,7 @@ from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply
 from tfraft.resp.protocol.answers import cluster_down
 from tfraft.resp.protocol.slots import SLOTS, slot_of
+from tfraft.resp.redis_addresses import host_and_port
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
@@ -117,16 +118,13 @@ def is_cut_off(server: ServerState) -> bool:
 def reply_about_servers(format_reply: Format, client: ClientState) -> DelayedReply:
     """A reply that looks up the addresses of all servers, and passes the servers to `format_reply`."""
     server = client.server
-    status = server.gateway.status()
-    others = {**status.voters, **status.learners}
-    others.pop(status.server_id, None)
 
     def reply(known: Mapping[ServerId, str]) -> bytes:
         current = server.gateway.status()  # There may be another leader by now.
         return format_reply(current, servers_for(client, current, known))
 
     def start(fill: Callable[[bytes], None]) -> None:
-        server.redis_addresses.look_up(others, lambda known: fill(reply(known)))
+        server.look_up_addresses(lambda known: fill(reply(known)))
 
     return DelayedReply(start, lambda: reply(server.redis_addresses.known))
 
@@ -140,8 +138,8 @@ def servers_for(client: ClientState, status: NodeStatus, known: Mapping[ServerId
     others = {server: address for server, address in known.items() if server != status.server_id}
     nodes_by_id = {status.server_id: me}
     for server, address in others.items():
-        host, _, port = address.rpartition(":")
-        nodes_by_id[server] = ClusterNode(node_id(server), host.strip("[]"), int(port), is_me=False)
+        host, port = host_and_port(address)
+        nodes_by_id[server] = ClusterNode(node_id(server), host, int(port), is_me=False)
     master_id = status.leader_id if status.leader_id in nodes_by_id else status.server_id
     master = nodes_by_id.pop(master_id)
     return [master, *nodes_by_id.values()]

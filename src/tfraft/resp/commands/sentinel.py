@@ -23,6 +23,7 @@ from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedRepl
 from tfraft.resp.protocol.answers import reply_to_write
 from tfraft.resp.protocol.resp2 import NIL_ARRAY
 from tfraft.resp.pubsub import SubscriptionKind
+from tfraft.resp.redis_addresses import host_and_port
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.security.rank import Rank
 from tfraft.store import replies
@@ -215,15 +216,18 @@ class LeaderWatch:
         """Publish a message if the leader has changed. If the leader's address is unknown, the next call tries
         again."""
         status = self._server.gateway.status()
+        # INFO cannot wait, so a leader looks up its followers in advance. It does so only once all have answered,
+        # since a server that is still starting would be cached as absent.
+        lacks_address = any(peer.server_id not in self._server.redis_addresses.known for peer in status.peers)
+        if lacks_address and all(peer.match_index > 0 for peer in status.peers):
+            self._server.look_up_addresses()
         self._leader = self._leader or status.leader_id
         if status.leader_id is None or (status.leader_id == self._leader and self._address):
             return
         if status.leader_id == status.server_id:
             self._switch(status.leader_id, self._own_address)
             return
-        others = {**status.voters, **status.learners}
-        others.pop(status.server_id, None)
-        self._server.redis_addresses.look_up(others, self._on_addresses)
+        self._server.look_up_addresses(self._on_addresses)
 
     @property
     def _own_address(self) -> str:
@@ -236,15 +240,9 @@ class LeaderWatch:
 
     def _switch(self, leader: ServerId, address: str) -> None:
         if leader != self._leader:
-            old_address = (
-                self._address or self._own_address
-            )  # Without the leader's address, this server has named itself.
-            words = (self._server.advertised.master, *_host_and_port(old_address), *_host_and_port(address))
+            # Without the leader's address, this server has named itself.
+            old_address = self._address or self._own_address
+            words = (self._server.advertised.master, *host_and_port(old_address), *host_and_port(address))
             self._server.subscribers.publish(SubscriptionKind.CHANNEL, SWITCHED, " ".join(words).encode())
         self._leader = leader
         self._address = address
-
-
-def _host_and_port(address: str) -> tuple[str, str]:
-    host, _, port = address.rpartition(":")
-    return host.strip("[]"), port
