@@ -126,14 +126,17 @@ def allocate(file: int, offset: int, count: int) -> bool:
     return True
 
 
-def lock(file: int) -> None:
-    """Lock a file until it is closed. Raises BlockingIOError if it is locked already."""
+def lock(file: int, *, is_read_only: bool = False) -> None:
+    """Lock a file until it is closed. Raises BlockingIOError if it is locked already.
+
+    A file that is open only for reading gets a shared lock, because NFS allows no other."""
     if sys.platform == "win32":
         windows_files.lock(file)
         return
     import fcntl
 
-    fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    kind = fcntl.LOCK_SH if is_read_only else fcntl.LOCK_EX
+    fcntl.flock(file, kind | fcntl.LOCK_NB)
 
 
 @contextmanager

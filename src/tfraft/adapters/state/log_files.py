@@ -119,6 +119,14 @@ class LogFiles(Files):
         sync_data(file)
 
 
+class ReadOnlyLogFiles(LogFiles):
+    """For examining a log, which must also work without the permission to write it."""
+
+    def open(self, path: Path) -> int:
+        """Open an existing file for reading."""
+        return open_file(path, os.O_RDONLY)
+
+
 def free_some(files: LogFiles, file: int) -> bool:
     """Free some of the space of an open, deleted file; True once all of it is free and the file is closed.
 
