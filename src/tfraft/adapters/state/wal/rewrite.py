@@ -20,6 +20,7 @@ from tfraft.adapters.state.wal.manager import SEGMENT_SIZE_BYTES
 from tfraft.adapters.state.wal.metadata import MARK_BYTES, Metadata
 from tfraft.adapters.state.wal.recovery import create_log, open_log
 from tfraft.adapters.state.wal.repair import NO_NOTE, damaged_directories, latest_configuration, write_note
+from tfraft.adapters.state.wal.saves import encode_save
 from tfraft.adapters.state.wal.segment import WINDOW
 from tfraft.adapters.state.wal.segments_on_disk import (
     END_NAME,
@@ -35,6 +36,15 @@ from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries
 
 _SAVE_BYTES: Final = 64 << 10
+_SPARE_BYTES: Final = 4 << 20
+"""Space for the unused part of the last segment, for the next segment, and for the small files."""
+
+
+def space_for_new_log(files: LogFiles, log: UsableLog) -> int:
+    """The free bytes that are enough to replace the files by `log`, if the file system has hard links."""
+    size_bytes = sum(len(encode_save(save)) for save in _saves_of(log.load(files)))
+    # A save that does not fit into a segment leaves the rest of it unused, which is less than the size of that save.
+    return 2 * size_bytes + _SPARE_BYTES
 
 
 def prepare_new_log(files: LogFiles, directory: Path, log: UsableLog, server_id: ServerId) -> None:
