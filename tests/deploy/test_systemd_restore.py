@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.process, needs_namespaces]
 
 PAGE = "docs/deploy.md"
 FIRST = the_block(PAGE, "$ tf-raft cert n1 --host").text
-LOGIN = the_block(PAGE, "export").text
+LOGIN = the_block(PAGE, "export TFRAFT_CONNECT=10").text
 RESTART_TEST = the_block("docs/operations.md", "tf-raft status | grep").text
 CHECK = the_block(PAGE, "/opt/tf-raft/bin/tf-raft restore --check").text
 EMPTY = the_block(PAGE, "systemctl stop").text
@@ -35,7 +35,7 @@ HERE = {
 
 
 class Units:
-    """The three servers. As with `DynamicUser`, each data directory is a link to a private one of the server's user."""
+    """The three servers. As with `StateDirectory`, each data directory belongs to the server's user."""
 
     def __init__(self, directory, machine):
         self._directory = directory
@@ -43,11 +43,10 @@ class Units:
         self._running = {}
 
     def install(self, server):
-        etc, private = self._directory / f"etc-{server}", self._directory / "private" / server
+        etc, data = self._directory / f"etc-{server}", self._directory / server
         etc.mkdir()
-        private.mkdir(0o700, parents=True)
-        os.chown(private, USER, USER)
-        (self._directory / server).symlink_to(private)
+        data.mkdir(0o700)
+        os.chown(data, USER, USER)
         for name in ("certs/ca.crt", f"certs/{server}.crt", f"certs/{server}.key", "users.toml", "password"):
             copy = shutil.copy(self._directory / name, etc)
             os.chown(copy, USER, USER)
@@ -62,7 +61,7 @@ class Units:
         pairs = " ".join(re.findall(r"^Environment=(.*)$", unit, re.MULTILINE)).split()
         volumes = {
             "/etc/tf-raft": self._directory / f"etc-{server}",
-            f"/var/lib/tf-raft/{server}": self._directory / "private" / server,
+            f"/var/lib/tf-raft/{server}": self._directory / server,
         }
         spec = Spec(f"machine-{server}", command.split(), dict(pair.split("=") for pair in pairs), volumes)
         self._running[server] = self._machine.start(spec)
