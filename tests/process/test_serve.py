@@ -320,3 +320,17 @@ def test_server_removed_during_its_absence_learns_this_when_it_returns(tmp_path:
         assert again.exit_code() == 0
         assert again.says("says that n3 was removed")
         assert site.serve("n3").exit_code() == 7
+
+
+def test_log_begins_with_a_variable_that_overrides_the_file(tmp_path):
+    config = tmp_path / "n1.toml"
+    config.write_text("priority = 1")
+    with Site(tmp_path) as site:
+        site.environ["TFRAFT_PRIORITY"] = "2"
+        server = site.serve("n1", "--bootstrap", "--config", str(config))
+        server.wait_until_it_leads()
+    first = server.lines[0]
+    assert (first["level"], first["msg"]) == (
+        "WARNING",
+        f"TFRAFT_PRIORITY overrides priority in {config}: using 2, not 1",
+    )

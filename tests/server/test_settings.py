@@ -399,3 +399,43 @@ def test_addresses_are_split_into_host_and_port() -> None:
         *[False] * 3,
     ]
     assert [is_everywhere(host) for host in ("0.0.0.0", "::", "10.0.0.1", "localhost")] == [True, True, False, False]
+
+
+def warnings_for(path, text, environ, options=NEEDED):
+    path.write_text(text)
+    warnings = []
+    read_settings(options, environ, config=str(path), warn=warnings.append)
+    return warnings
+
+
+@pytest.mark.parametrize(
+    ("key", "in_file", "in_variable", "used"),
+    [
+        ("data_dir", '"/data"', "/var/lib/n1", '"/var/lib/n1"'),
+        ("log_level", '"debug"', "INFO", '"info"'),
+        ("otel", "true", "no", "false"),
+        ("join", '["a:1"]', "b:1,c:1", '["b:1", "c:1"]'),
+    ],
+)
+def test_variable_that_overrides_the_file_is_reported_with_both_values(key, in_file, in_variable, used, tmp_path):
+    path = tmp_path / "n1.toml"
+    variable = SETTINGS[key].variable
+    environ = {"TFRAFT_DATA_DIR": "d", variable: in_variable}
+    assert warnings_for(path, f"{key} = {in_file}", environ, {"id": "n1"}) == [
+        f"{variable} overrides {key} in {path}: using {used}, not {in_file}"
+    ]
+
+
+@pytest.mark.parametrize("text", ["2", "2.0", ""])
+def test_variable_that_changes_no_value_of_the_file_is_not_reported(text, tmp_path):
+    assert warnings_for(tmp_path / "n1.toml", "election_timeout_s = 2", {"TFRAFT_ELECTION_TIMEOUT_S": text}) == []
+
+
+def test_variable_that_loses_to_an_option_is_not_reported(tmp_path):
+    assert warnings_for(tmp_path / "n1.toml", 'data_dir = "a"', {"TFRAFT_DATA_DIR": "b"}) == []
+
+
+def test_settings_for_secrets_are_only_names_of_files():
+    """`read_settings` reports the values of settings, so it would have to hide one that is a secret."""
+    secret = re.compile(r"(password|secret|token|key|users)$")
+    assert {setting.about.form for key, setting in SETTINGS.items() if secret.search(key)} == {"FILE"}

@@ -3,7 +3,7 @@
 import logging
 import os
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from inspect import Parameter, Signature
 from pathlib import Path
@@ -47,10 +47,17 @@ def command(context: typer.Context, config: str | None, **options: object) -> in
 
     It logs to standard error, as text on a terminal and otherwise as JSON."""
     read = partial(settings_of, context, config, options)
-    return serve(read(), config_path(config, os.environ), read)
+    warnings: list[str] = []  # They wait for the log, whose format is one of the settings.
+    settings = read(warn=warnings.append)
+    return serve(settings, config_path(config, os.environ), read, warnings)
 
 
-def settings_of(context: typer.Context, config: str | None, options: Mapping[str, object]) -> ServeSettings:
+def settings_of(
+    context: typer.Context,
+    config: str | None,
+    options: Mapping[str, object],
+    warn: Callable[[str], None] = lambda message: None,
+) -> ServeSettings:
     """The settings of a server, from `options`, the environment and the file `config`. Raises SettingError."""
     commands = cast(TyperGroup, context.find_root().command).commands
 
@@ -58,7 +65,7 @@ def settings_of(context: typer.Context, config: str | None, options: Mapping[str
         # `any` stops at the first command that has the variable, so a server rarely has to load the test commands.
         return any(parameter.envvar == variable for other in commands.values() for parameter in other.params)
 
-    return read_settings(options, os.environ, config=config, is_of_other_command=is_of_other_command)
+    return read_settings(options, os.environ, config=config, is_of_other_command=is_of_other_command, warn=warn)
 
 
 def _parameter(setting: Setting) -> Parameter:
@@ -88,11 +95,14 @@ command.__signature__ = Signature(  # type: ignore[attr-defined]
 
 
 def serve(
-    settings: ServeSettings, config: Path | None = None, read_again: Callable[[], ServeSettings] | None = None
+    settings: ServeSettings,
+    config: Path | None = None,
+    read_again: Callable[[], ServeSettings] | None = None,
+    warnings: Sequence[str] = (),
 ) -> ExitCode:
     """Run one node until it stops. Logs to standard error; the last line says why it stopped.
 
-    The node calls `read_again` when its settings file `config` changes."""
+    The node calls `read_again` when its settings file `config` changes. The log begins with `warnings`."""
     # Imported only here: gRPC takes long to load, and errors in settings should be reported at once.
     from tfraft.dashboard.of_server import run_dashboard_and_trace
     from tfraft.server.health.settings_file import SettingsFile
@@ -106,6 +116,8 @@ def serve(
     # Standard error may be closed.
     stream = sys.stderr or open(os.devnull, "w")  # noqa: SIM115 -- it is open to the end
     log_to(stream, settings.log_format, settings.log_level, server_id=settings.id)
+    for warning in warnings:
+        logger.warning("%s", warning)
     try:
         run(serve_until_end(settings, partial(run_dashboard_and_trace, settings), file))
     except TfRaftError as error:

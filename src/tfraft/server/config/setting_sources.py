@@ -1,5 +1,6 @@
 """Reads settings from defaults, a TOML file, TFRAFT_* variables and options; later sources override earlier ones."""
 
+import json
 import re
 import tomllib
 import unicodedata
@@ -38,17 +39,25 @@ def read_settings(
     *,
     config: str | None = None,
     is_of_other_command: Callable[[str], bool] = lambda name: False,
+    warn: Callable[[str], None] = lambda message: None,
 ) -> ServeSettings:
     """The settings from all sources. `options` maps keys to values from the command line; None if not given.
 
     `config` is the settings file, by default the one in TFRAFT_CONFIG, if any. Variables for which
-    `is_of_other_command` is true are ignored. Raises SettingError, which names the source, for an unknown setting, an
-    invalid value, or a missing required setting."""
-    values: Values = {}
-    if path := config_path(config, environ):
-        values |= from_file(path)
-    values |= from_environment(environ, is_of_other_command)
-    values |= from_options(options)
+    `is_of_other_command` is true are ignored. `warn` gets a message for each variable that overrides a different value
+    in the file. Raises SettingError, which names the source, for an unknown setting, an invalid value, or a missing
+    required setting."""
+    path = config_path(config, environ)
+    in_file = from_file(path) if path else {}
+    in_environment = from_environment(environ, is_of_other_command)
+    in_options = from_options(options)
+    values = in_file | in_environment | in_options
+    for key, value in in_file.items():
+        if key not in in_options and values[key] != value:
+            # No setting is a secret: passwords and keys are in files, of which these are only the names.
+            used = json.dumps(values[key], ensure_ascii=False)
+            ignored = json.dumps(value, ensure_ascii=False)
+            warn(f"{SETTINGS[key].variable} overrides {key} in {path}: using {used}, not {ignored}")
     for setting in SETTINGS.values():
         if setting.is_required and setting.key not in values:
             raise SettingError(
