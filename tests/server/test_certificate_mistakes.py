@@ -51,6 +51,11 @@ def test_ready_without_any_settings_says_where_they_come_from(tmp_path):
     assert "give its --config FILE, or its TFRAFT_ variables" in tf_raft("ready", cwd=tmp_path).stderr
 
 
+def test_ready_with_only_a_part_of_the_settings_asks_for_the_variables_of_the_server(tmp_path):
+    (tmp_path / "n1.toml").write_text('id = "n1"\ndata_dir = "data"\nlisten = "10.0.0.1:7001"')
+    assert "also needs the server's TFRAFT_ variables" in tf_raft("ready", "--config", "n1.toml", cwd=tmp_path).stderr
+
+
 def test_cert_warns_of_a_host_that_a_renewal_drops(tmp_path):
     tf_raft("cert", "n1", "--host", "queue.example,10.0.0.1", cwd=tmp_path)
     assert "no longer valid for queue.example" in tf_raft("cert", "n1", "--host", "10.0.0.1", cwd=tmp_path).stderr

@@ -22,7 +22,11 @@ EPILOG = """
 Example:
   HEALTHCHECK CMD ["tf-raft", "ready"]         in a Dockerfile
 
-It uses the settings of `tf-raft serve`, from variables and the file, and requests /readyz from http_listen.
+It uses the settings of `tf-raft serve`, from variables and the file, and requests /readyz from http_listen. Under
+systemd, some of these variables are in the unit:
+
+\b
+  env $(systemctl show -P Environment tf-raft@n1) tf-raft ready --config FILE
 
 \b
 Exit codes:
@@ -40,7 +44,11 @@ def command(
     cluster vote, or if it has found a second cluster among its peers."""
     if config is None and not any(name.startswith("TFRAFT_") for name in os.environ):
         raise SettingError("the settings of the server are missing: give its --config FILE, or its TFRAFT_ variables")
-    is_ready, message = request_readiness(settings_of(context, config, {}))
+    try:
+        settings = settings_of(context, config, {})
+    except SettingError as error:
+        raise SettingError(f"{error}. This command also needs the server's TFRAFT_ variables: see its --help") from None
+    is_ready, message = request_readiness(settings)
     print_line(message)
     return ExitCode.OK if is_ready else ExitCode.UNHEALTHY
 
