@@ -115,8 +115,9 @@ class Container:
 class Machine:
     """Runs containers in one network, where each is reachable by its names; all are stopped at the end of the block."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, *, is_ipv6: bool = False) -> None:
         self._directory = directory
+        self._is_ipv6 = is_ipv6
         self._switch = f"tfraft-{os.getpid()}"
         self._names: dict[str, str] = {}
         self._namespaces: list[str] = []
@@ -136,18 +137,25 @@ class Machine:
         for namespace in self._namespaces:
             _ip("netns", "delete", namespace)
 
-    def start(self, spec: Spec, stdin: IO[bytes] | int = subprocess.DEVNULL) -> Container:
-        """Start a container at a new address, to which its name refers from now on."""
+    def address_of(self, name: str) -> str:
+        return self._names[name]
+
+    def start(self, spec: Spec, stdin: IO[bytes] | int = subprocess.DEVNULL, *, has_names: bool = True) -> Container:
+        """Start a container at a new address, to which its name refers from now on.
+
+        Without `has_names` it cannot resolve the names of containers, like the host of Docker."""
         number = len(self._namespaces)
         namespace, lab = f"{self._switch}-{number}", self._directory / f"container-{number}"
         lab.mkdir()
-        self._connect(namespace, number)
-        self._names[spec.name] = f"10.99.0.{number}"
+        self._names[spec.name] = f"fd99::{number}" if self._is_ipv6 else f"10.99.0.{number}"
+        self._connect(namespace, number, self._names[spec.name])
         hosts = self._directory / "hosts"
         with hosts.open("w") as file:  # All containers share this file, so that they notice changes.
-            file.writelines(
-                f"{address} {name}\n" for name, address in [("localhost", "127.0.0.1"), *self._names.items()]
-            )
+            file.write("127.0.0.1 localhost\n::1 localhost\n" if self._is_ipv6 else "127.0.0.1 localhost\n")
+            file.writelines(f"{address} {name}\n" for name, address in self._names.items())
+        if not has_names:
+            hosts = self._directory / "no-hosts"
+            hosts.touch()
         environ = {"LAB": str(lab), "HOSTS": str(hosts), "USER": str(USER), "VISIBLE": " ".join(map(str, {*VISIBLE}))}
         mounts = [word for place, here in spec.volumes.items() for word in (str(here), place)]
         inside = ["sh", "-c", ENTER, "sh", *mounts, "--", *_place(spec)]
@@ -165,11 +173,12 @@ class Machine:
         eventually(lambda: _has_left(process), f"{spec.name} to be inside")
         return Container(spec, process, log)
 
-    def _connect(self, namespace: str, number: int) -> None:
+    def _connect(self, namespace: str, number: int, address: str) -> None:
         self._add_namespace(namespace)
         _ip("-n", namespace, "link", "add", "eth0", "type", "veth", "peer", f"port{number}", "netns", self._switch)
         _ip("-n", self._switch, "link", "set", f"port{number}", "master", "switch", "up")
-        _ip("-n", namespace, "address", "add", f"10.99.0.{number}/24", "dev", "eth0")
+        subnet = [f"{address}/64", "nodad"] if self._is_ipv6 else [f"{address}/24"]
+        _ip("-n", namespace, "address", "add", *subnet, "dev", "eth0")
         _ip("-n", namespace, "link", "set", "eth0", "up")
 
     def _add_namespace(self, namespace: str) -> None:

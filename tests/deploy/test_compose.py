@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.deploy.containers import Container, Machine, needs_namespaces
+from tests.deploy.containers import Container, Machine, Spec, needs_namespaces
 from tests.deploy.findings import wait_until_nothing_is_found
 from tests.deploy.manifests import DEPLOY, Compose, Image
 from tests.docs.blocks import PAGES, the_block
@@ -30,6 +30,28 @@ access = {"username": "admin", "password": password, "ssl": True, "ssl_ca_certs"
 sentinel = redis.Sentinel([("n1", 6379)], sentinel_kwargs=access)
 print(sorted([sentinel.discover_master("mymaster"), *sentinel.discover_slaves("mymaster")]))
 """
+PUBLISH_PORTS = """
+import asyncio, functools, sys
+
+async def copy(reader, writer):
+    while data := await reader.read(65536):
+        writer.write(data)
+    writer.close()
+
+async def forward(target, reader, writer):
+    target_reader, target_writer = await asyncio.open_connection(*target)
+    await asyncio.gather(copy(reader, target_writer), copy(target_reader, writer))
+
+async def main():
+    for mapping in sys.argv[1:]:
+        host, port, *target = mapping.split(":")
+        await asyncio.start_server(functools.partial(forward, target), host, port)
+    print("published", flush=True)
+    await asyncio.Event().wait()
+
+asyncio.run(main())
+"""
+"""Imitates the published ports of Docker. Each argument is HOST:PORT:CONTAINER:PORT."""
 COMPOSE = "docker compose -f deploy/compose.yaml"
 SERVICES = yaml.safe_load((DEPLOY / "compose.yaml").read_text("utf-8"))["services"]
 SERVERS = [SERVICES[name] for name in ("n1", "n2", "n3")]
@@ -127,6 +149,41 @@ def test_backup_is_restored_as_documented(tmp_path: Path) -> None:
         assert project.running["n3"].run("tf-raft", "prompt", script="GET a\n").stdout == "saved\n"
         assert sorted(path.name for path in tmp_path.glob("volumes/*/old-*/n?")) == ["n1", "n2", "n3"]
         wait_until_nothing_is_found(partial(project.running["n1"].run, "tf-raft", "doctor"))
+
+
+def start_host(directory, machine):
+    """The machine of Docker, with the published ports and the files of the secrets in its working directory."""
+    mappings = []
+    for server in SERVERS:
+        address = machine.address_of(server["environment"]["TFRAFT_ID"])
+        for port in server["ports"]:
+            outside, _, inside = port.rpartition(":")
+            mappings.append(f"{outside}:{address}:{inside}")
+    volumes = {"/own": Compose(directory).volume("secrets")}
+    spec = Spec("host", ["python", "-c", PUBLISH_PORTS, *mappings], {}, volumes, "/own")
+    host = machine.start(spec, has_names=False)
+    eventually(lambda: "published" in host.log, "the ports to be published")
+    return host
+
+
+@pytest.mark.slow
+@pytest.mark.process
+@needs_namespaces
+def test_host_connects_as_documented_whichever_server_leads(tmp_path):
+    commands = the_block("docs/deploy.md", "export TFRAFT_CONNECT=127").text
+    (call,) = re.findall(r"`(tfraft\.connect.*?)`", PAGES["docs/deploy.md"])
+    call = call.replace("…", "open('admin.password').read().strip()")
+    program = f"import tfraft\nwith {call} as client: print(client.incr('calls'))"
+    with Machine(tmp_path) as machine:
+        project = Project(tmp_path, machine)
+        project.follow(f"{COMPOSE} up --wait")
+        host = start_host(tmp_path, machine)
+        for calls, leader in enumerate(("n2", "n3"), start=1):
+            transfer = partial(project.running["n1"].run, "tf-raft", "transfer", leader)
+            eventually(lambda transfer=transfer: transfer().returncode == 0, f"{leader} to lead")
+            eventually(lambda: "healthy · quorum 2 of 3" in host.run("sh", "-c", commands).stdout, "a healthy status")
+            done = host.run("python", "-c", program)
+            assert done.stdout == f"{calls}\n", done.stderr
 
 
 def test_each_server_waits_for_the_only_service_that_builds_its_image():
