@@ -31,7 +31,6 @@ spec:
   containers:
     - name: tf-raft
       image: tf-raft
-      imagePullPolicy: IfNotPresent
       command: [sleep, infinity]
       env:
         - name: TFRAFT_ADVERTISE

@@ -108,8 +108,8 @@ spec:
                   matchLabels: {app.kubernetes.io/name: tf-raft}
       containers:
         - name: tf-raft
+          # Give each build a new tag. Without a tag, Kubernetes pulls the image at each start of a pod.
           image: tf-raft
-          imagePullPolicy: IfNotPresent
           args: [serve]
           env:
             - name: POD

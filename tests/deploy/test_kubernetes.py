@@ -26,8 +26,10 @@ FIRST = the_block("docs/deploy.md", "$ tf-raft cert n1 n2 n3").text
 BACKUP = the_block("docs/deploy.md", "$ kubectl exec -it tf-raft-0 -- tf-raft backup").text
 UPDATE = the_block("docs/deploy.md", "$ kubectl apply").text
 RESTORE = the_block("docs/deploy.md", "$ tf-raft restore --check").text
-REPLACING = the_block("docs/reference/deploy.md", "$ kubectl exec").text
-RENEWAL = the_block("docs/reference/deploy.md", "$ cp ca.key").text
+REPLACING = the_block("docs/reference/deploy.md", "$ kubectl exec -it tf-raft-1").text
+RENEWAL = the_block("docs/reference/deploy.md", "$ cp ca.key certs/ca.key && tf-raft cert n1").text
+GROWING = the_block("docs/reference/deploy.md", "$ cp ca.key certs/ca.key && tf-raft cert n4").text
+SHRINKING = the_block("docs/reference/deploy.md", "$ kubectl exec -it tf-raft-0").text
 PASSWORD = "a secret"
 SHOW_CERTIFICATE = "import ssl; print(ssl.get_server_certificate(('127.0.0.1', 6379)), end='')"
 
@@ -58,7 +60,9 @@ class Pods:
         """The result of this probe for the kubelet."""
         asked = self.kubernetes.container[kind]["httpGet"]
         (port,) = (one["containerPort"] for one in self.kubernetes.container["ports"] if one["name"] == asked["port"])
-        url = f"{asked['scheme'].lower()}://127.0.0.1:{port}{asked['path']}"
+        address = self._machine.address_of(self[name].spec.name)
+        host = f"[{address}]" if ":" in address else address
+        url = f"{asked['scheme'].lower()}://{host}:{port}{asked['path']}"
         return self[name].run("curl", "--silent", "--fail", "--insecure", url).returncode == 0
 
     def tf_raft(self, name: str, *args: str, script: str = "") -> "subprocess.CompletedProcess[str]":
@@ -81,8 +85,11 @@ class Pods:
             case ("scale", "statefulset/tf-raft", "--replicas=0"):
                 assert [self._running.pop(name).end() for name in self.kubernetes.pods()] == [0, 0, 0]
             case ("scale", "statefulset/tf-raft", "--replicas=3"):
+                for name in self._running.keys() - self.kubernetes.pods():
+                    self._running.pop(name).end()
                 for name in self.kubernetes.pods():
-                    self.start(name)
+                    if name not in self._running:
+                        self.start(name)
             case ("patch", "pv", "-p", patch, "$(kubectl", "get", "pvc", *claims, "--ignore-not-found", "-o", _):
                 assert json.loads(patch) == {"spec": {"persistentVolumeReclaimPolicy": "Retain"}}
                 self._retained = claims
@@ -90,6 +97,9 @@ class Pods:
                 assert claims == self._retained
                 for claim in claims:
                     self.kubernetes.claim(claim).rename(self.directory / f"released-{claim}")
+            case ("delete", "pvc", *claims):
+                for claim in claims:
+                    shutil.rmtree(self.kubernetes.claim(claim))
             case ("delete", "pod", name):
                 self._running.pop(name).end(signal.SIGKILL)
             case ("apply", "-f", "deploy/kubernetes-restore.yaml"):
@@ -244,3 +254,34 @@ def test_backup_is_restored_as_documented(pods: Pods) -> None:
     follow(RESTORE, pods)
     pods.wait_until_all_is_well("n1", "n2", "n3")
     assert pods.tf_raft("tf-raft-2", "prompt", script="GET a\n").stdout == "saved\n"
+
+
+def test_cluster_that_has_grown_and_shrunk_as_documented_can_lose_a_pod(pods):
+    prepared(GROWING, pods.directory)
+    put_secret(GROWING, pods.directory)
+    servers = pods.kubernetes.servers
+    for name, server in {"tf-raft-3": "n4", "tf-raft-4": "n5"}.items():
+        servers[f"{name}.toml"] = servers["tf-raft-0.toml"].replace("n1", server)
+        pods.start(name)
+    pods.wait_until_all_is_well("n1", "n2", "n3", "n4", "n5")
+
+    follow(SHRINKING, pods)
+    pods.wait_until_all_is_well("n1", "n2", "n3")
+    pods.kubectl("delete", "pod", "tf-raft-2")
+    eventually(lambda: pods.tf_raft("tf-raft-0", "prompt", script="SET a 1\n").stdout == "OK\n", "a write")
+
+
+def test_pods_with_only_ipv6_are_ready_with_the_documented_variables(tmp_path):
+    prepared(FIRST, tmp_path)
+    kubernetes = Kubernetes(tmp_path, put_secret(FIRST, tmp_path))
+    variables = re.findall(r'`(TFRAFT_\w+)` with [a-z ]*`"(\[::]:\d+)"`', PAGES["docs/reference/deploy.md"])
+    kubernetes.container["env"] += [{"name": name, "value": value} for name, value in variables]
+    with Machine(tmp_path, is_ipv6=True) as machine:
+        pods = Pods(tmp_path, kubernetes, machine)
+        for name in kubernetes.pods():
+            pods.start(name)
+        for name in kubernetes.pods():
+            eventually(partial(pods.probe, name, "readinessProbe"), f"{name} to be ready")
+        pods.wait_until_all_is_well("n1", "n2", "n3")
+        show_certificate = SHOW_CERTIFICATE.replace("127.0.0.1", "tf-raft-1.tf-raft")
+        assert pods["tf-raft-0"].run("python", "-c", show_certificate).returncode == 0

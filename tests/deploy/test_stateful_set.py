@@ -22,3 +22,10 @@ def test_restore_creates_the_claim_of_the_first_pod():
 def test_restore_writes_its_files_as_the_user_of_the_servers():
     _, pod = restore_documents()
     assert pod["spec"]["securityContext"] == SPEC["template"]["spec"]["securityContext"]
+
+
+def test_kubernetes_chooses_the_pull_policy_by_the_tag_of_the_image():
+    """With IfNotPresent, an image without a tag would never be updated."""
+    _, pod = restore_documents()
+    containers = [*SPEC["template"]["spec"]["containers"], *pod["spec"]["containers"]]
+    assert [container.get("imagePullPolicy") for container in containers] == [None, None]
