@@ -447,6 +447,15 @@ def test_set_with_a_member_that_expires_is_left_out(move, source, cluster, membe
     assert 'not carried: key "sessions" in database 0: it has members that expire' in move.err
 
 
+def test_large_set_that_is_left_out_is_no_difference(move, source, member_deadlines):
+    source.call("SADD", "sessions", *(f"m{number}" for number in range(3000)))
+    source.run("SET other 1")
+    _, members = source.call("SSCAN", "sessions", "0", "COUNT", "9999")
+    member_deadlines[members[-1]] = FAR_MS
+    move("import", source.url)
+    assert ("not carried" in move.err, "differs" in move.err) == (True, False)
+
+
 def test_member_that_expires_during_the_scan_is_not_copied(move, source, cluster, member_deadlines):
     source.run("SADD sessions a gone")
     member_deadlines[b"gone"] = -2

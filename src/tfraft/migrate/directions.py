@@ -156,7 +156,7 @@ def _import_redis(server: RedisSide, cluster: Endpoint, settings: MoveSettings, 
         transfer = DataTransfer(staged.keys, cluster, observer)
         transfer.copy(staged)
     server.connect()  # A Redis with a `timeout` has closed the idle connection.
-    transfer.verify(source.parts(), may_have_others=settings.existing is ExistingData.REPLACE)
+    transfer.verify(staged.without_left_out(source.parts()), may_have_others=settings.existing is ExistingData.REPLACE)
     return Moved(server.name, transfer.keys, transfer.libraries, is_verified=True)
 
 

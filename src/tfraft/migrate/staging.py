@@ -19,6 +19,7 @@ class StagedParts:
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
         self._count = 0
+        self._left_out: set[tuple[int | None, bytes]] = set()
         self.keys = 0
         self.libraries = 0
 
@@ -27,6 +28,7 @@ class StagedParts:
         with reporting_write_errors():
             for part in _readable(parts):
                 if isinstance(part, LeftOut):
+                    self._left_out.add((part.database, part.key))
                     observer.not_carried(label(part.database, part.key), part.reason)
                     continue
                 data = msgpack.encode((part.database, part.keys, part.size_bytes, part.writes, part.is_last))
@@ -38,6 +40,12 @@ class StagedParts:
                     self.keys += len(part.keys)
                     observer.progress("keys read", self.keys, total)
             self._file.flush()
+
+    def without_left_out(self, parts: Iterable[KeyPart | LeftOut]) -> Iterator[KeyPart]:
+        """The parts to verify. A large key may have some parts before the one for which it was left out."""
+        for part in parts:
+            if isinstance(part, KeyPart) and not self._left_out.issuperset((part.database, key) for key in part.keys):
+                yield part
 
     def __iter__(self) -> Iterator[KeyPart]:
         self._file.seek(0)
