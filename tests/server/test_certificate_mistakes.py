@@ -53,7 +53,7 @@ def test_ready_without_any_settings_says_where_they_come_from(tmp_path):
 
 def test_ready_with_only_a_part_of_the_settings_asks_for_the_variables_of_the_server(tmp_path):
     (tmp_path / "n1.toml").write_text('id = "n1"\ndata_dir = "data"\nlisten = "10.0.0.1:7001"')
-    assert "also needs the server's TFRAFT_ variables" in tf_raft("ready", "--config", "n1.toml", cwd=tmp_path).stderr
+    assert "if the server has TFRAFT_ variables" in tf_raft("ready", "--config", "n1.toml", cwd=tmp_path).stderr
 
 
 def test_cert_warns_of_a_host_that_a_renewal_drops(tmp_path):

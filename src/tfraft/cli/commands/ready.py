@@ -47,7 +47,7 @@ def command(
     try:
         settings = settings_of(context, config, {})
     except SettingError as error:
-        raise SettingError(f"{error}. This command also needs the server's TFRAFT_ variables: see its --help") from None
+        raise SettingError(f"{error}   (if the server has TFRAFT_ variables, this command needs them, too)") from None
     is_ready, message = request_readiness(settings)
     print_line(message)
     return ExitCode.OK if is_ready else ExitCode.UNHEALTHY
