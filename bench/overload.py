@@ -43,7 +43,7 @@ from tfraft import (
 )
 from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
-from tfraft.testing.load.workload import packed
+from tfraft.testing.load.workload import pack_request
 
 WORKLOADS = ("method", "script", "built-in", "narrow-link")
 BURSTS = ("bulk-load", "subscribers")
@@ -201,10 +201,10 @@ async def measure(workload: str, directory: Path, seconds: float) -> list[list[s
 def pipelines_of(burst: str) -> list[list[bytes]]:
     """The requests of each connection."""
     if burst == "subscribers":
-        return [[packed("PUBLISH", "news", "a short message")] * MESSAGES]
+        return [[pack_request("PUBLISH", "news", "a short message")] * MESSAGES]
     words = [word for number in range(ZADDS * ZADD_MEMBERS) for word in (str(number), f"member {number}")]
     parts = [words[start : start + 2 * ZADD_MEMBERS] for start in range(0, len(words), 2 * ZADD_MEMBERS)]
-    return [[packed("ZADD", f"set {key}", *part) for part in parts] for key in range(CONNECTIONS)]
+    return [[pack_request("ZADD", f"set {key}", *part) for part in parts] for key in range(CONNECTIONS)]
 
 
 async def run_pipeline(address: str, requests: list[bytes]) -> None:
@@ -226,7 +226,7 @@ async def longest_wait_s(
     longest_s = 0.0
     while not load.done():
         began = time.monotonic()
-        writer.write(packed("SET", "other", "1"))
+        writer.write(pack_request("SET", "other", "1"))
         reply = await reader.readline()
         assert reply == b"+OK\r\n", reply
         longest_s = max(longest_s, time.monotonic() - began)
@@ -247,7 +247,7 @@ async def measure_burst(burst: str, directory: Path, *, at_leader: bool) -> list
         for _ in range(SUBSCRIBERS if burst == "subscribers" else 0):
             subscriber, _ = await loop.create_connection(asyncio.Protocol, host_of(address), port_of(address))
             stack.callback(subscriber.close)
-            subscriber.write(packed("SUBSCRIBE", "news"))
+            subscriber.write(pack_request("SUBSCRIBE", "news"))
         reader, writer = await asyncio.open_connection(host_of(address), port_of(address))
         stack.callback(writer.close)
         async with bystander.holding_lock(",".join(member.address for member in cluster.members), TIMEOUT_S):

@@ -52,7 +52,7 @@ def _defaults_of(instance: Any) -> dict[str, Any]:
     return {field.name: field.default for field in fields(instance) if field.default is not MISSING}
 
 
-def inspected(cls: type[T]) -> type[T]:
+def prepare_decoding(cls: type[T]) -> type[T]:
     """Make msgspec inspect a type at import time, before it is first decoded.
 
     If two threads trigger the inspection at the same time, the process crashes with a segmentation fault."""

@@ -19,7 +19,7 @@ from tfraft.testing.chaos.plan import ChaosPlan
 from tfraft.testing.chaos.process_faults import kill_and_restart
 from tfraft.testing.chaos.run_recorder import RunRecorder
 from tfraft.testing.load.redis_connection import connect
-from tfraft.testing.load.workload import packed
+from tfraft.testing.load.workload import pack_request
 
 resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 
@@ -125,11 +125,11 @@ def test_follower_without_memory_for_an_entry_stops(tmp_path: Path) -> None:
         server = cluster.servers[follower]
         async with connect(cluster.redis_addresses[leader.server_id]) as connection:
             # Memory for received data, which is not returned to the system.
-            assert await connection.execute(packed("SET", "largest", b"x" * 3_000_000)) == [b"OK"]
+            assert await connection.execute(pack_request("SET", "largest", b"x" * 3_000_000)) == [b"OK"]
             soft, hard = resource.prlimit(server.pid, resource.RLIMIT_AS)
             resource.prlimit(server.pid, resource.RLIMIT_AS, (memory_of(server.pid) + 4_000_000, hard))
             for number in range(30):
-                assert await connection.execute(packed("SET", f"large:{number}", b"x" * 300_000)) == [b"OK"]
+                assert await connection.execute(pack_request("SET", f"large:{number}", b"x" * 300_000)) == [b"OK"]
         with suppress(TimeoutError):
             async with asyncio.timeout(1.0):
                 await server.wait_for_exit()

@@ -23,7 +23,7 @@ from tempfile import TemporaryDirectory
 
 import tfraft
 from tfraft.testing.simulator.campaign import default_workers
-from tfraft.testing.simulator.mix import DURATION_S, mixed
+from tfraft.testing.simulator.mix import DURATION_S, apply_mix
 from tfraft.testing.simulator.plan import SlowWork, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
@@ -69,7 +69,7 @@ PROMISING = {
 
 @cache
 def plan_of(seed):
-    return mixed(draw_plan(seed, duration_s=DURATION_S))
+    return apply_mix(draw_plan(seed, duration_s=DURATION_S))
 
 
 def seeds_for(name, recorded_seed):

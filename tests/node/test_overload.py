@@ -19,7 +19,7 @@ from tfraft.core.requests import ClientRequest
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.rules import examine
 from tfraft.server.health.cluster_status import ClusterStatus
-from tfraft.store.transactions import together
+from tfraft.store.transactions import join_commands
 
 pytestmark = TAKES_SECONDS
 
@@ -92,7 +92,7 @@ def test_many_clients_with_a_few_calls_each_learn_all_outcomes():
 def test_combined_methods_get_about_the_turn_of_single_calls():
     async def scenario(lab):
         client = await lab.client()
-        await client.apply_all([together([encode(work(0.06))] * 10)])
+        await client.apply_all([join_commands([encode(work(0.06))] * 10)])
         return await lab.executed_calls()
 
     assert in_lab(scenario) == 2

@@ -8,7 +8,7 @@ from tests.support.node_lab import NOW_S, Lab
 from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
 from tfraft.node.service.slow_log import SlowLog
 from tfraft.store import codec
-from tfraft.store.transactions import together
+from tfraft.store.transactions import join_commands
 
 
 def encoded(line, *more):
@@ -78,7 +78,7 @@ def test_transaction_is_logged_with_its_commands():
     ],
 )
 def test_time_of_a_batch_is_attributed_to_the_commands_that_can_be_slow(others, expected):
-    assert logged(together([encoded(line) for line in ["SET a 1", "INCR b", "INCR c", *others]])) == expected
+    assert logged(join_commands([encoded(line) for line in ["SET a 1", "INCR b", "INCR c", *others]])) == expected
 
 
 def test_long_commands_are_abbreviated_as_in_redis():

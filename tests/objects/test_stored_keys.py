@@ -42,7 +42,7 @@ def test_repeated_key_returns_a_result_with_a_renamed_attribute():
 
 def test_repeated_key_returns_a_result_that_was_stored_by_alias():
     method = type_of(Bank).methods["aliased"]
-    outcome = once.remembered(method, b"{}", b'{"creditLimit":500}')
+    outcome = once.encode_outcome(method, b"{}", b'{"creditLimit":500}')
     assert once.earlier_result(method, b"k", outcome, b"{}") == b'{"creditLimit":500}'
 
 

@@ -13,7 +13,7 @@ from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.testing.chaos.machine_faults import open_files
 from tfraft.testing.chaos.server_process import LaunchOptions
 from tfraft.testing.load.redis_connection import connect
-from tfraft.testing.load.workload import packed
+from tfraft.testing.load.workload import pack_request
 
 pytestmark = pytest.mark.process
 
@@ -30,10 +30,10 @@ def test_node_raises_its_limit_on_open_files(tmp_path: Path) -> None:
             name = await cluster.add("--bootstrap", launch_options=FEW)
             await cluster.wait_for_answer(name)
             first = await clients.enter_async_context(connect(cluster.redis_addresses[name]))
-            assert await first.execute(packed("CONFIG", "GET", "maxclients")) == [[b"maxclients", b"2048"]]
+            assert await first.execute(pack_request("CONFIG", "GET", "maxclients")) == [[b"maxclients", b"2048"]]
             for number in range(2 * GRANTED):
                 client = await clients.enter_async_context(connect(cluster.redis_addresses[name]))
-                assert await client.execute(packed("SET", "k", str(number))) == [b"OK"]
+                assert await client.execute(pack_request("SET", "k", str(number))) == [b"OK"]
             assert open_files(cluster.servers[name].pid) > GRANTED
 
     asyncio.run(main())

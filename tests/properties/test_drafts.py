@@ -7,7 +7,7 @@ import pytest
 from tests.properties.test_replicas import OTHERS, RARE_WRITES, READS, WAITING, WRITES, command, words_of
 from tests.support.script_lab import Leader
 from tfraft.store import Store, codec, draft
-from tfraft.store.transactions import together
+from tfraft.store.transactions import join_commands
 from tfraft.store.types import chunks, member_index, sorted_set_value
 
 CALL_ALL = "local all = {} for i, words in ipairs(cmsgpack.unpack(ARGV[1])) do all[i] = redis.pcall(unpack(words)) end "
@@ -67,7 +67,7 @@ def test_only_the_effects_of_finished_scripts_reach_another_server(seed):
         assert b"was stopped" in leader.apply(script("while true do end"))
         assert whole(leader.store) == before
         parts = [script("return all"), any_command(chance), script("while true do end"), script("return all")]
-        reply = leader.apply(together(parts))
+        reply = leader.apply(join_commands(parts))
         assert codec.decode(reply)[-1].startswith(b"*")
         assert follower.apply(leader.log[-1]) == reply
     assert whole(follower) == whole(leader.store)

@@ -6,7 +6,7 @@ import pytest
 
 from tfraft.store import MAX_VALUE_BYTES, Store, codec, long_string
 from tfraft.store.snapshots.fingerprint import Fingerprint
-from tfraft.store.transactions import together, transaction
+from tfraft.store.transactions import join_commands, transaction
 from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
 
 CHUNK_BYTES = 1024
@@ -62,7 +62,7 @@ def observations(seed, chunk_bytes=CHUNK_BYTES, rounds=20):
         yield draft.first_database.shared.held_bytes
         yield [store.apply(any_command(chance, store, chunk_bytes)) for _ in range(10)]
         batch = [any_command(chance, store, chunk_bytes) for _ in range(3)]
-        yield store.apply(chance.choice([together(batch), codec.encode(transaction([], batch))]))
+        yield store.apply(chance.choice([join_commands(batch), codec.encode(transaction([], batch))]))
         yield list(snapshot)
         yield changes_after(store.first_database, everything, revision)
         yield page_of_contents(store.first_database, everything, 0)
@@ -91,7 +91,7 @@ def test_changes_and_parts_agree_with_a_bytearray(monkeypatch):
         expected = bytearray(value)
         for _ in range(4):
             offset, part = chance.randrange(20), chance.randbytes(chance.randrange(1, 10))
-            value = long_string.overwritten(value, offset, part)
+            value = long_string.overwrite_range(value, offset, part)
             expected = expected.ljust(offset, b"\0")
             expected[offset : offset + len(part)] = part
             some = slice(chance.randrange(32), chance.randrange(32))

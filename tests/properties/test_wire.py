@@ -15,11 +15,11 @@ from tfraft.adapters.network.wire import entries as wire_entries
 from tfraft.adapters.network.wire.entries import unpack_configuration
 from tfraft.adapters.network.wire.messages import (
     MalformedMessage,
-    checked,
     decode,
     encode,
     pack_entries,
     unpack_entries,
+    validate_message,
 )
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration
@@ -250,7 +250,7 @@ def test_a_time_must_be_finite_and_not_negative_zero(time_s: float) -> None:
 
 def test_a_snapshot_piece_with_a_wrong_size_is_refused() -> None:
     with pytest.raises(MalformedMessage, match="should have 2 bytes, but has 3"):
-        checked(InstallSnapshot(3, "n1", PIECE.snapshot, 60, 2, b"abc"))
+        validate_message(InstallSnapshot(3, "n1", PIECE.snapshot, 60, 2, b"abc"))
 
 
 @given(configurations)

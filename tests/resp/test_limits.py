@@ -13,7 +13,7 @@ from tfraft.errors import SettingError
 from tfraft.resp.limits import MAX_OPEN_COMMANDS, RespLimits
 from tfraft.resp.server import RespServer
 from tfraft.store import codec
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import split_commands
 
 pytestmark = TAKES_SECONDS
 
@@ -33,7 +33,7 @@ async def paused(one: Lab, client: Client) -> int:
 
 def written(one: Lab) -> int:
     """The number of requested commands that go through the log."""
-    return sum(len(apart(asked.command)) for asked in one.gateway.asked if isinstance(asked, ClientRequest))
+    return sum(len(split_commands(asked.command)) for asked in one.gateway.asked if isinstance(asked, ClientRequest))
 
 
 @on_both_loops

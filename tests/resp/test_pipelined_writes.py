@@ -11,12 +11,12 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.resp.limits import RespLimits
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_COMMAND_BYTES
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import split_commands
 
 
 def written(one: Lab) -> list[str]:
     """The names of the commands in each request to the log."""
-    commands = [apart(asked.command) for asked in one.gateway.asked if isinstance(asked, ClientRequest)]
+    commands = [split_commands(asked.command) for asked in one.gateway.asked if isinstance(asked, ClientRequest)]
     return [" ".join(codec.decode(command)[0].decode() for command in each) for each in commands]
 
 

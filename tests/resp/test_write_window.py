@@ -6,7 +6,7 @@ from tests.resp.resp_lab import lab, on_both_loops, requests
 from tests.support.recorder import eventually
 from tfraft.resp import reply_queue
 from tfraft.resp.gateway.write_batcher import BATCH_VALUES
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import split_commands
 
 COUNT = 150
 pytestmark = pytest.mark.parametrize(
@@ -29,7 +29,7 @@ async def first_two_rounds(write, value):
         connection.data_received(requests(write) * COUNT)
         for _ in range(2):
             await eventually(lambda: one.gateway.held)
-            counts.append(sum(len(apart(request.command)) for request, _ in one.gateway.held))
+            counts.append(sum(len(split_commands(request.command)) for request, _ in one.gateway.held))
             one.gateway.release()
         return counts
 

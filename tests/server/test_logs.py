@@ -9,7 +9,7 @@ import pytest
 
 from tfraft.node.reporting.status import Event, EventKind
 from tfraft.server.config.settings import LogFormat, LogLevel
-from tfraft.server.logs import MAX_LINE_CHARACTERS, log_event, log_to, timestamp, untrusted
+from tfraft.server.logs import MAX_LINE_CHARACTERS, log_event, log_to, quote_input, timestamp
 
 logger = logging.getLogger("tfraft.test")
 EVENT = Event(1_700_000_000.5, "n1", EventKind.LEADER, 3, "n1 leader of term 3 (votes n1 n2) → §", "§3.4")
@@ -82,7 +82,7 @@ def test_events_below_the_level_are_not_logged_and_a_disk_failure_is_an_error() 
 def test_input_from_outside_cannot_start_a_line_or_move_the_cursor(format_: LogFormat) -> None:
     stream = io.StringIO()
     log_to(stream, format_, LogLevel.INFO)
-    logger.info("joined by %s and x\n2026 forged \x1b[2J\u202e\u2028", untrusted("a\nb\x1b[2J"))
+    logger.info("joined by %s and x\n2026 forged \x1b[2J\u202e\u2028", quote_input("a\nb\x1b[2J"))
     written = stream.getvalue()
     assert written.count("\n") == 1
     assert "\x1b" not in written
@@ -91,8 +91,8 @@ def test_input_from_outside_cannot_start_a_line_or_move_the_cursor(format_: LogF
 
 
 def test_long_log_messages_are_truncated() -> None:
-    assert len(untrusted("x" * 10_000)) == 200
-    assert untrusted("x") == "'x'"
+    assert len(quote_input("x" * 10_000)) == 200
+    assert quote_input("x") == "'x'"
     stream = io.StringIO()
     log_to(stream, LogFormat.JSON, LogLevel.INFO)
     logger.info("%s", "x" * 100_000)

@@ -3,7 +3,7 @@
 import pytest
 
 from tfraft.store import Store, codec
-from tfraft.store.transactions import replies_in, together
+from tfraft.store.transactions import join_commands, replies_in
 
 SETS = ["SET a 1", "SET new 2", "SET a 3", "SET h 4", "SET b 8", "SET b 5", "SET s 6", "SET a 7"]
 
@@ -21,7 +21,7 @@ def outcome(before, lines, *, as_batch, during_snapshot):
     pieces = store.snapshot()
     first = [next(pieces)] if during_snapshot else []
     commands = list(map(encoded, lines))
-    replies = replies_in(store.apply(together(commands))) if as_batch else list(map(store.apply, commands))
+    replies = replies_in(store.apply(join_commands(commands))) if as_batch else list(map(store.apply, commands))
     store.apply(encoded("SET last 1"))
     records = list(store.feed.after(store.feed.oldest_revision, 100))
     groups = sorted({record[1] for record in records})
@@ -45,7 +45,7 @@ def test_batch_has_the_effects_of_its_commands(before, more, during_snapshot):
 def test_history_of_batches_is_trimmed_between_them(store):
     store.feed.keep(10_000, 0, 0)
     for _ in range(100):
-        store.apply(together(list(map(encoded, SETS))))
+        store.apply(join_commands(list(map(encoded, SETS))))
     oldest = store.feed.oldest_revision
     assert (oldest > 0, oldest % len(SETS), len(store.feed.after(oldest, 1_000))) == (True, 0, 800 - oldest)
 
@@ -54,7 +54,7 @@ def test_listeners_get_the_records_of_a_turn_together_and_in_order(store):
     published = []
     store.feed.keep(100_000, 0, 0)
     store.feed.listeners.append(lambda records: published.append(list(records)))
-    for command in (encoded("SET first 1"), together(list(map(encoded, SETS))), encoded("SET last 1")):
+    for command in (encoded("SET first 1"), join_commands(list(map(encoded, SETS))), encoded("SET last 1")):
         store.apply(command)
     store.feed.publish()
     store.feed.publish()
@@ -63,5 +63,5 @@ def test_listeners_get_the_records_of_a_turn_together_and_in_order(store):
 
 def test_batch_on_a_draft_leaves_the_store_unchanged(store, run):
     run("SET a 0")
-    store.draft(0).apply(together(list(map(encoded, SETS))))
+    store.draft(0).apply(join_commands(list(map(encoded, SETS))))
     assert run("GET a") == b"$1\r\n0\r\n"

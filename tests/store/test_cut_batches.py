@@ -12,15 +12,15 @@ from tfraft.store.transactions import (
     count_before_cut,
     cut_short,
     is_marked_command,
+    join_commands,
     may_cut_before,
     replies_after_cut,
     replies_in,
-    together,
 )
 
 INCR = codec.encode([b"INCR", b"n"])
 MARK = codec.encode([b"TF.CLIENT", b"name"])
-CUT_RESPONSE = Store().apply(together([CUT]))
+CUT_RESPONSE = Store().apply(join_commands([CUT]))
 IN_ANY_VERSION = pytest.mark.parametrize("version", [6, 7])
 
 
@@ -45,7 +45,7 @@ def test_as_many_parts_are_executed_as_the_replies_say(version, count):
 
 
 def test_a_whole_batch_has_no_cut():
-    assert count_before_cut(replies_in(Store().apply(together([INCR] * 2))), 2) is None
+    assert count_before_cut(replies_in(Store().apply(join_commands([INCR] * 2))), 2) is None
 
 
 @IN_ANY_VERSION
@@ -61,7 +61,7 @@ def test_the_cut_is_known_even_if_replies_are_left_out(monkeypatch, version):
 
 
 def test_a_cut_takes_a_few_bytes():
-    assert len(cut_short([INCR] * 1000, 1, 7)) - len(together([INCR])) == 11
+    assert len(cut_short([INCR] * 1000, 1, 7)) - len(join_commands([INCR])) == 11
 
 
 @IN_ANY_VERSION
@@ -72,24 +72,24 @@ def test_a_session_refuses_later_writes_until_the_cut_is_acknowledged(version):
 
 def test_a_cut_survives_a_snapshot():
     restored = Sessions(Store())
-    restored.restore(sessions_after(together([CUT])).snapshot())
+    restored.restore(sessions_after(join_commands([CUT])).snapshot())
     assert not executes_next(restored)
 
 
 def test_a_cut_holds_on_a_draft():
-    assert not executes_next(sessions_after(together([CUT])).draft(Store(), 0, [1]))
+    assert not executes_next(sessions_after(join_commands([CUT])).draft(Store(), 0, [1]))
 
 
 def test_a_value_cannot_imitate_a_cut():
     parts = [codec.encode([b"SET", b"key", CUT_RESPONSE]), codec.encode([b"GET", b"key"])]
-    assert executes_next(sessions_after(together(parts)))
+    assert executes_next(sessions_after(join_commands(parts)))
 
 
 @pytest.mark.lua
 @pytest.mark.parametrize("result", [b"ARGV[1]", b"{ok=ARGV[1]}", b"{err=ARGV[1]}", b"redis.call('TF.CUT')"])
 def test_a_script_cannot_imitate_a_cut(result):
     script = codec.encode([b"EVAL", b"return " + result, b"0", CUT_RESPONSE])
-    assert Store().apply(together([script])).endswith(b"\r\n")
+    assert Store().apply(join_commands([script])).endswith(b"\r\n")
 
 
 def test_the_response_of_another_state_machine_is_never_a_cut():
@@ -101,7 +101,7 @@ def test_the_response_of_another_state_machine_is_never_a_cut():
 
 
 def test_an_older_version_has_no_cut_mark():
-    assert executes_next(sessions_after(together([CUT]), 6))
+    assert executes_next(sessions_after(join_commands([CUT]), 6))
 
 
 @pytest.mark.parametrize(("parts", "allowed"), [([INCR, MARK, INCR], [0, 1, 3]), ([MARK, INCR], [])])

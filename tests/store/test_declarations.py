@@ -11,7 +11,7 @@ from tfraft.store.command import AS_TWIN, Declarations, is_twin
 from tfraft.store.failures import NoSuchKey
 from tfraft.store.registry import ALL_COMMANDS, COMMANDS, find, register, version_needed
 from tfraft.store.state.database import Database
-from tfraft.store.transactions import together, transaction, version_in
+from tfraft.store.transactions import join_commands, transaction, version_in
 
 
 def words(line):
@@ -111,8 +111,8 @@ def test_the_commands_of_every_module_are_registered(name):
         (words("NOSUCH a"), (1, "")),
         (words("TF.IN 1 GET a"), (2, "TF.IN")),
         (words("TF.IN 1"), (2, "TF.IN")),
-        (codec.decode(together([encoded("SET a b"), b"garbage"])), (1, "TF.EACH")),
-        (codec.decode(together([encoded("SET a b"), encoded("LPOP a"), encoded("RPOP a")])), (2, "LPOP")),
+        (codec.decode(join_commands([encoded("SET a b"), b"garbage"])), (1, "TF.EACH")),
+        (codec.decode(join_commands([encoded("SET a b"), encoded("LPOP a"), encoded("RPOP a")])), (2, "LPOP")),
         (transaction([(b"a@b", 7)], [encoded("SET a b")]), (1, "TF.EXEC")),
         (transaction([(b"a", version_in(1, 7))], []), (2, "TF.EXEC")),
         (transaction([], [encoded("COPY a b DB 1")]), (2, "COPY")),
@@ -127,7 +127,7 @@ def test_a_command_needs_the_highest_version_among_itself_and_what_it_wraps(args
 def test_the_version_of_a_new_command_is_found_inside_all_wrappers(monkeypatch):
     monkeypatch.setattr(COMMANDS[b"BLPOP"], "since", 99)
     queued = encoded("TF.IN 1 TF.NULLARRAY TF.WAIT BLPOP tasks 0 ticket")
-    assert version_needed(codec.decode(together([codec.encode(transaction([], [queued]))]))) == (99, "BLPOP")
+    assert version_needed(codec.decode(join_commands([codec.encode(transaction([], [queued]))]))) == (99, "BLPOP")
 
 
 def test_wrappers_that_are_nested_too_deeply_need_the_newest_version(monkeypatch):

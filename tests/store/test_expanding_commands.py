@@ -6,7 +6,7 @@ from tests.support.script_lab import encoded
 from tfraft.store import codec, registry
 from tfraft.store.growth import contains_expanding
 from tfraft.store.scripting.finding import needs_draft
-from tfraft.store.transactions import together, transaction
+from tfraft.store.transactions import join_commands, transaction
 
 SET, MARK = encoded("SET", "plain", 1), encoded("TF.CLIENT", "name")
 EXPANDING = [command for command in registry.COMMANDS.values() if "expands" in command.flags]
@@ -20,11 +20,11 @@ def multi(*commands):
 def test_an_expanding_command_needs_a_draft_only_with_a_memory_limit(declared):
     words = declared.name.title(), *declared.example.split()[1:]
     for command in (encoded(*words), multi(encoded(*words)), encoded("TF.IN", 1, *words)):
-        for request in (command, together([SET, command])):
+        for request in (command, join_commands([SET, command])):
             assert (needs_draft(request, True), needs_draft(request, False)) == (True, False)
 
 
-@pytest.mark.parametrize("command", [SET, b"", together([MARK, SET]), multi(SET), encoded("SETBIT", "too few")])
+@pytest.mark.parametrize("command", [SET, b"", join_commands([MARK, SET]), multi(SET), encoded("SETBIT", "too few")])
 def test_other_commands_need_no_draft(command):
     assert not needs_draft(command, True)
     assert not contains_expanding(command)

@@ -4,7 +4,7 @@ import pytest
 
 from tfraft.store import codec
 from tfraft.store.growth import adds_data
-from tfraft.store.transactions import together, transaction
+from tfraft.store.transactions import join_commands, transaction
 
 
 def encoded(line):
@@ -62,7 +62,7 @@ def test_bytes_that_are_no_command_pass(command):
 @pytest.mark.parametrize(("second", "expected"), [("GET a", False), ("INCR b", True)])
 def test_transaction_adds_data_if_one_of_its_commands_does(second, expected):
     command = codec.encode(transaction([(b"a", 1)], [encoded("DEL a"), encoded(second)]))
-    assert adds_data(command, 3) is adds_data(together([command]), 3) is expected
+    assert adds_data(command, 3) is adds_data(join_commands([command]), 3) is expected
 
 
 @pytest.mark.parametrize(("version", "expected"), [(2, True), (3, False)])

@@ -6,7 +6,7 @@ from math import inf
 import pytest
 
 from tfraft.store import replies
-from tfraft.store.plain import plain
+from tfraft.store.plain import reply_as_json
 
 
 @pytest.mark.parametrize(
@@ -23,10 +23,10 @@ from tfraft.store.plain import plain
     ],
 )
 def test_a_reply_becomes_the_corresponding_json_value(reply: bytes, value: object) -> None:
-    assert plain(replies.parse(reply)) == (value, False)
+    assert reply_as_json(replies.parse(reply)) == (value, False)
     assert json.dumps(value)
 
 
 def test_all_strings_are_in_base64_if_one_is_not_valid_utf8() -> None:
     reply = replies.array([replies.bulk(b"\xff"), replies.bulk(b"a"), replies.integer(1)])
-    assert plain(replies.parse(reply)) == (["/w==", "YQ==", 1], True)
+    assert reply_as_json(replies.parse(reply)) == (["/w==", "YQ==", 1], True)

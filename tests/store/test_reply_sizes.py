@@ -10,7 +10,7 @@ from tests.support.script_lab import encoded
 from tfraft.store import MAX_VALUE_BYTES, Store, codec
 from tfraft.store.replies import MAX_TOGETHER_BYTES, TOO_LARGE
 from tfraft.store.reply_sizes import ANY_NUMBER, IN_TRANSACTION, sizes_of_keys, values_in_reply_to, values_returned
-from tfraft.store.transactions import is_transaction, may_have_transaction, together, transaction
+from tfraft.store.transactions import is_transaction, join_commands, may_have_transaction, transaction
 
 FITTING = MAX_TOGETHER_BYTES // MAX_VALUE_BYTES
 
@@ -93,7 +93,7 @@ def test_sizes_of_keys_are_exact_for_strings_and_unknown_for_long_lists(store):
 
 
 def test_transactions_are_recognized():
-    commands = multi("GET a"), together([multi("GET a")]), b"TF.EXEC, torn", encoded("GET", "a")
+    commands = multi("GET a"), join_commands([multi("GET a")]), b"TF.EXEC, torn", encoded("GET", "a")
     assert [(is_transaction(one), may_have_transaction(one)) for one in commands] == [(1, 1), (0, 1), (0, 1), (0, 0)]
 
 

@@ -6,7 +6,7 @@ from tfraft.store import Store, codec, replies
 from tfraft.store.commands.serving import CONFIRM_MS
 from tfraft.store.snapshots.fingerprint import Fingerprint
 from tfraft.store.state.waiters import LATER
-from tfraft.store.transactions import replies_in, together, transaction
+from tfraft.store.transactions import join_commands, replies_in, transaction
 
 A1, A2, A3, B1 = "server-a1", "server-a2", "server-a3", "server-b1"
 """Tickets of two servers."""
@@ -80,7 +80,7 @@ def test_waiters_are_served_in_order(run, block, served):
 
 def test_a_later_command_of_the_same_entry_does_not_overtake_a_waiter(store, block, served):
     block("BLPOP l 0", A1)
-    assert replies_in(store.apply(together(encoded("RPUSH l a;LPOP l")))) == [b":1\r\n", replies.NIL]
+    assert replies_in(store.apply(join_commands(encoded("RPUSH l a;LPOP l")))) == [b":1\r\n", replies.NIL]
     assert served(A1) == [b"l", b"a"]
 
 
@@ -199,7 +199,7 @@ def test_a_snapshot_has_the_waiters_and_deliveries(store, run, block):
     copy.restore(store.snapshot())
     assert (copy.digest(), fingerprint_of(copy)) == (store.digest(), fingerprint_of(store))
     for each in (store, copy):
-        each.apply(together(encoded(f"RPUSH l b;TF.RETURN {B1} {A3}")))
+        each.apply(join_commands(encoded(f"RPUSH l b;TF.RETURN {B1} {A3}")))
     assert copy.digest() == store.digest()
 
 
@@ -207,7 +207,7 @@ def test_a_draft_serves_waiters_like_the_store_and_leaves_it_unchanged(store, ru
     for ticket in (A1, A2, A3):
         block("BLPOP l m 0", ticket)
     run("RPUSH l a")
-    entry = together(encoded(f"RPUSH m b;TF.RETURN {A1};TF.BLOCK BLPOP l 0 {B1} 1 >=1;LLEN l"))
+    entry = join_commands(encoded(f"RPUSH m b;TF.RETURN {A1};TF.BLOCK BLPOP l 0 {B1} 1 >=1;LLEN l"))
     before, draft = store.digest(), store.draft(0)
     reply = draft.apply(entry)
     drafted = draft.digest()
@@ -218,7 +218,7 @@ def test_a_draft_serves_waiters_like_the_store_and_leaves_it_unchanged(store, ru
 def test_the_fingerprint_depends_on_the_order_of_waiters():
     stores = Store(), Store()
     for each, tickets in zip(stores, ((A1, A2), (A2, A1)), strict=True):
-        each.apply(together(encoded(";".join(f"TF.BLOCK BLPOP l 0 {ticket} 1 >=1" for ticket in tickets))))
+        each.apply(join_commands(encoded(";".join(f"TF.BLOCK BLPOP l 0 {ticket} 1 >=1" for ticket in tickets))))
     assert fingerprint_of(stores[0]) != fingerprint_of(stores[1])
 
 

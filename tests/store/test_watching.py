@@ -5,7 +5,7 @@ import pytest
 from tfraft.client.conversion import value_of
 from tfraft.store import Store, codec, watching
 from tfraft.store.failures import CommandFailed
-from tfraft.store.transactions import together, transaction
+from tfraft.store.transactions import join_commands, transaction
 from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
 
 LIMIT_BYTES = 100_000
@@ -68,7 +68,7 @@ def test_command_yields_one_group_if_it_changes_values_of_the_first_database(sto
 
 def test_transaction_is_one_group_and_each_command_of_a_batch_has_its_own(store):
     inner = codec.encode(transaction([], encoded("SET b 1", "SET c 1")))
-    store.apply(together([*encoded("SET a 1"), inner, *encoded("DEL a")]))
+    store.apply(join_commands([*encoded("SET a 1"), inner, *encoded("DEL a")]))
     assert groups_after(store) == [
         ["changed a string 1"],
         ["changed b string 1", "changed c string 1"],

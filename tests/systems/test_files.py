@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.systems import needs_windows
 from tfraft.errors import SettingError
-from tfraft.system.files import changing, check_file_name, close_file, open_file, pread, pwrite, rename_file
+from tfraft.system.files import check_file_name, close_file, lock_for_change, open_file, pread, pwrite, rename_file
 
 
 @contextmanager
@@ -52,7 +52,7 @@ def test_changes_of_a_file_take_turns_and_leave_no_other_file(tmp_path):
     path = tmp_path / "count"
 
     def count(number):
-        with changing(path):
+        with lock_for_change(path):
             before = int(path.read_bytes()) if path.exists() else 0
             (tmp_path / "new").write_bytes(b"%d" % (before + 1))
             rename_file(tmp_path / "new", path)

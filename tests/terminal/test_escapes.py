@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tfraft.terminal.escapes import as_word, quoted, safe, shown
+from tfraft.terminal.escapes import as_word, escape_bytes, escaped, quoted
 
 
 @pytest.mark.parametrize(
@@ -30,7 +30,7 @@ def test_values_are_quoted_and_unprintable_characters_escaped(data: bytes, text:
 
 @given(st.binary(max_size=60))
 def test_printed_text_contains_no_control_characters(data: bytes) -> None:
-    for text in (quoted(data), shown(data), as_word(data)):
+    for text in (quoted(data), escape_bytes(data), as_word(data)):
         assert not any(character < " " or "\x7f" <= character <= "\x9f" for character in text)
 
 
@@ -43,4 +43,4 @@ def test_simple_words_are_printed_without_quotes(data: bytes, text: str) -> None
 
 
 def test_a_text_with_a_lone_surrogate_can_be_printed() -> None:
-    assert safe("a\ud800\udcff") == r"a\xed\xa0\x80\xff"
+    assert escaped("a\ud800\udcff") == r"a\xed\xa0\x80\xff"

@@ -1,6 +1,6 @@
 """msgspec inspects a type when it is first decoded, and two threads that do so simultaneously crash the process.
 
-Therefore `tfraft.record.inspected` inspects each decoded type while its module is imported.
+Therefore `tfraft.record.prepare_decoding` inspects each decoded type while its module is imported.
 """
 
 import subprocess

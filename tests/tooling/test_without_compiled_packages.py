@@ -35,12 +35,12 @@ def run_plainly(program):
 def test_cluster_with_dashboard_works_without_compiled_packages():
     program = """
 from tfraft import MemoryCluster
-from tfraft.dashboard.app import live
+from tfraft.dashboard.app import live_app
 from tfraft.dashboard.cluster_view import OwnCluster
 
 async def main():
     cluster = MemoryCluster(3)
-    live(OwnCluster(cluster, "plain", ()))
+    live_app(OwnCluster(cluster, "plain", ()))
     async with cluster:
         await cluster.set("greeting", "hello")
         print((await cluster.get("greeting")).decode())

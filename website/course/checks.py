@@ -11,7 +11,7 @@ from typing import Any
 
 import msgspec
 
-from tfraft.course.carry import carried
+from tfraft.course.carry import carry_code_over
 from tfraft.course.check import Report, explanation
 from tfraft.course.guidance import guidance_for, without_later_faults
 from tfraft.course.syllabus import AnyStep, check_step, seeds_of, step_named
@@ -87,7 +87,7 @@ def _described(step: AnyStep, path: Path, code: str, starter: str, report: Repor
 def start(name: str, codes: str, new_parts: str, send: Send) -> None:
     """Send the code with which a step begins, as `start`. The arguments are JSON objects with code for each step."""
     parts = json.loads(new_parts)
-    send("start", name, carried(name, parts[name], json.loads(codes), parts))
+    send("start", name, carry_code_over(name, parts[name], json.loads(codes), parts))
 
 
 def _trace_lines(path: str, send: Send) -> None:

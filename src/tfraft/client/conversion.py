@@ -41,15 +41,15 @@ def each_of(first: Several | Word, rest: Iterable[Word] = ()) -> list[Word]:
     return [*several, *rest]
 
 
-def decoded(value: Any) -> Any:
+def decode_bytes(value: Any) -> Any:
     """Decode all bytes in `value`, also in nested values. Raises UnicodeDecodeError if they are not UTF-8."""
     match value:
         case bytes():
             return value.decode()
         case dict():
-            return {decoded(name): decoded(item) for name, item in value.items()}
+            return {decode_bytes(name): decode_bytes(item) for name, item in value.items()}
         case list() | tuple() | set():
-            return type(value)(map(decoded, value))
+            return type(value)(map(decode_bytes, value))
         case _:
             return value
 

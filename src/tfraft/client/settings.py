@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import field, replace
 from typing import Any, Final, Self, cast
 
-from tfraft.client.conversion import decoded
+from tfraft.client.conversion import decode_bytes
 from tfraft.client.request import Request, T
 from tfraft.core.requests import Consistency
 from tfraft.errors import SettingError
@@ -47,7 +47,7 @@ class CallSettings:
         """The function that converts the answer to `request` to its result."""
         if not self.decode_responses:
             return request.read
-        return lambda value: cast(T, decoded(request.read(value)))
+        return lambda value: cast(T, decode_bytes(request.read(value)))
 
     def reading(self, consistency: Consistency, max_staleness_s: float) -> Self:
         """These settings with another consistency for reads."""

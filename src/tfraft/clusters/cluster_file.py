@@ -20,7 +20,7 @@ from tfraft.adapters.state.json import FILE_FRIENDLY
 from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.core.configuration import ServerId
 from tfraft.errors import FOR_LOCAL_CLUSTERS, CorruptState
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 from tfraft.server.directory_file import parse_fields, toml_table
 from tfraft.server.node_storage import StateKind
 
@@ -68,7 +68,7 @@ class _Node(msgspec.Struct, forbid_unknown_fields=True):
     started: bool
 
 
-@inspected
+@prepare_decoding
 class _File(msgspec.Struct, forbid_unknown_fields=True):
     format: Annotated[int, msgspec.Meta(ge=1)]
     cluster_id: Annotated[str, msgspec.Meta(min_length=1)]

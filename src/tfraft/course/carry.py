@@ -14,7 +14,7 @@ def continued_by(step: str) -> list[str]:
     return ["election", "log"] if step == "persistence" else []
 
 
-def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str, str]) -> str:
+def carry_code_over(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str, str]) -> str:
     """The starter of a step, followed by the student's code for earlier steps.
 
     `start` is the starter. `codes` has the student's code by step; a missing step gets its starter from `starts`. If
@@ -49,7 +49,7 @@ def carried(step: str, start: str, codes: Mapping[str, str], starts: Mapping[str
 
 
 def without_carried(start: str) -> str:
-    """The beginning of a file that `carried` has made, up to the code of earlier steps."""
+    """The beginning of a file that `carry_code_over` has made, up to the code of earlier steps."""
     return start.partition(_HEADING)[0]
 
 

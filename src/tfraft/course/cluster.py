@@ -22,7 +22,7 @@ from tfraft.clusters.local.roster import Roster
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.requests import Answer, AnswerStatus, Consistency, MembershipChange, TransferLeadership
-from tfraft.course.node import Functions, StudentNode, TimedCommand, described
+from tfraft.course.node import Functions, StudentNode, TimedCommand, describe_entry
 from tfraft.course.observers import StepMaker
 from tfraft.course.server import LEADER, Entry, Message, OwnMessage, Server
 from tfraft.course.student import Broken, Mistake, Rule
@@ -64,13 +64,13 @@ class StudentCluster(FaultInjection, Cluster):
         try:
             self._functions = Functions(files)
         except Broken as broken:
-            raise SettingError(explained(broken)) from broken
+            raise SettingError(explain_broken_code(broken)) from broken
         self._rng = rng or Random()
         self._faults = NetworkFaults()
         self._roster = Roster(on_leader=lambda _: None, on_stopped=lambda _: None)
         self._roster.prefix = "s"
         self._audience = StepObservers(self._watch_nodes)
-        self._steps = StepMaker(described)
+        self._steps = StepMaker(describe_entry)
         self._founders = tuple(f"s{number}" for number in range(1, nodes + 1))
         self._nodes: dict[ServerId, StudentNode] = {}
         self._pace = 1.0
@@ -147,7 +147,7 @@ class StudentCluster(FaultInjection, Cluster):
         try:
             return method(self._nodes[server_id], *arguments)
         except Broken as broken:
-            self._roster.set_state(server_id, NodeState.FAILED, explained(broken))
+            self._roster.set_state(server_id, NodeState.FAILED, explain_broken_code(broken))
             return None
 
     def _post(self, source: Server, target: ServerId, message: Message) -> None:
@@ -217,7 +217,7 @@ class StudentCluster(FaultInjection, Cluster):
         first = self._applied.setdefault(index, entry)
         self._applied.pop(index - _MAX_REMEMBERED, None)
         if (first.term, first.command) != (entry.term, entry.command):
-            facts = f"entry {index} is “{described(entry)}” here, and “{described(first)}” on another server"
+            facts = f"entry {index} is “{describe_entry(entry)}” here, and “{describe_entry(first)}” on another server"
             raise Broken(Mistake(SAME_ENTRIES, facts))
         for term, future in self._waiting.pop(index, ()):
             if not future.done():
@@ -402,7 +402,7 @@ class StudentCluster(FaultInjection, Cluster):
             self._audience.on_step(self._steps.step(time.time(), action, server, text, section, message))
 
 
-def explained(broken: Broken) -> str:
+def explain_broken_code(broken: Broken) -> str:
     """What is wrong with the student's code, in one line."""
     mistake = broken.mistake
     where = "" if mistake.line is None else f" (line {mistake.line})"

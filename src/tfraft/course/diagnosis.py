@@ -17,7 +17,7 @@ from typing import Final
 
 from tfraft.course.edits import CodeEdit, edits_of
 from tfraft.course.liveness import PARTICIPANT_SETS
-from tfraft.course.runs import CourseScene, Run, random_move, replayed, run_actions, run_scene
+from tfraft.course.runs import CourseScene, Run, random_move, replay_actions, run_actions, run_scene
 from tfraft.course.student import ENDS, Mistake, Student
 from tfraft.course.world import Action, CourseWorld
 
@@ -56,7 +56,7 @@ def with_harm(world: type[CourseWorld], student: Student, failed: Sequence[Run])
             Action(number, "recover", (group, "1"))
             for number, group in enumerate(PARTICIPANT_SETS, len(run.actions) + 1)
         ]
-        stuck = replayed(world, student, run.logs, [*_until_mistake(run), *reversed(checks)])
+        stuck = replay_actions(world, student, run.logs, [*_until_mistake(run), *reversed(checks)])
         if stuck.fatal_rule is not None and stuck.rules[0] == rule:
             return position, stuck
     return harmful_runs[0] if harmful_runs else (0, failed[0])
@@ -100,7 +100,7 @@ def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student:
                 edited = student.edited()
         except (SyntaxError, TypeError, ValueError):
             continue
-        if replayed(world, edited, run.logs, run.actions).mistake is not None:
+        if replay_actions(world, edited, run.logs, run.actions).mistake is not None:
             continue
         for scene in scenes:
             runs_left -= 1

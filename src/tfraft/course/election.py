@@ -8,7 +8,7 @@ from collections.abc import Collection
 from typing import ClassVar, Final
 
 from tfraft.course.guarantees import REMEMBERS_VOTE, CheckedWorld, StateBefore
-from tfraft.course.liveness import listed
+from tfraft.course.liveness import join_names
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import CANDIDATE, FOLLOWER, LEADER, Message, RequestVote, RequestVoteReply, Server
 from tfraft.course.student import Call, Guarantee, Rule
@@ -116,7 +116,7 @@ class Election(CheckedWorld):
                 facts = f"{name} was a candidate in term {term}, and is a follower in it now"
                 self.suspects(call, STAYS_CANDIDATE, facts, call.allowed("role"))
             elif server.role == CANDIDATE and server.is_majority(len(voters := self.voters(server))):
-                facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({listed(voters)})"
+                facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({join_names(voters)})"
                 is_counted = set(voters) <= set(server.votes_granted or ()) or not call.wrote("votes_granted")
                 line = call.decided() if is_counted else None
                 self.violates(call, MAJORITY_LEADS, f"{facts}, and does not lead", line)
@@ -128,13 +128,12 @@ class Election(CheckedWorld):
             voters = self.voters(server)
             counted = [voter for voter in votes if isinstance(voter, str)]
             if len(counted) > len(voters) or not set(counted) <= set(voters):
-                facts = (
-                    f"{server.server_id} counts the votes of {listed(sorted(counted))} in term {server.current_term}"
-                )
+                names = join_names(sorted(counted))
+                facts = f"{server.server_id} counts the votes of {names} in term {server.current_term}"
                 line = call.wrote("votes_granted")
                 if line and call.function == "on_request_vote_reply":
                     line = call.outline.guard_of(line)
-                self.violates(call, COUNTS_ONLY_VOTES, f"{facts}, and has got those of {listed(voters)}", line)
+                self.violates(call, COUNTS_ONLY_VOTES, f"{facts}, and has got those of {join_names(voters)}", line)
         super().check_call(server, before, call, message)
         if server.role == LEADER and before.role != LEADER:
             self.become_leader(server, None)

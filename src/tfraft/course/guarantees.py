@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from tfraft.course.liveness import ProgressCheck, listed
+from tfraft.course.liveness import ProgressCheck, join_names
 from tfraft.course.server import (
     LEADER,
     AppendEntries,
@@ -275,7 +275,7 @@ class CheckedWorld(CourseWorld):
         has_led = before.role == LEADER and before.term == term
         voters = self.voters(server)
         if server.role == LEADER and not has_led and not server.is_majority(len(voters)):
-            facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({listed(voters)})"
+            facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({join_names(voters)})"
             line = call.wrote("current_term") if before.role == LEADER else call.allowed("role")
             self.violates(call, ONLY_MAJORITY_LEADS, f"{facts}, and is the leader", line)
         if has_led and server.role != LEADER:
@@ -283,7 +283,7 @@ class CheckedWorld(CourseWorld):
             self.violates(call, KEEPS_ROLE, facts, call.wrote("role"))
 
     def _check_log(self, server: Server, before: StateBefore, call: Call) -> None:
-        facts = f"{server.server_id}'s log {changed(before.log, server.log)}"
+        facts = f"{server.server_id}'s log {describe_change(before.log, server.log)}"
         kept = server.log[: len(before.log)]
         added = server.log[len(before.log) :]
         if server.role != LEADER:
@@ -352,7 +352,7 @@ class CheckedWorld(CourseWorld):
                 self.violates(call, NEXT_IS_VALID, facts, call.computed("next_index"))
 
 
-def changed(before: list[Entry], after: list[Entry]) -> str:
+def describe_change(before: list[Entry], after: list[Entry]) -> str:
     """How a log has changed, by the terms of its entries."""
     return f"had the terms {_terms_of(before)}, and has {_terms_of(after)} now"
 

@@ -41,7 +41,7 @@ class ProgressCheck:
         world.in_flight.clear()
         world.suspicions.clear()
         down = [name for name in world.servers if name not in self._names]
-        text = "no more messages are lost" + (f", but {listed(down)} cannot be reached" if down else "")
+        text = "no more messages are lost" + (f", but {join_names(down)} cannot be reached" if down else "")
         world.report_action("Tell", leader, f"from now on {text}")
         reports = world.reports
         if harm := self._elect(leader) or self._commit(leader):
@@ -61,7 +61,7 @@ class ProgressCheck:
         if server.role == LEADER or not self._world.may_campaign(server):
             return ""
         timeouts = f"{_MAX_ELECTIONS} timeouts of {server.server_id}"
-        return f"{listed(self._names)} are a majority, but have no leader after {timeouts}"
+        return f"{join_names(self._names)} are a majority, but have no leader after {timeouts}"
 
     def _commit(self, leader: Server) -> str:
         """Try to commit a write on all participants. Returns a description of the harm if that fails, or else ""."""
@@ -116,7 +116,7 @@ def _participants(world: CourseWorld, group: str) -> list[Server]:
     return [first, *groups[group]]
 
 
-def listed(names: list[str]) -> str:
+def join_names(names: list[str]) -> str:
     """Such as "s1, s2 and s3"."""
     if len(names) < 2:
         return "".join(names)

@@ -9,7 +9,7 @@ from functools import partial
 from itertools import product
 from typing import ClassVar, Final
 
-from tfraft.course.guarantees import CheckedWorld, StateBefore, changed
+from tfraft.course.guarantees import CheckedWorld, StateBefore, describe_change
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import LEADER, AppendEntries, AppendEntriesReply, Entry, Server
 from tfraft.course.student import Call, Guarantee, Rule
@@ -106,7 +106,8 @@ class Replication(CheckedWorld):
         end = index + len(request.entries)
         if server.log != expected:
             entries = _entries_text(request)
-            facts = f"{name}'s log {changed(before.log, server.log)}, and {request.leader_id} has sent {entries}"
+            change = describe_change(before.log, server.log)
+            facts = f"{name}'s log {change}, and {request.leader_id} has sent {entries}"
             rule, line = _wrong_log(server.log, expected, end, call)
             self.violates(call, rule, facts, line)
         if server.commit_index < min(request.leader_commit, end):
@@ -137,9 +138,8 @@ class Replication(CheckedWorld):
         allowed = (log, log_after(log, request)) if _has_previous_entry(log, request) else (log,)
         is_allowed_prefix = any(server.log == whole[: len(server.log)] for whole in allowed)
         if len(server.log) < kept or not is_allowed_prefix:
-            self.violates(
-                call, KEEPS_THE_REST, f"{name} refuses, and its log {changed(log, server.log)}", call.wrote("log")
-            )
+            facts = f"{name} refuses, and its log {describe_change(log, server.log)}"
+            self.violates(call, KEEPS_THE_REST, facts, call.wrote("log"))
 
     def _check_reply(
         self, server: Server, next_before: int, match_before: int, reply: AppendEntriesReply, call: Call

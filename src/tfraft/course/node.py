@@ -203,7 +203,7 @@ class StudentNode:
         else:
             server.log.append(Entry(server.current_term, command))
         server.log[-1] = _with_servers(server.log[-1])
-        text = f"{server.server_id} appends {described(server.log[-1])} as entry {expected}"
+        text = f"{server.server_id} appends {describe_entry(server.log[-1])} as entry {expected}"
         self._update_configuration()
         self.report_action("ClientRequest", text, "§3.5")
         self.send_entries()
@@ -443,7 +443,7 @@ class StudentNode:
         self._on_action(action, self.view, text, section, message)
 
 
-def described(entry: Entry) -> str:
+def describe_entry(entry: Entry) -> str:
     """A short text for an entry."""
     command = TimedCommand.decode(entry.command)
     if command is None:

@@ -115,7 +115,7 @@ def _is_constant(value: tuple[Any, ...]) -> bool:
     return True
 
 
-def copied(value: Any) -> Any:
+def copy_value(value: Any) -> Any:
     """A deep copy, in which objects of the student's classes have the classes of the present server."""
     return _copied(value, {})
 
@@ -129,7 +129,7 @@ class SaveCopier(dict[int, tuple[Any, Any]]):
     _log: Sequence[Any] = ()
 
     def copied(self, value: Any) -> Any:
-        """Like the function `copied`, but the result must never be changed."""
+        """Like the function `copy_value`, but the result must never be changed."""
         self.clear()
         return _copied(value, self)
 

@@ -13,11 +13,11 @@ from typing import Any, ClassVar, Final
 
 from tfraft.course import election, log
 from tfraft.course.election import Election
-from tfraft.course.guarantees import StateBefore, changed
+from tfraft.course.guarantees import StateBefore, describe_change
 from tfraft.course.log import Replication
 from tfraft.course.runs import CourseScene
 from tfraft.course.server import FOLLOWER, LEADER, AppendEntries, Entry, Message, Server
-from tfraft.course.source import reads
+from tfraft.course.source import reads_attribute
 from tfraft.course.student import Call, Guarantee, Rule, Student
 from tfraft.course.student_api import Durable, Me
 from tfraft.course.world import EMPTY, Logs, Observer
@@ -93,7 +93,7 @@ class Persistence(Election, Replication):
                 facts = f"{server_id} starts again as a {server.role}"
                 self.violates(call, STARTS_AS_FOLLOWER, facts, call.wrote("role"))
             if all(server.log != had[: len(server.log)] for had in self._promises[server_id].logs):
-                facts = f"{server_id}'s log {changed(old.log, server.log)}"
+                facts = f"{server_id}'s log {describe_change(old.log, server.log)}"
                 self.violates(call, RESTORES_LOG, facts, call.wrote("log"))
 
     def on_client_request(self, server: Server, command: str) -> None:
@@ -207,9 +207,9 @@ def _empty(server: Server, own: dict[str, Any]) -> Server:
 def _saves_field(call: Call, name: str) -> bool:
     """Whether the code that made the saved value has used this field."""
     statements = call.outline.nodes[call.wrote("save") or 0]
-    if any(reads(statement, name) for statement in statements):
+    if any(reads_attribute(statement, name) for statement in statements):
         return True
-    saved = (node.args for node in statements if isinstance(node, ast.Call) and reads(node.func, "save"))
+    saved = (node.args for node in statements if isinstance(node, ast.Call) and reads_attribute(node.func, "save"))
     is_made_here = any(
         isinstance(value, ast.Dict | ast.Tuple | ast.List | ast.Attribute) for args in saved for value in args
     )

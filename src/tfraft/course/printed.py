@@ -28,7 +28,7 @@ PRINTED: Final = Printed()
 
 
 @contextmanager
-def capturing() -> Iterator[Printed]:
+def capture_output() -> Iterator[Printed]:
     """Redirect stdout and stderr to PRINTED, through a real text stream with methods such as `reconfigure`."""
     PRINTED.take()
     stream = io.TextIOWrapper(PRINTED, "utf-8", "backslashreplace", write_through=True)

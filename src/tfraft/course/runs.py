@@ -89,7 +89,7 @@ def _evidence_for(fatal_mistake: Mistake, cluster: CourseWorld) -> Evidence:
     return Evidence(mistake, call, len(cluster.performed), cluster.reports)
 
 
-def replayed(
+def replay_actions(
     cluster_class: type[CourseWorld],
     student: Student,
     logs: Logs,
@@ -196,7 +196,7 @@ def shrink(cluster_class: type[CourseWorld], student: Student, run: Run) -> Run:
         attempts_left -= 1
         if attempts_left < 0:
             return False
-        again = replayed(cluster_class, student, logs, actions)
+        again = replay_actions(cluster_class, student, logs, actions)
         if again.rules[:1] != run.rules[:1] or again.fatal_rule != run.fatal_rule:
             return False
         run = again

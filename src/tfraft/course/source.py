@@ -152,12 +152,12 @@ class Trail:
 
     def compared(self, *fields: str) -> int | None:
         """The last line that compared one of these fields with something."""
-        position = self._last(lambda node: isinstance(node, ast.Compare) and reads(node, *fields))
+        position = self._last(lambda node: isinstance(node, ast.Compare) and reads_attribute(node, *fields))
         return None if position is None else self.ran[position]
 
     def tested(self, *fields: str) -> int | None:
         """The last line that compared one of these fields with something, or else the last that read one."""
-        position = self._last(lambda node: isinstance(node, ast.Attribute) and reads(node, *fields))
+        position = self._last(lambda node: isinstance(node, ast.Attribute) and reads_attribute(node, *fields))
         return self.compared(*fields) or (None if position is None else self.ran[position])
 
     def skipped(self, field: str) -> int | None:
@@ -225,7 +225,7 @@ class Trail:
         return function.name if function else ""
 
 
-def reads(node: ast.AST, *fields: str) -> bool:
+def reads_attribute(node: ast.AST, *fields: str) -> bool:
     """Whether the code reads an attribute with one of these names."""
     attributes = (child for child in ast.walk(node) if isinstance(child, ast.Attribute))
     return any(child.attr in fields and isinstance(child.ctx, ast.Load) for child in attributes)

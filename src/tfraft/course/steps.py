@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.course import election, log, membership, persistence, snapshots
-from tfraft.course.carry import carried
+from tfraft.course.carry import carry_code_over
 from tfraft.course.election import Election
 from tfraft.course.log import Replication
 from tfraft.course.membership import Membership
@@ -36,7 +36,7 @@ class StepFiles:
 
     def start_with(self, codes: Mapping[str, str]) -> str:
         """The file that a student begins with. `codes` has the student's code for earlier steps, by step."""
-        return carried(self.name, self.new_part, codes, {name: step.new_part for name, step in STEPS.items()})
+        return carry_code_over(self.name, self.new_part, codes, {name: step.new_part for name, step in STEPS.items()})
 
     @property
     def answer(self) -> str:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from tfraft.course.check import Report, wrapped
+from tfraft.course.check import Report, wrap_text
 from tfraft.course.final.scenarios.long_delays import LONGEST_DELAY_MS
 from tfraft.course.syllabus import NODE, AnyStep, FinalStep
 
@@ -29,8 +29,8 @@ def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100, *, has_op
     else:
         tried = f"{scenes} scenes and {report.seeds} random clusters"
         not_tried = "larger clusters, longer runs, and most orders of messages"
-    lines = wrapped("Tried:     ", f"{tried}. A pass is no proof.", width)
-    lines += wrapped("Not tried: ", f"{not_tried}.", width)
+    lines = wrap_text("Tried:     ", f"{tried}. A pass is no proof.", width)
+    lines += wrap_text("Not tried: ", f"{not_tried}.", width)
     for what in report.not_shown:
-        lines += wrapped("Not seen:  ", _WITHOUT[what], width)
+        lines += wrap_text("Not seen:  ", _WITHOUT[what], width)
     return lines

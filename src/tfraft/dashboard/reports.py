@@ -19,7 +19,7 @@ from tfraft.dashboard.documents import (
 from tfraft.dashboard.metrics import by_name
 from tfraft.dashboard.problems import RequestRefused
 from tfraft.node.reporting.status import KIND_NAMES, LogEntry, NodeStatus
-from tfraft.trace.entries import described
+from tfraft.trace.entries import describe_entry
 
 LONGEST_TEXT: Final = 1_000
 MAX_ENTRIES: Final = 1_000
@@ -89,5 +89,5 @@ def _node(member: Member, node_status: NodeStatus | None) -> NodeDocument:
 
 
 def _entry(entry: LogEntry) -> EntryDocument:
-    text = described(_KIND_BY_NAME[entry.kind], entry.data, LONGEST_TEXT)
+    text = describe_entry(_KIND_BY_NAME[entry.kind], entry.data, LONGEST_TEXT)
     return EntryDocument(entry.index, entry.term, entry.kind, text)

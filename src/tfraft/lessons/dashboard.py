@@ -28,11 +28,11 @@ class DashboardWithLessons(Dashboard):
         return f"{self.url}/learn/" if is_loopback(host) else ""
 
     def _app(self) -> "ASGIApp":
-        from tfraft.dashboard.app import live
+        from tfraft.dashboard.app import live_app
         from tfraft.lessons.app import lessons_app
 
         lessons = lessons_app(self._workers, self._view.hosts) if self.lessons_url else None
-        return live(self._view, lessons)
+        return live_app(self._view, lessons)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None

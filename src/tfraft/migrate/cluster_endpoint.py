@@ -16,7 +16,7 @@ from tfraft.server.health.cluster_status import members_of
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_COMMAND_BYTES, check_limits
 from tfraft.store.selection import in_database
-from tfraft.store.transactions import BEHIND_SLOW, replies_in, together, transaction
+from tfraft.store.transactions import BEHIND_SLOW, join_commands, replies_in, transaction
 
 _LEFT_FOR_LATER: Final = b"-%b\r\n" % BEHIND_SLOW
 
@@ -82,7 +82,7 @@ class ClusterEndpoint(Endpoint):
         """The replies to `commands`. The leader executes at least one of a batch, and may leave the rest for later."""
         replies: list[bytes] = []
         while len(replies) < len(commands):
-            batch = together(commands[len(replies) :])
+            batch = join_commands(commands[len(replies) :])
             replies += replies_in(await self.cluster.client.apply(batch, self.timeout_s))
             while replies[-1] == _LEFT_FOR_LATER:
                 replies.pop()

@@ -25,7 +25,7 @@ from tfraft.migrate.redis_source import RedisSource
 from tfraft.migrate.same_data import has_same_data
 from tfraft.migrate.snapshot_source import parts_in_backup
 from tfraft.migrate.staging import StagedParts
-from tfraft.migrate.temporary_redis import serving
+from tfraft.migrate.temporary_redis import serve_files
 from tfraft.migrate.transfer import Batch, DataTransfer, ExistingData, MoveObserver, batches_of, data_in, flush
 from tfraft.record import record
 
@@ -76,7 +76,7 @@ def import_data(source: str, settings: MoveSettings, observer: MoveObserver) -> 
             return _import_running_redis(server, cluster, settings, observer)
     if files := redis_files.in_directory(source):
         return _import_files(files, settings, observer)
-    with local_files.opened(source) as file:
+    with local_files.open_source(source) as file:
         if files := redis_files.in_file(file):
             return _import_files(files, settings, observer)
         return _import_commands(file, settings, observer)
@@ -117,7 +117,7 @@ def _import_commands(file: local_files.InputFile, settings: MoveSettings, observ
 def _import_files(files: redis_files.RedisFiles, settings: MoveSettings, observer: MoveObserver) -> Moved:
     with _cluster(settings) as cluster:
         _check_target(cluster, settings)
-        with serving(files, settings.redis_server, settings.timeout_s, observer) as server:
+        with serve_files(files, settings.redis_server, settings.timeout_s, observer) as server:
             warnings = list(files.warnings)
             if files.rdb_beside and not _matches_rdb_file(server, files, settings, observer):
                 warnings.append(
@@ -135,7 +135,7 @@ def _matches_rdb_file(
     name = str(files.rdb_beside)
     rdb_file = replace(files, name=name, files={"dump.rdb": name}, settings={})
     try:
-        with serving(rdb_file, settings.redis_server, settings.timeout_s, observer) as other:
+        with serve_files(rdb_file, settings.redis_server, settings.timeout_s, observer) as other:
             return has_same_data(other, server, observer)
     except (DataError, MoveFailed, Unavailable):
         return False

@@ -54,7 +54,7 @@ class InputFile:
 
 
 @contextmanager
-def opened(path: str) -> Iterator[InputFile]:
+def open_source(path: str) -> Iterator[InputFile]:
     """Open the file, or standard input for `-`. Raises DataError if it is empty, or visibly cut off.
 
     A gzip file is unpacked. Text with a byte order mark is converted to UTF-8 without the mark."""

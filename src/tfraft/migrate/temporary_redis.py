@@ -55,7 +55,7 @@ _ADVICE: Final = {
 
 
 @contextmanager
-def serving(
+def serve_files(
     files: RedisFiles, program: str | None, timeout_s: float, observer: MoveObserver
 ) -> Iterator[RedisEndpoint]:
     """Run a temporary Redis that has loaded the files. It listens on a Unix socket that only this user can reach.

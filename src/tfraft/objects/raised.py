@@ -19,7 +19,7 @@ import msgspec
 from tfraft.errors import MethodFailed
 from tfraft.objects.values.codec import encode_unchecked, pack_simple, unpack_simple
 from tfraft.objects.values.models import Invalid, Value, describe_invalid, recreate_invalid
-from tfraft.record import inspected
+from tfraft.record import prepare_decoding
 
 MAX_CHARACTERS: Final = 4_000
 """Maximum length of the message, and of each argument and attribute."""
@@ -31,7 +31,7 @@ _INNER: Final = "$raised"
 """The JSON key that marks a nested exception."""
 
 
-@inspected
+@prepare_decoding
 class Raised(msgspec.Struct):
     """An exception. `classes` are the names of its class and its base classes; `frames` say where it was raised."""
 

@@ -4,12 +4,12 @@ from base64 import b64decode, b64encode
 from dataclasses import field
 from typing import Self
 
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 
 _SCHEME = "basic"
 
 
-@inspected
+@prepare_decoding
 @record
 class Login:
     """A user name with a password."""

@@ -29,7 +29,7 @@ from typing import Annotated, Final, Literal
 import msgspec
 
 from tfraft.errors import Overloaded, SettingError
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 from tfraft.security.login_delays import LoginQueues
 from tfraft.security.passwords import HASHED_PATTERN, matches, unmatchable_hash
 from tfraft.security.rank import ROLES, Rank
@@ -66,7 +66,7 @@ class _UserFields(msgspec.Struct, forbid_unknown_fields=True):
     new_password: Annotated[str, msgspec.Meta(pattern=HASHED_PATTERN)] | None = None
 
 
-@inspected
+@prepare_decoding
 class _File(msgspec.Struct, forbid_unknown_fields=True):
     format: Literal[1]
     users: dict[Annotated[str, msgspec.Meta(pattern=rf"^{NAME_PATTERN}\Z")], _UserFields] = {}

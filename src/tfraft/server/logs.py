@@ -3,7 +3,7 @@
     2026-01-31T12:00:00.123Z INFO  n1 became leader …                     section=§3.4 term=2
     {"ts": "2026-01-31T12:00:00.123Z", "level": "INFO", "logger": "tfraft", "msg": "…", "server_id": "n1", "term": 2}
 
-Pass structured fields as `extra={"fields": {…}}`, and input from outside through `untrusted`.
+Pass structured fields as `extra={"fields": {…}}`, and input from outside through `quote_input`.
 """
 
 import json
@@ -21,7 +21,7 @@ _FIELDS_COLUMN = 100
 _LEVELS = {EventKind.STORAGE_FAILED: logging.ERROR}
 
 
-def untrusted(text: object) -> str:
+def quote_input(text: object) -> str:
     """Input from outside, quoted, shortened, and without characters that control a terminal."""
     shown = repr(text)
     return shown if len(shown) <= MAX_UNTRUSTED_CHARACTERS else f"{shown[: MAX_UNTRUSTED_CHARACTERS - 1]}…"
@@ -63,7 +63,7 @@ class JsonFormatter(logging.Formatter):
         }
         if record.exc_info:
             document["traceback"] = self.formatException(record.exc_info)
-        return json.dumps(document, ensure_ascii=False, default=untrusted)
+        return json.dumps(document, ensure_ascii=False, default=quote_input)
 
 
 class HumanFormatter(logging.Formatter):
@@ -72,7 +72,7 @@ class HumanFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
         line = f"{timestamp(record.created)} {record.levelname:<7} {printable(truncate(record.getMessage()))}"
         if record.exc_info and record.exc_info[1] is not None:
-            line += f": {untrusted(record.exc_info[1])}"
+            line += f": {quote_input(record.exc_info[1])}"
         shown = {name: value for name, value in fields_of(record).items() if name in ("term", "section") and value}
         fields_text = " ".join(f"{name}={printable(str(value))}" for name, value in shown.items())
         return f"{line:<{_FIELDS_COLUMN}}  {fields_text}" if fields_text else line

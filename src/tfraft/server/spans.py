@@ -32,7 +32,7 @@ from tfraft.node.node import RaftNode
 from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import split_commands
 
 MAX_OPEN: Final = 100
 """The maximum number of entries traced at a time; further ones are not traced at this server."""
@@ -163,7 +163,7 @@ class Spans:
 def command_names(data: bytes) -> list[str]:
     """The names of the commands in an entry, without their arguments."""
     with suppress(EnvelopeError, CommandError):
-        commands = apart(CommandEnvelope.decode(data).command)[:_MAX_NAMES]
+        commands = split_commands(CommandEnvelope.decode(data).command)[:_MAX_NAMES]
         return [codec.decode(command)[0][:20].decode(errors="replace") for command in commands if command]
     return []
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 
-def interruptible(members: Iterable[bytes]) -> Iterator[bytes]:
+def allow_thread_switches(members: Iterable[bytes]) -> Iterator[bytes]:
     """The same members, yielded by Python code, during which the interpreter can switch threads.
 
     A loop that runs entirely in C holds the global interpreter lock until it ends: 0.5 s for the intersection of a

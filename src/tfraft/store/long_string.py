@@ -40,12 +40,12 @@ class LongString:
 StringValue = bytes | LongString
 
 
-def whole(value: T | LongString) -> T | bytes:
+def join_if_long(value: T | LongString) -> T | bytes:
     """A `LongString` as `bytes`, which copies it; any other value as it is."""
     return bytes(value) if isinstance(value, LongString) else value
 
 
-def overwritten(value: StringValue, offset: int, part: bytes) -> StringValue:
+def overwrite_range(value: StringValue, offset: int, part: bytes) -> StringValue:
     """The string with `part` at `offset`. A gap before the part is filled with zero bytes."""
     if not part:
         return value

@@ -5,10 +5,10 @@ from collections.abc import Callable
 from math import isinf
 from typing import Any
 
-from tfraft.store.replies import ErrorReply, Reply, Simple, shortest
+from tfraft.store.replies import ErrorReply, Reply, Simple, format_float
 
 
-def plain(reply: Reply) -> tuple[Any, bool]:
+def reply_as_json(reply: Reply) -> tuple[Any, bool]:
     """The reply as a JSON value, and whether its strings are in base64, because one of them is not valid UTF-8."""
     try:
         return _value(reply, bytes.decode), False
@@ -25,7 +25,7 @@ def _value(reply: Reply, text_of: Callable[[bytes], str]) -> Any:
         case bytes():
             return text_of(reply)
         case float() if isinf(reply):
-            return shortest(reply)  # JSON has no infinity.
+            return format_float(reply)  # JSON has no infinity.
         case list():
             return [_value(member, text_of) for member in reply]
         case _:

@@ -36,7 +36,7 @@ def in_database(number: int, args: list[bytes]) -> list[bytes]:
     return [IN, b"%d" % number, *args] if number else args
 
 
-def selected(database: Database, args: list[bytes]) -> tuple[Database, list[bytes]]:
+def resolve_database(database: Database, args: list[bytes]) -> tuple[Database, list[bytes]]:
     """The database and the command that `args` refers to, if it is a valid TF.IN; otherwise `database` and `args`
     unchanged."""
     if args[0] != IN or len(args) < 3 or args[2].upper() in NOT_INSIDE:

@@ -140,11 +140,11 @@ def lock(file: int, *, is_read_only: bool = False) -> None:
 
 
 @contextmanager
-def changing(path: Path) -> Iterator[None]:
+def lock_for_change(path: Path) -> Iterator[None]:
     """Hold a lock on `path` during the block, after waiting for other processes to release it. The block may create or
     replace the file."""
     if sys.platform == "win32":
-        with windows_files.changing(path):
+        with windows_files.lock_for_change(path):
             yield
         return
     import fcntl

@@ -48,7 +48,7 @@ def add_handler_if_available(name: str, handler: Callable[[], object]) -> None:
 
 
 @contextmanager
-def sampling(interval_s: float, on_sample: Callable[[FrameType | None], None]) -> Iterator[None]:
+def sample_frames(interval_s: float, on_sample: Callable[[FrameType | None], None]) -> Iterator[None]:
     """During the block, pass the main thread's frame to `on_sample` at intervals of CPU time, except on Windows."""
     if sys.platform == "win32":
         yield

@@ -190,8 +190,8 @@ def lock(file: int) -> None:
 
 
 @contextmanager
-def changing(path: Path) -> Iterator[None]:
-    """See `files.changing`.
+def lock_for_change(path: Path) -> Iterator[None]:
+    """See `files.lock_for_change`.
 
     Windows cannot replace an open file, so the lock is a separate file, which is opened for exclusive access."""
     file = _open_exclusively(path.with_name(f"{path.name}.lock"))

@@ -36,12 +36,12 @@ _ESCAPES = _Escapes()
 _QUOTED_ESCAPES = _Escapes({ord("\\"): "\\\\", ord('"'): '\\"'})
 
 
-def shown(data: bytes) -> str:
+def escape_bytes(data: bytes) -> str:
     """`data` as text on one line, without quotes, for messages. Different values may look the same."""
     return data.decode("utf-8", "surrogateescape").translate(_ESCAPES)
 
 
-def safe(text: str) -> str:
+def escaped(text: str) -> str:
     """`text` on one line, with unprintable characters escaped."""
     return text.translate(_ESCAPES)
 
@@ -53,6 +53,6 @@ def quoted(data: bytes) -> str:
 
 def as_word(data: bytes) -> str:
     """`data` as one would type it: in quotes only if necessary."""
-    text = shown(data)
+    text = escape_bytes(data)
     is_one_word = bool(text) and not any(character.isspace() or character in _QUOTES for character in text)
     return text if is_one_word and text.encode() == data else quoted(data)

@@ -10,7 +10,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import CommandError
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import split_commands
 
 LONGEST_TEXT: Final = 60
 MAX_TEXTS: Final = 5
@@ -33,10 +33,10 @@ def text_of(entry: Entry) -> str:
     if entry.kind is EntryKind.COMMAND:
         with suppress(EnvelopeError):
             data = CommandEnvelope.decode(data).command
-    return described(entry.kind, data)
+    return describe_entry(entry.kind, data)
 
 
-def described(kind: EntryKind, data: bytes, longest: int = LONGEST_TEXT) -> str:
+def describe_entry(kind: EntryKind, data: bytes, longest: int = LONGEST_TEXT) -> str:
     """A description such as `SET greeting "hello world"` for commands of the store, or the kind of entry.
 
     `data` is the client's command, without the envelope that the node adds."""
@@ -56,7 +56,7 @@ def _command(data: bytes, longest: int) -> str:
     """The words of a command; if several commands share the entry, those of the first one."""
     if not data:
         return "log time advances"
-    first, *others = apart(data)
+    first, *others = split_commands(data)
     if not others:
         return _words(first, longest)
     more = f" and {len(others)} more"
@@ -68,7 +68,7 @@ def _words(command: bytes, longest: int) -> str:
 
     A command of a state machine other than the store has an unknown format, and is shown as text or by its size."""
     try:
-        words = readable(codec.decode(command))
+        words = words_to_show(codec.decode(command))
     except CommandError:
         if command.isascii() and command.decode().isprintable():
             return command.decode()
@@ -81,7 +81,7 @@ def _words(command: bytes, longest: int) -> str:
     return text
 
 
-def readable(words: list[bytes]) -> list[bytes]:
+def words_to_show(words: list[bytes]) -> list[bytes]:
     """The words of a command to show. The effects of a script or a method become its name and its first writes."""
     if words[0] != b"TF.EFFECTS" or len(words) < 4:
         return words

@@ -11,7 +11,7 @@ import msgspec
 
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.record import inspected
+from tfraft.record import prepare_decoding
 from tfraft.user_text import UTF16_MARKS, text_of
 
 VERSION: Final = 1
@@ -28,8 +28,8 @@ _ENCODER: Final = msgspec.json.Encoder()
 MAX_HEADER_BYTES: Final = 64 * 1024
 
 
-# `inspected` prepares the JSON decoder of a class at import time (see `record.py`).
-@inspected
+# `prepare_decoding` prepares the JSON decoder of a class at import time (see `record.py`).
+@prepare_decoding
 class Header(msgspec.Struct, kw_only=True):
     """The first line of a trace. `started_at` is in seconds since 1970, or None if the time is simulated."""
 
@@ -72,7 +72,7 @@ class InjectedFault(msgspec.Struct):
     amount: float
 
 
-@inspected
+@prepare_decoding
 class Network(msgspec.Struct):
     """The injected faults of the network and the disks.
 
@@ -102,7 +102,7 @@ class Network(msgspec.Struct):
         return next((fault.amount for fault in self.injected if (fault.name, fault.nodes) == (name, nodes)), 0.0)
 
 
-@inspected
+@prepare_decoding
 class Step(msgspec.Struct, omit_defaults=True):
     """An event at `t` seconds, on `node` or in the whole cluster.
 

@@ -12,7 +12,7 @@ from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import NodeState
 from tfraft.node.reporting.status import LogEntry, NodeStatus, ObjectStatus, PeerStatus
 from tfraft.store import codec
-from tfraft.store.transactions import together
+from tfraft.store.transactions import join_commands
 
 
 def change_status(shell: Shell, monkeypatch: pytest.MonkeyPatch, change: Callable[[NodeStatus], NodeStatus]) -> None:
@@ -224,7 +224,7 @@ def test_log_shows_uncommitted_entries(shell: Shell, monkeypatch: pytest.MonkeyP
 
 def test_log_shows_the_commands_of_a_batch_in_one_entry(shell: Shell) -> None:
     commands = [codec.encode([b"SET", b"a", b"1"]), codec.encode([b"GET", b"a b"])]
-    shell.cluster.entries.append(LogEntry(2, 1, "command", together(commands)))
+    shell.cluster.entries.append(LogEntry(2, 1, "command", join_commands(commands)))
     assert lines(shell.type("LOG 2"))[1].startswith('2 1 SET a 1 · GET "a b"')
 
 

@@ -32,7 +32,7 @@ from tfraft.server.config.transports import peer_factory
 from tfraft.server.node_storage import StateKind, state_file
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.transactions import together
+from tfraft.store.transactions import join_commands
 from tfraft.system.sockets import user_of
 from tfraft.trace.step import InjectedFault, Network
 
@@ -301,7 +301,7 @@ def test_store_commands_are_readable_as_json() -> None:
     numbers = {"client_id": 7, "sequence_num": 2, "lowest_unanswered": 1}
     assert STORE_CODEC.to_json(plain.encode()) == shown
     assert STORE_CODEC.to_json(in_session.encode()) == {**shown, **numbers}
-    several = CommandEnvelope(1700, together([command, command]))
+    several = CommandEnvelope(1700, join_commands([command, command]))
     assert STORE_CODEC.to_json(several.encode()) == {"time_ms": 1700, "commands": [shown["command"]] * 2}
     for entry in (plain.encode(), in_session.encode(), several.encode()):
         assert STORE_CODEC.from_json(STORE_CODEC.to_json(entry)) == entry

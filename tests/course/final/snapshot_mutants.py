@@ -19,7 +19,7 @@ import tfraft
 from tests.course.final.mutations import KINDS, Original
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.verdict import NodeCheck
-from tfraft.course.printed import capturing
+from tfraft.course.printed import capture_output
 from tfraft.course.syllabus import NODE_WITH_SNAPSHOTS, seeds_of
 
 FOLDER = Path(__file__).parent
@@ -65,7 +65,7 @@ def verdict_of(code, path, run_limit_s=RUN_LIMIT_S):
     check = NodeCheck(program, NODE_WITH_SNAPSHOTS.scenes)
     handler = signal.signal(signal.SIGVTALRM, stop)
     try:
-        with capturing():
+        with capture_output():
             check.play_all(seeds_of(NODE_WITH_SNAPSHOTS), 1, stops_early=True)
     except Endless:
         return {"passed": False, "title": None, "symptom": "endless loop", "unsafe": False}

@@ -8,11 +8,11 @@ import pytest
 from tests.course.final.nodes import JAVASCRIPT, edited, failures_in, needs_node
 from tests.docs.blocks import the_block
 from tfraft.course.final import command
-from tfraft.course.final.advice import explained
+from tfraft.course.final.advice import explain_failure
 from tfraft.course.final.command import CommandProgram
 from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.final.verdict import check_node
-from tfraft.course.printed import capturing
+from tfraft.course.printed import capture_output
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 
@@ -33,8 +33,8 @@ def javascript(tmp_path, *changes):
 
 
 def first_failure(words, title=SCENES[0].title, build=()):
-    with CommandProgram(words, build=build) as program, capturing():
-        return explained(next(failures_in(next(scene for scene in SCENES if scene.title == title), program)))
+    with CommandProgram(words, build=build) as program, capture_output():
+        return explain_failure(next(failures_in(next(scene for scene in SCENES if scene.title == title), program)))
 
 
 @needs_node

@@ -13,7 +13,7 @@ from tests.course.final.nodes import (
     edited,
     failures_in,
 )
-from tfraft.course.final.advice import explained
+from tfraft.course.final.advice import explain_failure
 from tfraft.course.final.network import MAX_MESSAGES
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenarios.scenes import SCENES
@@ -139,7 +139,7 @@ def first_failure(tmp_path, code, title):
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_scene_shows_the_harm_of_a_mistake(tmp_path, mistake):
     code, title, symptom = MISTAKES[mistake]
-    assert explained(first_failure(tmp_path, code, title)).mistake.symptom == symptom
+    assert explain_failure(first_failure(tmp_path, code, title)).mistake.symptom == symptom
 
 
 @pytest.mark.ci

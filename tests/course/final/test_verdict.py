@@ -23,7 +23,7 @@ from tests.course.final.nodes import (
 )
 from tests.docs.blocks import the_block
 from tfraft.course.check import explanation
-from tfraft.course.final.advice import explained
+from tfraft.course.final.advice import explain_failure
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.scenarios.scenes import SCENES, random_play
 from tfraft.course.final.symptoms import EARLY_WRITE
@@ -59,7 +59,7 @@ def test_correct_node_passes(path, design):
 @pytest.mark.slow
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_mistake_fails_in_a_scene(path, mistake):
-    assert explained(next(failures(path, MISTAKES[mistake], seed=0))).mistake.facts
+    assert explain_failure(next(failures(path, MISTAKES[mistake], seed=0))).mistake.facts
 
 
 @pytest.mark.ci
@@ -70,7 +70,7 @@ def test_mistake_with_requests_fails_in_a_scene_that_has_its_advice(path, mistak
     words = ("answers clients", "gets a read", "sent again")
     scenes = [scene for scene in SCENES if scene.title.endswith(words)]
     found = (failure for scene in scenes for failure in failures_in(scene, FileProgram(path)))
-    assert advice in explained(next(found)).mistake.advice
+    assert advice in explain_failure(next(found)).mistake.advice
 
 
 @pytest.mark.campaign(extends=test_mistake_fails_in_a_scene)
@@ -119,14 +119,14 @@ def test_node_that_compares_logs_only_in_its_pre_vote_fails_in_a_scene(path):
 
 def test_node_that_scenes_cannot_test_is_told_why(path):
     first = next(failures(path, edited(with_group_commit(ANSWER), '"flush", 5', '"flush", 30'), seed=0))
-    assert explained(first).mistake.symptom == "replies wait for a timer"
+    assert explain_failure(first).mistake.symptom == "replies wait for a timer"
 
 
 @pytest.mark.slow
 def test_explanation_shows_the_message_that_has_deleted_a_committed_entry(path):
     path.write_text(edited(NODE.answer, *SAFETY_MISTAKES["entries are always deleted"]))
     scene = next(scene for scene in SCENES if scene.title == "entries arrive late")
-    failure = explained(next(failures_in(scene, FileProgram(path))))
+    failure = explain_failure(next(failures_in(scene, FileProgram(path))))
     assert "The first sign: s2 has removed its entry" in failure.mistake.facts
     assert "s1 → s2  AppendEntries" in failure.messages[-1]
 
@@ -160,7 +160,7 @@ def test_nine_of_ten_explanations_name_the_symptom_of_the_mistake(path):
 @pytest.mark.slow
 def test_answer_of_a_deposed_leader_is_traced_to_the_index_of_its_request(path):
     failure = next(failures(path, MISTAKES["a client gets the result of whatever has its index"], seed=0))
-    assert "Another entry may have taken the index" in explained(failure).mistake.advice
+    assert "Another entry may have taken the index" in explain_failure(failure).mistake.advice
 
 
 @pytest.mark.slow
@@ -183,13 +183,13 @@ def test_answer_of_a_deposed_leader_is_traced_to_the_index_of_its_request(path):
 def test_advice_asks_about_the_code_that_is_wrong(path, changes, title, advice):
     path.write_text(edited(NODE.answer, *changes))
     scene = next(scene for scene in SCENES if scene.title.startswith(title))
-    assert advice in explained(next(failures_in(scene, FileProgram(path)))).mistake.advice
+    assert advice in explain_failure(next(failures_in(scene, FileProgram(path)))).mistake.advice
 
 
 def test_advice_follows_the_symptom_and_not_the_scene(path):
     scene = next(scene for scene in SCENES if scene.title == "all servers crash")
     path.write_text(MISTAKES["the leader commits at once"])
-    advice = explained(next(failures_in(scene, FileProgram(path)))).mistake.advice
+    advice = explain_failure(next(failures_in(scene, FileProgram(path)))).mistake.advice
     assert advice == EARLY_WRITE.advice
 
 
@@ -300,7 +300,7 @@ def test_global_variables_are_neither_shared_nor_kept_in_a_crash(path):
 )
 def test_wrong_use_is_reported_with_its_line(path, before, after, facts):
     code = edited(ANSWER, before, after)
-    mistake = explained(next(failures(path, code, seed=0))).mistake
+    mistake = explain_failure(next(failures(path, code, seed=0))).mistake
     assert facts in mistake.facts
     assert after in code.splitlines()[mistake.line - 1]
 

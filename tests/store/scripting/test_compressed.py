@@ -8,7 +8,7 @@ import pytest
 from tests.support.script_lab import Leader, encoded
 from tfraft.store import Store, codec, replies
 from tfraft.store.scripting import compressed
-from tfraft.store.transactions import together
+from tfraft.store.transactions import join_commands
 
 pytestmark = pytest.mark.lua
 
@@ -76,7 +76,7 @@ def test_end_of_the_compressed_data_may_be_in_a_later_piece(monkeypatch):
     assert Store().apply(effects(compressed.compress([SET]), 1)) == replies.OK
 
 
-@pytest.mark.parametrize("wrap", [lambda command: command, lambda command: together([command])])
+@pytest.mark.parametrize("wrap", [lambda command: command, lambda command: join_commands([command])])
 def test_leader_refuses_effects_in_a_request(wrap):
     leader = Leader()
     assert b"a script cannot be part of this command" in leader.apply(wrap(effects(SET, 1)))

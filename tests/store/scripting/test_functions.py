@@ -12,7 +12,7 @@ from tfraft.store.scripting.shebang import declares_no_writes
 from tfraft.store.snapshots import snapshot
 from tfraft.store.state.database import Database
 from tfraft.store.state.libraries import Library, LibraryFunction, encode_library
-from tfraft.store.transactions import together, transaction
+from tfraft.store.transactions import join_commands, transaction
 
 pytestmark = pytest.mark.lua
 
@@ -147,7 +147,7 @@ def test_the_dump_of_a_key_is_not_restored_as_a_library(leader):
 
 def test_a_library_can_be_loaded_and_called_in_one_transaction_of_a_batch():
     commands = [encoded("function", "load", CODE), encoded("TF.IN", 1, "fcall", "add", 1, "n", 2)]
-    reply = Leader().apply(together([encoded("SET", "a", 1), codec.encode(transaction([], commands))]))
+    reply = Leader().apply(join_commands([encoded("SET", "a", 1), codec.encode(transaction([], commands))]))
     assert codec.decode(reply) == [replies.OK, b"*2\r\n$3\r\nlib\r\n:2\r\n"]
 
 

@@ -8,7 +8,7 @@ import hiredis
 import pytest
 
 from tfraft.errors import SettingError
-from tfraft.testing.load.plan import LoadPlan, checked, seconds_in
+from tfraft.testing.load.plan import LoadPlan, seconds_in, validate_plan
 from tfraft.testing.load.workload import LoadRequests
 
 PLAN = LoadPlan(("127.0.0.1:7379",))
@@ -32,7 +32,7 @@ PLAN = LoadPlan(("127.0.0.1:7379",))
 )
 def test_invalid_plan_is_refused_with_the_reason(change: dict[str, Any], message: str) -> None:
     with pytest.raises(SettingError) as refusal:
-        checked(replace(PLAN, **change))
+        validate_plan(replace(PLAN, **change))
     assert str(refusal.value).startswith(message)
 
 
@@ -56,7 +56,7 @@ def test_invalid_duration_is_refused(text: str) -> None:
 
 @pytest.mark.parametrize(("key_size", "expected"), [(None, 7), (7, 7), (20, 20)])
 def test_requests_have_the_planned_sizes_and_keys(key_size: int | None, expected: int) -> None:
-    plan = checked(replace(PLAN, keys=10, key_size=key_size, value_size=5, reads=0.5))
+    plan = validate_plan(replace(PLAN, keys=10, key_size=key_size, value_size=5, reads=0.5))
     workload = LoadRequests(plan, Random(1))
     keys, kinds = set(), set()
     for _ in range(500):

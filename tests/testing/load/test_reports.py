@@ -16,7 +16,7 @@ from tfraft.testing.load.load_counts import LoadCounts, width_for
 from tfraft.testing.load.plan import LoadPlan
 from tfraft.testing.load.run import LoadResult
 from tfraft.testing.load.statistics import document_of
-from tfraft.testing.load.text_report import bar, bound, duration, lines_of
+from tfraft.testing.load.text_report import bar, duration, format_round_time, lines_of
 from tfraft.testing.report.charts import Axis, round_step
 
 _PLAN = LoadPlan(("127.0.0.1:7379",), clients=2, reads=0.5, duration_s=2.0)
@@ -151,7 +151,7 @@ def test_benchmark_without_any_reply_has_reports() -> None:
     ],
 )
 def test_duration_is_shown_in_a_suitable_unit(us: int, shown: str, as_bound: str) -> None:
-    assert (duration(us), bound(us)) == (shown, as_bound)
+    assert (duration(us), format_round_time(us)) == (shown, as_bound)
 
 
 def test_small_values_are_visible_in_a_bar() -> None:

@@ -3,7 +3,7 @@
 import pytest
 
 from tfraft.store import codec
-from tfraft.store.transactions import together
+from tfraft.store.transactions import join_commands
 from tfraft.testing.simulator.message_ledger import MessageLedger
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.write_ledger import WriteLedger
@@ -17,7 +17,7 @@ def ledger_after(*values):
     ledger = WriteLedger()
     ledger.record_sent([FIRST, SECOND])
     commands = [codec.encode([b"SET", b"k", value]) for value in values]
-    ledger.record_executed(together(commands), codec.encode([b"+OK\r\n"] * len(values)))
+    ledger.record_executed(join_commands(commands), codec.encode([b"+OK\r\n"] * len(values)))
     return ledger
 
 

@@ -7,7 +7,7 @@ import pytest
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
-from tfraft.testing.museum.exhibit import Patch, patched
+from tfraft.testing.museum.exhibit import Patch, apply_patches
 from tfraft.testing.simulator.plan import draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.state_machine_checker import SessionExpiryModel
@@ -84,6 +84,6 @@ def test_random_seeds_detect_sessions_that_end_at_a_wrong_time(bug):
         settings = replace(plan.settings, session_timeout_s=1.0)
         return run_plan(replace(plan, sessions=1.0, settings=settings), Trace()).violation
 
-    with patched([bug()]):
+    with apply_patches([bug()]):
         rules = (violation.rule for violation in map(violation_of, range(SEEDS)) if violation is not None)
         assert "a session ends when it was not used for its timeout" in rules

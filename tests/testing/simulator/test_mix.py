@@ -10,7 +10,7 @@ from tfraft.cli.app import run
 from tfraft.cli.commands import simulate
 from tfraft.errors import PackageMissing
 from tfraft.node.service.founding import Founding
-from tfraft.testing.simulator.mix import DURATION_S, SHARES, mixed
+from tfraft.testing.simulator.mix import DURATION_S, SHARES, apply_mix
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import run_plan
@@ -25,7 +25,7 @@ FEATURES = {
 
 
 def plan_of(seed, duration_s=DURATION_S):
-    return mixed(draw_plan(seed, duration_s=duration_s))
+    return apply_mix(draw_plan(seed, duration_s=duration_s))
 
 
 @pytest.fixture
@@ -157,7 +157,7 @@ def test_script_that_is_refused_for_lack_of_room_counts_as_not_executed():
 @pytest.mark.ci
 @pytest.mark.parametrize("seed", [1, 2, 4])
 def test_seed_with_scripts_runs_without_them_if_lua_is_missing(without_lua, seed):
-    assert run_plan(mixed(draw_plan(seed, None, 10.0)), Trace()).violation is None
+    assert run_plan(apply_mix(draw_plan(seed, None, 10.0)), Trace()).violation is None
 
 
 def test_plan_with_scripts_is_refused_if_lua_is_missing(without_lua):

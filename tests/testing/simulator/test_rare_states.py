@@ -9,8 +9,8 @@ import pytest
 
 from tfraft.core.config import RaftConfig
 from tfraft.testing.simulator.coverage import RareState
-from tfraft.testing.simulator.mix import DURATION_S, mixed, with_whole_servers
-from tfraft.testing.simulator.plan import FaultKind, Trigger, Workload, draw_plan, limited
+from tfraft.testing.simulator.mix import DURATION_S, apply_mix, with_whole_servers
+from tfraft.testing.simulator.plan import FaultKind, Trigger, Workload, draw_plan, limit_faults
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 
@@ -40,7 +40,7 @@ def with_all_causes(seed):
 
 def without(*kinds, **changes):
     """A function that removes these kinds of faults from a plan, and changes these fields."""
-    return lambda plan: limited(replace(plan, **changes), plan.allowed - set(kinds))
+    return lambda plan: limit_faults(replace(plan, **changes), plan.allowed - set(kinds))
 
 
 def with_config(plan, **changes):
@@ -57,7 +57,7 @@ without_transfers = without(
 
 
 def without_elections(plan):
-    return with_config(limited(without_transfers(plan), frozenset()), election_timeout_s=1.0)
+    return with_config(limit_faults(without_transfers(plan), frozenset()), election_timeout_s=1.0)
 
 
 def without_limits(plan):
@@ -152,5 +152,5 @@ def test_rare_state_is_counted_with_its_cause(name):
 
 @pytest.mark.ci
 def test_write_in_a_backlog_does_not_count_as_one_that_waits_for_a_transfer():
-    states = reached(mixed(draw_plan(5, duration_s=DURATION_S)))
+    states = reached(apply_mix(draw_plan(5, duration_s=DURATION_S)))
     assert states & {"OVERLOADED", "WRITE_AFTER_TRANSFER"} == {"OVERLOADED"}

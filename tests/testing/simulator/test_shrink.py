@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from tfraft.testing.judge.delta_debugging import minimize
 from tfraft.testing.museum.registry import EXHIBITS
-from tfraft.testing.simulator.plan import FaultKind, PlannedFault, draw_plan, limited
+from tfraft.testing.simulator.plan import FaultKind, PlannedFault, draw_plan, limit_faults
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.shrink import shrink
@@ -64,16 +64,16 @@ def test_removing_a_kind_of_fault_does_not_change_the_others() -> None:
     plan = replace(draw_plan(4, duration_s=20.0), strike_chance={})
     first = run_plan(plan, Trace()).injected[0]
     others = frozenset(plan.fault_every_s) - {first[1].kind}
-    alone = run_plan(limited(plan, frozenset({first[1].kind})), Trace()).injected
+    alone = run_plan(limit_faults(plan, frozenset({first[1].kind})), Trace()).injected
     assert alone[0] == first
-    assert all(fault.kind in others for _, fault in run_plan(limited(plan, others), Trace()).injected)
+    assert all(fault.kind in others for _, fault in run_plan(limit_faults(plan, others), Trace()).injected)
 
 
 def test_plan_round_trips_through_its_file(tmp_path: Path) -> None:
     plan = draw_plan(4, duration_s=5.0)
     for one in (
         plan,
-        limited(plan, frozenset({FaultKind.CRASH})),
+        limit_faults(plan, frozenset({FaultKind.CRASH})),
         replace(plan, schedule=run_plan(plan, Trace()).injected),
     ):
         write_replay(tmp_path / "r.json", "a rule", one)

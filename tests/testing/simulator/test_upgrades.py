@@ -5,7 +5,7 @@ import pytest
 from tfraft.errors import ForeignData
 from tfraft.node.service.cluster_version import ClusterVersion
 from tfraft.store import Store
-from tfraft.testing.simulator.plan import draw_plan, limited, with_upgrades
+from tfraft.testing.simulator.plan import draw_plan, limit_faults, with_upgrades
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.state_machine_checker import NEXT_VERSION, NextStore
 from tfraft.testing.simulator.trace import Trace
@@ -46,7 +46,7 @@ def test_cluster_whose_version_never_moves_is_detected(monkeypatch):
 
 
 def test_server_that_a_newer_version_stops_in_a_timer_has_not_given_up_a_repair():
-    world = World(limited(draw_plan(1), frozenset()), Trace())
+    world = World(limit_faults(draw_plan(1), frozenset()), Trace())
     world.begin()
     world.loop.run(3.0)
     host = world.leader()

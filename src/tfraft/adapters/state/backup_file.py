@@ -21,7 +21,7 @@ from tfraft.adapters.state.base_json import BaseFields, Count, encode_base
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CorruptState, ForeignData
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 
 FORMAT: Final = 1
 MAX_HEADER_BYTES: Final = 1 << 20
@@ -154,12 +154,12 @@ class BackupReader:
         )
 
 
-@inspected
+@prepare_decoding
 class _Format(msgspec.Struct):
     format: Count
 
 
-@inspected
+@prepare_decoding
 class _Fields(msgspec.Struct, forbid_unknown_fields=True):
     format: Count
     cluster_id: str

@@ -11,7 +11,7 @@ import msgspec
 
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
-from tfraft.record import inspected
+from tfraft.record import prepare_decoding
 
 Count = Annotated[int, msgspec.Meta(ge=0)]
 
@@ -46,7 +46,7 @@ class ConfigurationFields(msgspec.Struct, forbid_unknown_fields=True):
     incarnations: dict[str, Count] = {}
 
 
-@inspected
+@prepare_decoding
 class BaseFields(msgspec.Struct, forbid_unknown_fields=True):
     """A base as part of a JSON object."""
 

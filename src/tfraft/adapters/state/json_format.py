@@ -39,7 +39,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, ForeignData
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 
 FORMAT: Final = 3
 """Format 1 had the configuration instead of the base, and did not support compacted logs. Format 2 is still written
@@ -183,7 +183,7 @@ def _encode_data(data: bytes, codec: Codec | None) -> bytes:
     return b', "base64": "%b"' % b64encode(data)
 
 
-@inspected
+@prepare_decoding
 class _Row(msgspec.Struct, forbid_unknown_fields=True):
     """An entry as JSON."""
 
@@ -240,7 +240,7 @@ def _decode_with_codec(row: _Row, codec: Codec | None) -> bytes:
 # --- The whole text ---
 
 
-@inspected
+@prepare_decoding
 class _Header(msgspec.Struct, forbid_unknown_fields=True):
     """The whole file as JSON. Entries are checked one by one, so that an error can name the entry."""
 

@@ -7,7 +7,7 @@ from typing import Final
 
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.files import reason_of
-from tfraft.adapters.state.log_files import LogFiles, opened
+from tfraft.adapters.state.log_files import LogFiles, open_descriptor
 from tfraft.adapters.state.snapshot_file import (
     FOOTER_BYTES,
     HEAD_BYTES,
@@ -58,7 +58,7 @@ def unfinished_in(files: LogFiles, directory: Path, prefix: str) -> list[Path]:
 def read_header(files: LogFiles, path: Path) -> StoredSnapshot:
     """Read and verify everything but the data. Raises `CorruptSnapshot`."""
     name = str(path)
-    with opened(files, path) as file:
+    with open_descriptor(files, path) as file:
         size = files.size(file)
         length = header_bytes(files.read_at(file, 0, HEAD_BYTES), name)
         header = files.read_at(file, 0, min(length, size))
@@ -66,7 +66,7 @@ def read_header(files: LogFiles, path: Path) -> StoredSnapshot:
     return StoredSnapshot(decode_file(header, footer, size, name), path, len(header))
 
 
-def checked(files: LogFiles, path: Path, index: int) -> StoredSnapshot:
+def verify_snapshot(files: LogFiles, path: Path, index: int) -> StoredSnapshot:
     """Read and verify the whole file. Raises `CorruptSnapshot`."""
     stored = read_header(files, path)
     if stored.snapshot.base.index != index:
@@ -81,7 +81,7 @@ def read_pieces(files: LogFiles, stored: StoredSnapshot) -> Iterator[bytes]:
     end = stored.data_at + stored.snapshot.size_bytes
     checksum = 0
     try:
-        with opened(files, stored.path) as file:
+        with open_descriptor(files, stored.path) as file:
             for offset in range(stored.data_at, end, _READ_BYTES):
                 data = files.read_at(file, offset, min(_READ_BYTES, end - offset))
                 checksum = crc32c(data, checksum)

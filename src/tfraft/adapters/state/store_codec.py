@@ -5,7 +5,7 @@ from typing import Any, Final
 from tfraft.adapters.state.json_format import Codec
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.transactions import apart, together
+from tfraft.store.transactions import join_commands, split_commands
 
 
 def show_command(data: bytes) -> dict[str, Any]:
@@ -18,7 +18,7 @@ def show_command(data: bytes) -> dict[str, Any]:
         fields["lowest_unanswered"] = entry.lowest_unanswered
     if entry.in_order:
         fields["in_order"] = True
-    commands = [[word.decode() for word in codec.decode(command)] for command in apart(entry.command)]
+    commands = [[word.decode() for word in codec.decode(command)] for command in split_commands(entry.command)]
     if len(commands) == 1:
         fields["command"] = commands[0]
     else:
@@ -32,7 +32,7 @@ def read_command(fields: dict[str, Any]) -> bytes:
     if "command" in fields:
         command = _encode(fields["command"])
     else:
-        command = together([_encode(words) for words in fields["commands"]])
+        command = join_commands([_encode(words) for words in fields["commands"]])
     return CommandEnvelope(command=command, **numbers).encode()
 
 

@@ -15,7 +15,7 @@ from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.server.config.addresses import addresses_in
 from tfraft.system import loops
 from tfraft.system.console import is_terminal
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.version import __version__
 
 EPILOG = """
@@ -55,7 +55,7 @@ class RemoteMessages:
     """The messages for a cluster that runs independently of this program."""
 
     def greeting(self, cluster: Cluster, watcher: EventWatcher, started_s: float) -> Sequence[str]:
-        members = " · ".join(f"{member.server_id} {safe(member.address)}" for member in cluster.members)
+        members = " · ".join(f"{member.server_id} {escaped(member.address)}" for member in cluster.members)
         leader = cluster.leader
         if leader:
             leader_id, term = leader

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from tfraft.cli.output.answers import Failure, Table
-from tfraft.store.plain import plain
+from tfraft.store.plain import reply_as_json
 from tfraft.store.replies import Reply
 
 Document = dict[str, Any]
@@ -23,7 +23,7 @@ Document = dict[str, Any]
 
 def document_of(reply: Reply) -> Document:
     """The object for `reply`."""
-    value, is_base64 = plain(reply)
+    value, is_base64 = reply_as_json(reply)
     return {"ok": True, "value_base64" if is_base64 else "value": value}
 
 

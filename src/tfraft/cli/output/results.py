@@ -8,7 +8,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 
 
 def print_result(value: Mapping[str, Any], sentences: Sequence[str], *, as_json: bool, ok: bool = True) -> None:
@@ -17,7 +17,7 @@ def print_result(value: Mapping[str, Any], sentences: Sequence[str], *, as_json:
         print_line(json.dumps({"ok": ok, "value": value, "text": "\n".join(sentences)}))
     else:
         for sentence in sentences:
-            print_line(safe(sentence))
+            print_line(escaped(sentence))
 
 
 def print_line(line: str) -> None:

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from textwrap import wrap
 
 from tfraft.cli.output.answers import Cell, Failure, Table
-from tfraft.store.replies import ErrorReply, Reply, Simple, shortest
-from tfraft.terminal.escapes import quoted, safe
+from tfraft.store.replies import ErrorReply, Reply, Simple, format_float
+from tfraft.terminal.escapes import escaped, quoted
 from tfraft.terminal.style import Style
 
 # The column of remarks on an answer, so that they are aligned.
@@ -19,15 +19,15 @@ def typed(reply: Reply, indent: str = "") -> str:
     """`reply` with a visible type: an empty string, a missing value and the number 2 all look different."""
     match reply:
         case Simple(text):
-            return safe(text)
+            return escaped(text)
         case ErrorReply(code, message):
-            return safe(f"(error) {code} {message}")
+            return escaped(f"(error) {code} {message}")
         case bool():
             return "true" if reply else "false"
         case int():
             return f"(integer) {reply}"
         case float():
-            return f"(double) {shortest(reply)}"
+            return f"(double) {format_float(reply)}"
         case None:
             return "(nil)"
         case bytes():
@@ -56,7 +56,7 @@ class TerminalOutput:
         self._line(text)
 
     def say(self, sentence: str) -> None:
-        self._line(_wrap(safe(sentence)))
+        self._line(_wrap(escaped(sentence)))
 
     def table(self, table: Table) -> None:
         main_columns = [column for column in table.columns if column not in table.details]
@@ -65,13 +65,13 @@ class TerminalOutput:
             self._write("\n" + _draw_table(table.only([table.columns[0], *table.details]), self._style.enabled))
 
     def progress(self, line: str) -> None:
-        self._line(self._style("cyan", _wrap(safe(line))))
+        self._line(self._style("cyan", _wrap(escaped(line))))
 
     def hint(self, sentence: str) -> None:
-        self._line(self._style("dim", _wrap(safe(sentence))))
+        self._line(self._style("dim", _wrap(escaped(sentence))))
 
     def fail(self, failure: Failure) -> None:
-        self._line(self._style("red", "(error)") + " " + safe(failure.text))
+        self._line(self._style("red", "(error)") + " " + escaped(failure.text))
 
     def end(self) -> None:
         pass
@@ -107,7 +107,7 @@ def _draw_table(table: Table, colour: bool) -> str:
         numbers = any(isinstance(row.cells[position], int) for row in table.rows)
         rich_table.add_column(column, justify="right" if numbers else "left", no_wrap=column != table.long)
     for row in table.rows:
-        cells = [Text(safe(cell_text(cell))) for cell in row.cells]
+        cells = [Text(escaped(cell_text(cell))) for cell in row.cells]
         if row.style == "leader":
             cells[0] += " ★"  # The star marks the leader without colours, too.
         rich_table.add_row(*cells, style=_ROW_STYLES[row.style])

@@ -21,7 +21,7 @@ from tfraft.clusters import health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError
 from tfraft.node.reporting.status import ObjectCondition
-from tfraft.terminal.escapes import as_word, safe
+from tfraft.terminal.escapes import as_word, escaped
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.terminal.style import Style, wants_colour
 
@@ -43,7 +43,7 @@ async def run_verb(
     async def work(signals: Signals) -> ExitCode:
         async with RemoteCluster(addresses, credentials) as cluster:
             if cluster.survey.ambiguity:
-                print_to_stderr(safe(f"warning: {cluster.survey.ambiguity}"))
+                print_to_stderr(escaped(f"warning: {cluster.survey.ambiguity}"))
             watcher = EventWatcher(time.time())
             cluster.observe(watcher.on_event)
             answers: list[bytes] = []
@@ -80,7 +80,7 @@ class CommandOutput(TerminalOutput):
     """The `Output` of one command at a terminal: failures go to standard error."""
 
     def fail(self, failure: Failure) -> None:
-        _print_failure(safe(failure.text))
+        _print_failure(escaped(failure.text))
 
 
 def _output(settings: SessionSettings, collect: Callable[[bytes], None]) -> Output:

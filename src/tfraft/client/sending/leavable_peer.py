@@ -17,7 +17,7 @@ class LeavablePeer(PeerConnection, Protocol):
         """End all open requests that can be sent to another server. They get the answer TIMEOUT."""
 
 
-def leavable(peer: PeerConnection) -> LeavablePeer:
+def make_leavable(peer: PeerConnection) -> LeavablePeer:
     """`peer` itself if it has `leave`, or else a wrapper that adds it."""
     return peer if isinstance(peer, LeavablePeer) else _CancellingPeer(peer)
 

@@ -8,12 +8,12 @@ from collections.abc import Iterable
 from itertools import count
 from zipfile import ZIP_DEFLATED, ZipFile
 
-from tfraft.course.check import advice_lines, wrapped
+from tfraft.course.check import advice_lines, wrap_text
 from tfraft.course.classroom.grading import Graded
 from tfraft.course.final.scenarios.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.course.syllabus import step_named
 from tfraft.course.tried import meaning_of_a_pass
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 
 _MEANINGS = {
     "passed": "No run of the check has failed.",
@@ -31,7 +31,7 @@ def as_archive(step: str, grades: Iterable[Graded]) -> bytes:
     with ZipFile(data, "w", ZIP_DEFLATED) as archive:
         taken: set[str] = set()
         for graded in grades:
-            stem = safe(graded.entry.feedback).replace("\\", "_").removesuffix(".txt")
+            stem = escaped(graded.entry.feedback).replace("\\", "_").removesuffix(".txt")
             paths = (f"{stem}.txt" if number == 1 else f"{stem} ({number}).txt" for number in count(1))
             path = next(path for path in paths if path.lower() not in taken)
             taken.add(path.lower())
@@ -46,15 +46,15 @@ def feedback(step: str, graded: Graded) -> str:
     failure = report.failure
     has_snapshots = SNAPSHOT_SCENES[0].title in (*report.passed, *report.failed)
     lines = [f"{graded.name}: {graded.grade} of 100 for the step {step}", ""]
-    lines += wrapped("Result:    ", f"{graded.result}. {_MEANINGS[graded.result]}")
-    lines += wrapped("File:      ", graded.file)
+    lines += wrap_text("Result:    ", f"{graded.result}. {_MEANINGS[graded.result]}")
+    lines += wrap_text("File:      ", graded.file)
     if failure is not None:
         mistake = failure.mistake
-        lines += ["", *wrapped("Failed in: ", failure.title), *(f"  {line}" for line in failure.story)]
-        lines += wrapped("Found:     ", mistake.facts)
-        lines += wrapped("Rule:      ", f"{mistake.rule.text} {mistake.rule.section}")
+        lines += ["", *wrap_text("Failed in: ", failure.title), *(f"  {line}" for line in failure.story)]
+        lines += wrap_text("Found:     ", mistake.facts)
+        lines += wrap_text("Rule:      ", f"{mistake.rule.text} {mistake.rule.section}")
         lines += advice_lines(mistake.advice)
-        lines += wrapped("Line:      ", str(mistake.line or ""))
+        lines += wrap_text("Line:      ", str(mistake.line or ""))
     if graded.result != "broken":
         lines += ["", *(f"ok      {title}" for title in report.passed)]
         lines += [f"FAILED  {title}" for title in report.failed]
@@ -66,4 +66,4 @@ def feedback(step: str, graded: Graded) -> str:
             "",
             f"`tf-raft learn check {step}{option}` explains a failed scene. Grading uses other random clusters.",
         ]
-    return "".join(f"{safe(line)}\n" for line in lines)
+    return "".join(f"{escaped(line)}\n" for line in lines)

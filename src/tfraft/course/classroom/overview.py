@@ -10,7 +10,7 @@ from typing import Final
 
 from tfraft.course.classroom.grading import Graded
 from tfraft.course.student import Rule
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.testing.report.html_document import html, table
 
 COLUMNS: Final = (
@@ -62,7 +62,7 @@ def as_csv(grades: Iterable[Graded]) -> bytes:
 def _cell(text: str) -> str:
     """The text on one line, after an apostrophe if a spreadsheet would take it for a formula."""
     is_formula = unicodedata.normalize("NFKC", text).lstrip().startswith(("=", "+", "-", "@"))
-    return f"'{safe(text)}" if is_formula else safe(text)
+    return f"'{escaped(text)}" if is_formula else escaped(text)
 
 
 def summary(grades: Sequence[Graded]) -> str:
@@ -93,7 +93,7 @@ def as_html(step: str, grades: Sequence[Graded], notes: Iterable[str]) -> bytes:
     parts = [
         _STYLE,
         f"<h1>Grades for {step}</h1>",
-        *(f"<p>{escape(safe(note))}</p>" for note in (summary(grades), *notes)),
+        *(f"<p>{escape(escaped(note))}</p>" for note in (summary(grades), *notes)),
         _section("The most common mistakes", ("files", "broken rule", "needed for", "students"), mistakes),
         _section("The scenes that show them", ("files", "scene"), scene_rows),
         _section("All submissions", shown, submission_rows),
@@ -102,5 +102,5 @@ def as_html(step: str, grades: Sequence[Graded], notes: Iterable[str]) -> bytes:
 
 
 def _section(title: str, heads: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
-    cells = ([safe(str(value)) for value in row] for row in rows)
+    cells = ([escaped(str(value)) for value in row] for row in rows)
     return f"<h2>{title}</h2>{table([head.replace('_', ' ') for head in heads], cells)}" if rows else ""

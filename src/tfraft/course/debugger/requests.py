@@ -7,10 +7,10 @@ from typing import Annotated, Literal
 import msgspec
 
 from tfraft.course.check import Report
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 
 
-@inspected
+@prepare_decoding
 class _Request(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The base class of requests. In JSON, the key `type` names the subclass."""
 
@@ -22,7 +22,7 @@ _Count = Annotated[int, msgspec.Meta(ge=1)]
 _Key = Annotated[str, msgspec.Meta(min_length=1, max_length=20)]
 
 
-@inspected
+@prepare_decoding
 class SavedMove(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """A student's move, described in words, because an edit of the code renumbers events and messages.
 
@@ -41,7 +41,7 @@ class SavedMove(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_de
     key: _Key = "x"
 
 
-@inspected
+@prepare_decoding
 class PlayScene(_Request, tag="play", frozen=True):
     """Build the node, and play this run of a scene. Without a scene, show the first failure of a whole check.
 
@@ -52,26 +52,26 @@ class PlayScene(_Request, tag="play", frozen=True):
     moves: tuple[SavedMove, ...] = ()
 
 
-@inspected
+@prepare_decoding
 class TryNextRun(_Request, tag="next", frozen=True):
     """Play one more run of the scene, and show it if it fails. Playing all runs would block the page for seconds."""
 
 
-@inspected
+@prepare_decoding
 class ShowRun(_Request, tag="run", frozen=True):
     """Show the verdict and the list of events. With `recorded`, the student's moves are discarded first."""
 
     recorded: bool = False
 
 
-@inspected
+@prepare_decoding
 class ShowEvent(_Request, tag="event", frozen=True):
     """Show one event, and the cluster after it."""
 
     event: int
 
 
-@inspected
+@prepare_decoding
 class OwnMove(_Request, tag="move", frozen=True):
     """A move that the student makes after an event. It replaces all later events.
 
@@ -85,7 +85,7 @@ class OwnMove(_Request, tag="move", frozen=True):
     key: _Key = "x"
 
 
-@inspected
+@prepare_decoding
 class CheckScene(_Request, tag="check", frozen=True):
     """For the terminal: a report on this scene, or on all scenes.
 
@@ -104,7 +104,7 @@ class CheckScene(_Request, tag="check", frozen=True):
 PageRequest = PlayScene | TryNextRun | ShowRun | ShowEvent | OwnMove
 
 
-@inspected
+@prepare_decoding
 @record
 class SceneResult:
     """The answer to `CheckScene`. `input_text` repeats the run of `server` outside of the check."""

@@ -11,7 +11,7 @@ from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import kind_of, timer_text, title_of
 from tfraft.course.final.network import Handled
 from tfraft.errors import SettingError
-from tfraft.record import inspected
+from tfraft.record import prepare_decoding
 
 _FORMAT: Final = "tf-raft moves 1"
 _MAX_BYTES: Final = 2**20
@@ -19,7 +19,7 @@ _ON_A_MESSAGE: Final = ("deliver", "drop", "duplicate")
 _ON_A_SERVER: Final = ("fire", "crash", "restart", "isolate", "request", "repeat")
 
 
-@inspected
+@prepare_decoding
 class MovesFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """The content of a file: a run of a scene, the settings that it depends on, and the moves."""
 

@@ -7,7 +7,7 @@ from tfraft.course.final.scenarios.scenes import NODE_SEEDS, NodeScene, random_p
 from tfraft.course.final.search.plan import FailureSearch
 from tfraft.course.syllabus import NODE, NODE_WITH_SNAPSHOTS
 from tfraft.errors import SettingError
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 
 _RANDOM: Final = re.compile(r"random-(?:cluster-)?([1-9][0-9]{0,8})")
 
@@ -17,7 +17,7 @@ def name_of(title: str) -> str:
     return "-".join(re.findall(r"[a-z0-9]+", title.lower()))
 
 
-@inspected
+@prepare_decoding
 @record
 class DebugTarget:
     """The node to debug, and the settings of the check.

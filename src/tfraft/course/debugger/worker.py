@@ -29,14 +29,14 @@ from tfraft.course.debugger.tape import DebuggedProgram, WatchedProgram
 from tfraft.course.debugger.targets import DebugTarget, name_of
 from tfraft.course.debugger.timeline import RunTimeline
 from tfraft.course.debugger.views import STALL_MARKS, Document, TimelineView
-from tfraft.course.final.advice import explained, mistake_of
+from tfraft.course.final.advice import explain_failure, mistake_of
 from tfraft.course.final.command import STARTS, CommandProgram
 from tfraft.course.final.failures import NodeRun, RunFailure, failures_of
 from tfraft.course.final.program import FileProgram
 from tfraft.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
 from tfraft.course.final.verdict import OF_NO_SCENE, NodeCheck
 from tfraft.course.own_modules import allow_imports_beside
-from tfraft.course.printed import capturing
+from tfraft.course.printed import capture_output
 from tfraft.course.student import Mistake
 from tfraft.errors import SettingError
 
@@ -132,7 +132,7 @@ class Debugger:
             title += ", with your moves"
         if timeline.failure is None:
             return Report(passed=[title], failed=[], seeds=0, wanted_seeds=0, failure=None)
-        failure = replace(explained(timeline.failure), title=title)
+        failure = replace(explain_failure(timeline.failure), title=title)
         return Report(
             passed=[], failed=[title], seeds=0, wanted_seeds=0, failure=failure, broken_rules=(failure.mistake.rule,)
         )
@@ -192,7 +192,7 @@ class Debugger:
             failure = self._failure
         build_output = ""
         if self._failure is not None and self._failure.finding.rule is STARTS:
-            build_output = explained(self._failure).printed
+            build_output = explain_failure(self._failure).printed
         return {
             "rerun": PlayScene(self._rerun.scene, self._rerun.run, tuple(self._moves)),
             "moves_file": self._moves_file(),
@@ -309,7 +309,7 @@ def main(arguments: str) -> None:
         for stream in (0, 1):  # The student's code must not reach the two pipes.
             os.dup2(os.open(os.devnull, os.O_RDWR), stream)
         program = _program_of(target, stack)
-        stack.enter_context(capturing())
+        stack.enter_context(capture_output())
         for request in map(decoder.decode, requests):
             try:
                 if debugger is None:

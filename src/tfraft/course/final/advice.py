@@ -32,7 +32,7 @@ from tfraft.course.student import Mistake
 from tfraft.trace.step import Step
 
 
-def explained(failure: RunFailure) -> FailedRun:
+def explain_failure(failure: RunFailure) -> FailedRun:
     """The failure with its story and advice."""
     mistake = mistake_of(failure)
     title = failure.scene.title

@@ -12,7 +12,7 @@ from typing import Any, Final
 from tfraft.clusters.cluster import ClusterInfo, NodeState
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, Consistency
-from tfraft.course.cluster import StudentCluster, explained
+from tfraft.course.cluster import StudentCluster, explain_broken_code
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.picture import WORDS, MessageLabels, show
 from tfraft.course.final.program import CLIENTS, FileProgram, NodeProgram, NodeTurn
@@ -45,7 +45,7 @@ class WholeNodeCluster(StudentCluster):
         try:
             self._shows_logs = self._program.call(self._founders[0], 0, "on_start", None).shown is not None
         except Broken as broken:
-            raise SettingError(explained(broken)) from broken
+            raise SettingError(explain_broken_code(broken)) from broken
         self._timers: dict[ServerId, dict[Any, float]] = {}
         self._values: dict[int, Any] = {}
         """The latest messages, by their numbers."""

@@ -13,7 +13,7 @@ from types import ModuleType, SimpleNamespace
 from typing import Any, Final, Literal, NamedTuple, NoReturn, Protocol
 
 from tfraft.course.final.values import json_of
-from tfraft.course.own_modules import SaveCopier, copied, switch_to
+from tfraft.course.own_modules import SaveCopier, copy_value, switch_to
 from tfraft.course.server import FOLLOWER
 from tfraft.course.student import Broken, Student
 from tfraft.course.student_api import WrongUse
@@ -160,7 +160,7 @@ class BareNode:
     def send(self, target: str, message: Any) -> None:
         """Send a copy of any value to a server, or an answer to a client."""
         if target in self.__servers:
-            self.__effects.append(("send", target, copied(message)))
+            self.__effects.append(("send", target, copy_value(message)))
             return
         if target not in CLIENTS:
             raise WrongUse(f"me.send() takes the name of a server or a client, not {target!r:.60}")
@@ -288,7 +288,7 @@ class FileProgram:
             if function == "on_timer":
                 handler(me, me._timer_name(arguments[0]))
             else:
-                handler(me, *copied(arguments))
+                handler(me, *copy_value(arguments))
             return me._end_turn()
         except KeyboardInterrupt:
             raise

@@ -21,7 +21,7 @@ from tfraft.course.final.symptoms import (
     UNSAVED_WRITE,
     SeenSymptom,
 )
-from tfraft.course.liveness import listed
+from tfraft.course.liveness import join_names
 
 
 class Witnesses:
@@ -69,4 +69,4 @@ class Witnesses:
 
 
 def _only(names: list[str]) -> str:
-    return f"no server but {listed(names)}" if names else "no server"
+    return f"no server but {join_names(names)}" if names else "no server"

@@ -19,7 +19,7 @@ from tfraft.objects.values.codec import SEPARATOR
 from tfraft.objects.values.kind import MISSING
 from tfraft.objects.values.losses import differences
 from tfraft.objects.values.records import kind_of
-from tfraft.record import inspected
+from tfraft.record import prepare_decoding
 
 DESCRIBE: Final = b"$describe"
 _VARIES: Final = object()
@@ -29,7 +29,7 @@ Place = tuple[str, ...]
 """The field, and the keys, positions and attributes that lead to one value: ("members", "ada", "tag")."""
 
 
-@inspected
+@prepare_decoding
 class Part(msgspec.Struct, array_like=True, gc=False):
     """A value, or anything nested in it. `path` names its attribute in all records, as `members.tag`.
 

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from tfraft.errors import SettingError
-from tfraft.objects.values.type_parts import unwrapped
+from tfraft.objects.values.type_parts import unwrap_type
 
 
 class StoredAs:
@@ -37,7 +37,7 @@ def stored_name(name: str, metadata: Iterable[object]) -> str:
 
 def renamed_among(types: Mapping[str, Any]) -> dict[str, str]:
     """The stored name of each attribute in `types` that is `StoredAs` another name."""
-    stored = {name: stored_name(name, unwrapped(annotation)[1]) for name, annotation in types.items()}
+    stored = {name: stored_name(name, unwrap_type(annotation)[1]) for name, annotation in types.items()}
     return {name: other for name, other in stored.items() if other != name}
 
 

@@ -20,7 +20,7 @@ import msgspec
 
 from tfraft.objects.values.kind import EMPTY_FACTORIES, RecordKind, Refusal
 from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
-from tfraft.objects.values.type_parts import is_union, unwrapped
+from tfraft.objects.values.type_parts import is_union, unwrap_type
 
 OLDEST_PYDANTIC: Final = (2, 9)
 MAX_ERRORS: Final = 100
@@ -351,7 +351,7 @@ def _required_count(function: Callable[..., Any]) -> int:
 def _unconstrained(annotation: Any, outer: tuple[Any, ...] = ()) -> Any:
     if annotation in outer:  # An alias that contains itself.
         return annotation
-    inner, _ = unwrapped(annotation)
+    inner, _ = unwrap_type(annotation)
     arguments = get_args(inner)
     if get_origin(inner) in (None, Literal) or not arguments:
         return _without_time_limit(inner)

@@ -20,7 +20,7 @@ from tfraft.objects.values.kind import EMPTY_FACTORIES, MISSING, RecordKind
 from tfraft.objects.values.models import Model
 from tfraft.objects.values.rebuilt_models import Read, Reading, read_model
 from tfraft.objects.values.records import annotations_in, attribute_types, has_name, kind_in
-from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_typed_dict, is_union, members_of, unwrapped
+from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_typed_dict, is_union, members_of, unwrap_type
 
 
 class Rebuilder:
@@ -36,7 +36,7 @@ class Rebuilder:
 
     def _compile(self, annotation: Any, model: Model | None) -> Read:
         """Build the reader for a type. `model` is the innermost pydantic model that contains it, if any."""
-        inner, metadata = unwrapped(annotation)
+        inner, metadata = unwrap_type(annotation)
         if _is_plain(inner, model):
             return self._plain(annotation, model)
         for other, other_model, found in self._compiled:
@@ -87,7 +87,7 @@ class Rebuilder:
             outline = list[Any]
         readers = [self._compile(item_type, model) for item_type in item_types]
         read_outline = self._plain(Annotated[outline, *constraints] if constraints else outline, model)
-        first_item_type, _ = unwrapped(item_types[0])
+        first_item_type, _ = unwrap_type(item_types[0])
         make = _maker_of(cls, class_of(first_item_type))
 
         def read(parsed: Any, path: str, reading: Reading) -> Any:
@@ -114,7 +114,7 @@ class Rebuilder:
         members = members_of(annotation)
         plain = tuple(member for member in members if _is_plain(member, model))
         others = [member for member in members if member not in plain]
-        readers = [(kind_in(unwrapped(member)[0]), self._compile(member, model)) for member in others]
+        readers = [(kind_in(unwrap_type(member)[0]), self._compile(member, model)) for member in others]
         records = [(kind, read) for kind, read in readers if kind]
         rest = [read for kind, read in readers if not kind]
         if plain:
@@ -216,13 +216,13 @@ def _read_union(
             except Exception as error:
                 errors.append(f"as `{cls.__name__}`: {error}" if cls else str(error))
         if len(found) > 1 and not is_in_model:
-            raise ambiguous(list(map(type, found)), path, is_input=reading.is_input)
+            raise ambiguity_error(list(map(type, found)), path, is_input=reading.is_input)
         if found:
             return found[0]
     raise ValueError("; ".join(errors) or f"Unexpected record - at `{path}`")
 
 
-def ambiguous(classes: list[type], path: str, *, is_input: bool) -> ValueError:
+def ambiguity_error(classes: list[type], path: str, *, is_input: bool) -> ValueError:
     """The error for JSON that fits several members of a union."""
     names = " or a ".join(f"`{cls.__name__}`" for cls in classes)
     remedy = "give an attribute that tells them apart" if is_input else "convert it in migrate()"

@@ -21,9 +21,9 @@ import msgspec
 
 from tfraft.objects.values.markers import renamed_among
 from tfraft.objects.values.models import Aliases, Model
-from tfraft.objects.values.rebuilding import ambiguous, distance
+from tfraft.objects.values.rebuilding import ambiguity_error, distance
 from tfraft.objects.values.records import annotations_in, attribute_types, has_name, kind_in, kind_of, kinds_in
-from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_typed_dict, members_of, unwrapped
+from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_typed_dict, members_of, unwrap_type
 
 Classes = dict[str, list[str]]
 Recoders = Callable[[Any], Callable[[bytes], bytes]]
@@ -108,7 +108,7 @@ class _TypeNode:
         self.has_other_keys = self.has_renamed or bool(model and model.aliases) or any(map(_models_with_aliases, types))
 
     def inner(self, annotations: list[Any], model: Model | None) -> "_TypeNode":
-        types = [unwrapped(member)[0] for annotation in annotations for member in members_of(annotation)]
+        types = [unwrap_type(member)[0] for annotation in annotations for member in members_of(annotation)]
         for node in self._known:
             if node.types == types and node.model is model:
                 return node
@@ -329,7 +329,7 @@ class _Translation:
         for rank in ranks:
             found = self._accepting(parsed, rank, path)
             if len(found) > 1 and node.model is None:
-                raise ambiguous([member.cls for member in found], path, is_input=self._renaming.is_input)
+                raise ambiguity_error([member.cls for member in found], path, is_input=self._renaming.is_input)
             if found:
                 best = found[0]
                 if best.kind and node.has_renamed and self._is_reading:

@@ -23,7 +23,7 @@ from typing import Any, Final, Literal, get_args
 
 from tfraft.objects.values.markers import NotRenamedFrom, renamed_among
 from tfraft.objects.values.records import attribute_types, kind_in
-from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_union, members_of, unwrapped
+from tfraft.objects.values.type_parts import class_of, is_named_tuple, is_union, members_of, unwrap_type
 
 Shape = dict[str, list[str]]
 
@@ -66,7 +66,7 @@ def declaration_at(root: str, annotation: Any, path: str) -> tuple[str, Any]:
     label = path.rpartition(".")[2]
     renamed = renamed_among(attribute_types(outer[-1])) if outer else {"": label}
     name = next((name for name, other in renamed.items() if other == label), label)
-    return name, unwrapped(wrapped)[0]
+    return name, unwrap_type(wrapped)[0]
 
 
 def _walk_type(root: str, annotation: Any) -> Iterator[tuple[str, Any, tuple[Any, ...]]]:
@@ -75,7 +75,7 @@ def _walk_type(root: str, annotation: Any) -> Iterator[tuple[str, Any, tuple[Any
     while remaining:
         path, wrapped, outer = remaining.popleft()
         yield path, wrapped, outer
-        inner, _ = unwrapped(wrapped)
+        inner, _ = unwrap_type(wrapped)
         if inner not in outer:
             remaining += ((path + suffix, part, (*outer, inner)) for suffix, part in _parts_of(inner))
 
@@ -102,7 +102,7 @@ def is_outer_kind(path: str) -> bool:
 
 def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, list[str]]]:
     """The path suffixes and meanings that the type itself adds to a shape. `outer` are the types around it."""
-    annotation, metadata = unwrapped(wrapped)
+    annotation, metadata = unwrap_type(wrapped)
     for marker in metadata:
         if isinstance(marker, NotRenamedFrom):
             yield from ((f"!{name}", []) for name in marker.names)
@@ -170,7 +170,7 @@ def _parts_of(annotation: Any) -> list[tuple[str, Any]]:
 
 def _records_among(union: Any) -> list[tuple[str, Any]]:
     """The path suffix and the type of each record in a union; empty unless the union has several records."""
-    members = [unwrapped(member)[0] for member in members_of(union)]
+    members = [unwrap_type(member)[0] for member in members_of(union)]
     records = [member for member in members if kind_in(member)]
     if len(records) <= 1:
         return []

@@ -43,7 +43,7 @@ def is_union(annotation: Any) -> bool:
     return get_origin(annotation) in (Union, UnionType)
 
 
-def unwrapped(annotation: Any) -> tuple[Any, list[Any]]:
+def unwrap_type(annotation: Any) -> tuple[Any, list[Any]]:
     """The type behind aliases, `NewType` and `Annotated`, and the metadata of the `Annotated` layers."""
     metadata: list[Any] = []
     while True:
@@ -63,7 +63,7 @@ def unwrapped(annotation: Any) -> tuple[Any, list[Any]]:
 
 def members_of(annotation: Any) -> list[Any]:
     """The members of a union and of the unions in it; for any other type, that type."""
-    inner, _ = unwrapped(annotation)
+    inner, _ = unwrap_type(annotation)
     if not is_union(inner):
         return [annotation]
     return [nested for member in get_args(inner) for nested in members_of(member)]

@@ -46,7 +46,7 @@ def histogram(client: ClientState, args: list[bytes]) -> bytes:
         if not asked or shown in asked or container in asked:
             calls = max(statistics.calls.get(name, 0), 1)
             histograms[shown.encode()] = _histogram(statistics.times[name], calls)
-    return replies.named(histograms)
+    return replies.named_map(histograms)
 
 
 def _histogram(times: Histogram, calls: int) -> bytes:
@@ -57,7 +57,7 @@ def _histogram(times: Histogram, calls: int) -> bytes:
         if count
     ]
     by_bound = b"%%%d\r\n%b" % (len(buckets), b"".join(buckets))
-    return replies.named({b"calls": replies.integer(calls), b"histogram_usec": by_bound})
+    return replies.named_map({b"calls": replies.integer(calls), b"histogram_usec": by_bound})
 
 
 @command("LATENCY DOCTOR", arity=2, flags="admin noscript loading stale", rank=Rank.READ)

@@ -93,7 +93,7 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
         b"role": _word("master"),
         b"modules": replies.array([]),
     }
-    return replies.named(fields)
+    return replies.named_map(fields)
 
 
 def _name_in(words: list[bytes]) -> bytes | None:

@@ -16,7 +16,7 @@ from tfraft.store.command import Declarations, KeyPositions, options_since
 from tfraft.store.commands.strings import stored_string_at, string_at
 from tfraft.store.compat import redis70
 from tfraft.store.failures import BadSyntax, CommandFailed, NotAnInteger
-from tfraft.store.long_string import StringValue, overwritten
+from tfraft.store.long_string import StringValue, overwrite_range
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_VALUE_BYTES
@@ -59,7 +59,7 @@ def setbit(database: Database, args: list[bytes]) -> bytes:
     before = _byte_at(value, byte_index)
     after = before | mask if args[3] == b"1" else before & ~mask
     if after != before or byte_index >= len(value):
-        database.put_back(args[1], overwritten(value, byte_index, after.to_bytes()), b"setbit")
+        database.put_back(args[1], overwrite_range(value, byte_index, after.to_bytes()), b"setbit")
     return replies.integer(bool(before & mask))
 
 
@@ -253,7 +253,7 @@ class Field:
         first, end = self._bytes()
         shift = 8 * end - self.offset - self.width
         others = int.from_bytes(data[first:end], "big") & ~(self._mask << shift)
-        return overwritten(data, first, (others | (number & self._mask) << shift).to_bytes(end - first, "big"))
+        return overwrite_range(data, first, (others | (number & self._mask) << shift).to_bytes(end - first, "big"))
 
     def fitted(self, number: int, overflow: Overflow) -> int | None:
         """The value to write for `number`: adjusted if it does not fit, or None if the operation must fail."""
@@ -312,7 +312,7 @@ def bitfield(database: Database, args: list[bytes]) -> bytes:
     if not writes:
         return replies.integers(operation.field.read(value) for operation in operations)
     end = max((field.offset + field.width + 7) // 8 for field in writes)
-    data = overwritten(value, end - 1, b"\0") if end > len(value) else value
+    data = overwrite_range(value, end - 1, b"\0") if end > len(value) else value
     results = []
     for operation in operations:
         result, data = _execute(operation, data)

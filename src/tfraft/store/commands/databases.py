@@ -7,7 +7,7 @@ from tfraft.store.command import Declarations
 from tfraft.store.commands.keys import SAME_OBJECT, move_key
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import parse_integer
-from tfraft.store.selection import NOT_INSIDE, parse_database, selected
+from tfraft.store.selection import NOT_INSIDE, parse_database, resolve_database
 from tfraft.store.state.database import Database
 
 command = Declarations("key")
@@ -93,8 +93,8 @@ def _reads_inside(args: list[bytes]) -> bool:
 )
 def tf_in(database: Database, args: list[bytes]) -> bytes:
     """Execute a command in another database."""
-    target, inner = selected(database, args)
-    if inner is args:  # `selected` returns invalid arguments unchanged.
+    target, inner = resolve_database(database, args)
+    if inner is args:  # `resolve_database` returns invalid arguments unchanged.
         raise CommandFailed(b"ERR TF.IN takes the number of a database and a single command")
     if target is not database.shared.first and not _reads_inside(args):
         database.shared.is_extended = True

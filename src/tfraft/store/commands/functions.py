@@ -99,13 +99,13 @@ def _library(library: Library, with_code: bool) -> bytes:
     }
     if with_code:
         fields[b"library_code"] = replies.bulk(library.code)
-    return replies.named(fields)
+    return replies.named_map(fields)
 
 
 def _function(function: LibraryFunction) -> bytes:
     flags = b"~%d\r\n%b" % (len(function.flags), b"".join(map(replies.simple, function.flags)))
     description = replies.bulk_or_nil(function.description)
-    return replies.named({b"name": replies.bulk(function.name), b"description": description, b"flags": flags})
+    return replies.named_map({b"name": replies.bulk(function.name), b"description": description, b"flags": flags})
 
 
 @command("FUNCTION DELETE library", since=4, arity=3, flags="write noscript", keys=None, example="greetings")
@@ -153,8 +153,8 @@ def function_stats(database: Database, args: list[bytes]) -> bytes:
     """Return the numbers of libraries and functions."""
     libraries = database.shared.libraries
     counts = {b"libraries_count": len(libraries.by_name), b"functions_count": len(libraries.by_function)}
-    engine = replies.named({name: replies.integer(count) for name, count in counts.items()})
-    return replies.named({b"running_script": replies.NIL, b"engines": replies.named({_ENGINE: engine})})
+    engine = replies.named_map({name: replies.integer(count) for name, count in counts.items()})
+    return replies.named_map({b"running_script": replies.NIL, b"engines": replies.named_map({_ENGINE: engine})})
 
 
 @command("FUNCTION KILL", since=4, arity=2, flags="noscript allow_busy", keys=None)

@@ -101,7 +101,7 @@ def _indexes(runs: list[CommonRun], options: LcsOptions) -> bytes:
                 match.append(replies.integer(run.length))
             matches.append(replies.array(match))
     length = sum(run.length for run in runs)
-    return replies.named({b"matches": replies.array(matches), b"len": replies.integer(length)})
+    return replies.named_map({b"matches": replies.array(matches), b"len": replies.integer(length)})
 
 
 def _range(start: int, length: int) -> bytes:

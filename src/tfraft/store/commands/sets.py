@@ -7,7 +7,7 @@ from tfraft.store import replies
 from tfraft.store.arguments import empty_if_missing, option_pairs, to_count, to_key_count, to_limit
 from tfraft.store.command import ALL_KEYS, COUNTED_KEYS, TWO_KEYS, Declarations
 from tfraft.store.failures import BadSyntax, CommandFailed
-from tfraft.store.interruptible import interruptible
+from tfraft.store.interruptible import allow_thread_switches
 from tfraft.store.sampling import one_of, parse_sample, sample_of, several_of
 from tfraft.store.scanning import parse_cursor, scan_members
 from tfraft.store.state.database import Database
@@ -193,13 +193,13 @@ def sscan(database: Database, args: list[bytes]) -> bytes:
 
 def union(sets: list[SetValue]) -> Iterator[bytes]:
     """The members of any set, without duplicates."""
-    return iter(dict.fromkeys(interruptible(chain.from_iterable(sets))))
+    return iter(dict.fromkeys(allow_thread_switches(chain.from_iterable(sets))))
 
 
 def intersection(sets: list[SetValue]) -> Iterator[bytes]:
     """The members of all sets."""
     smallest, *others = sorted(sets, key=len)
-    names = interruptible(smallest)
+    names = allow_thread_switches(smallest)
     for depth, other in enumerate(others, start=1):
         names = _shallow(filter(other.__contains__, names), depth)
     return names
@@ -208,7 +208,7 @@ def intersection(sets: list[SetValue]) -> Iterator[bytes]:
 def difference(sets: list[SetValue]) -> Iterator[bytes]:
     """The members of the first set that are not in any other."""
     first, *others = sets
-    names = interruptible(first)
+    names = allow_thread_switches(first)
     for depth, other in enumerate(filter(None, others), start=1):
         names = _shallow(filterfalse(other.__contains__, names), depth)
     return names

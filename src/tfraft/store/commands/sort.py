@@ -13,7 +13,7 @@ from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer
 from tfraft.store.command import Declarations, is_twin
 from tfraft.store.failures import BadSyntax, WrongType
-from tfraft.store.interruptible import interruptible
+from tfraft.store.interruptible import allow_thread_switches
 from tfraft.store.long_string import LongString, StringValue
 from tfraft.store.state.database import Database
 from tfraft.store.types.list_value import ListValue
@@ -155,9 +155,9 @@ def _members_of(value: Value | None) -> list[bytes]:
         case None:
             return []
         case ListValue():
-            return list(interruptible(value.items))
+            return list(allow_thread_switches(value.items))
         case SetValue():
-            return list(interruptible(value))
+            return list(allow_thread_switches(value))
         case SortedSetValue():
             return [member for _, member in value.order]
         case _:

@@ -17,7 +17,7 @@ from tfraft.store.arguments import (
 )
 from tfraft.store.command import ALL_KEYS, Declarations, KeyPositions, options_since
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongArity, WrongType
-from tfraft.store.long_string import LongString, StringValue, overwritten, whole
+from tfraft.store.long_string import LongString, StringValue, join_if_long, overwrite_range
 from tfraft.store.numbers import MAX_INTEGER, MIN_INTEGER, LongDouble, format_float, is_infinite, parse_integer
 from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_VALUE_BYTES
@@ -48,7 +48,7 @@ _KEY_VALUE_PAIRS: Final = KeyPositions(first=1, last=-1, step=2)
 
 def string_at(database: Database, key: bytes) -> bytes | None:
     """The string at `key`; None if the key does not exist."""
-    return whole(stored_string_at(database, key))
+    return join_if_long(stored_string_at(database, key))
 
 
 def stored_string_at(database: Database, key: bytes) -> StringValue | None:
@@ -431,7 +431,7 @@ def _add_within_bounds(before: bytes, options: Options) -> tuple[bytes | None, b
 
 
 def _double(number: int) -> bytes:
-    return b",%b\r\n" % replies.shortest(float(format_float(LongDouble(number)))).encode()
+    return b",%b\r\n" % replies.format_float(float(format_float(LongDouble(number)))).encode()
 
 
 # --- Parts of a string ---
@@ -442,7 +442,7 @@ def append(database: Database, args: list[bytes]) -> bytes:
     """Append to a string. Returns its new length."""
     value = stored_string_at(database, args[1]) or b""
     _check_length(len(value) + len(args[2]))
-    database.put_back(args[1], overwritten(value, len(value), args[2]), b"append")
+    database.put_back(args[1], overwrite_range(value, len(value), args[2]), b"append")
     return replies.integer(len(value) + len(args[2]))
 
 
@@ -471,7 +471,7 @@ def setrange(database: Database, args: list[bytes]) -> bytes:
     value = stored_string_at(database, args[1]) or b""
     if part:
         _check_length(offset + len(part))
-        value = overwritten(value, offset, part)
+        value = overwrite_range(value, offset, part)
         database.put_back(args[1], value, b"setrange")
     return replies.integer(len(value))
 

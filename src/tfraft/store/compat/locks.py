@@ -17,7 +17,7 @@ from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations
 from tfraft.store.failures import CommandFailed, WrongType
-from tfraft.store.long_string import StringValue, whole
+from tfraft.store.long_string import StringValue, join_if_long
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
 
@@ -50,7 +50,7 @@ def _acquire(database: Database, keys: Sequence[bytes], token: bytes, duration_m
 
 
 def _renew(database: Database, keys: Sequence[bytes], token: bytes, duration_ms: int) -> int:
-    if any(whole(database.get(key)) != token for key in keys):
+    if any(join_if_long(database.get(key)) != token for key in keys):
         return 0
     if duration_ms > 0:
         for key in keys:
@@ -71,7 +71,7 @@ def _prolong(database: Database, keys: Sequence[bytes], token: bytes, duration_m
 def _release(database: Database, keys: Sequence[bytes], token: bytes, duration_ms: int) -> int:
     released = 0
     for key in keys:
-        if whole(database.get(key)) == token:
+        if join_if_long(database.get(key)) == token:
             database.remove(key)
             released += 1
     return released

@@ -18,7 +18,7 @@ from tfraft.testing.chaos.operations import SIZES, ChaosOperation, random_operat
 from tfraft.testing.chaos.reply_outcome import NO_REPLY, Execution, ReplyOutcome, outcome_of
 from tfraft.testing.chaos.run_recorder import RunRecorder
 from tfraft.testing.load.redis_connection import RedisConnection, connect
-from tfraft.testing.load.workload import packed
+from tfraft.testing.load.workload import pack_request
 
 RETRY_PAUSE_S: Final = 0.05
 """The pause after a request that failed."""
@@ -82,7 +82,7 @@ class ChaosClient:
 
     async def _execute(self, connection: RedisConnection, operation: ChaosOperation, words: Words) -> None:
         number = self._recorder.invoke(self.name, operation)
-        outcome = await self._send(connection, packed(*words))
+        outcome = await self._send(connection, pack_request(*words))
         self._recorder.complete(number, operation, outcome)
         await self._pause_after(outcome)
 
@@ -90,7 +90,7 @@ class ChaosClient:
         """Send `count` encoded requests, and return the outcome of the last; `NO_REPLY` if there was no reply."""
         # READMODE goes with every request, and we do not wait for its reply first: a paused node must find requests in
         # its socket when it continues.
-        mode = packed("READMODE", self._behaviour.read_mode)
+        mode = pack_request("READMODE", self._behaviour.read_mode)
         try:
             async with asyncio.timeout(self._behaviour.timeout_s):
                 replies = await connection.execute(mode + requests, 1 + count)
@@ -138,18 +138,18 @@ class ChaosSessionClient(ChaosClient):
             # Our sequence number acknowledges all earlier replies, so the cluster may forget them.
             sequence_num = str(self._sequence_num)
             lowest_unanswered = sequence_num
-            request = packed("SESSION", "RUN", sequence_num, lowest_unanswered, *words)
+            request = pack_request("SESSION", "RUN", sequence_num, lowest_unanswered, *words)
             self._pending_write = PendingWrite(operation, request, self._recorder.invoke(self.name, operation))
             await self._attempt(connection, self._pending_write)
         else:
-            opened = await self._send(connection, packed("SESSION", "OPEN"))
+            opened = await self._send(connection, pack_request("SESSION", "OPEN"))
             if opened.execution is Execution.DONE:
                 self._session = opened.reply
                 self._sequence_num = 0
             await self._pause_after(opened)
 
     async def _attempt(self, connection: RedisConnection, pending: PendingWrite) -> None:
-        use = packed("SESSION", "USE", str(self._session))
+        use = pack_request("SESSION", "USE", str(self._session))
         outcome = await self._send(connection, use + pending.request, count=2)
         if outcome.execution is Execution.UNKNOWN:
             pending.may_have_been_executed = True

@@ -19,7 +19,7 @@ from tfraft.testing.chaos.reply_outcome import Execution, outcome_of
 from tfraft.testing.chaos.run_recorder import RunRecorder
 from tfraft.testing.load.progress import ProgressDisplay
 from tfraft.testing.load.redis_connection import RedisConnection, connect
-from tfraft.testing.load.workload import packed
+from tfraft.testing.load.workload import pack_request
 
 PROGRESS_INTERVAL_S: Final = 0.5
 
@@ -144,7 +144,7 @@ async def final_errors(cluster: ChaosCluster, recorder: RunRecorder) -> list[str
 async def record_read(connection: RedisConnection, recorder: RunRecorder, operation: ChaosOperation) -> None:
     """Perform a read and record it. Raises Unavailable if it fails."""
     number = recorder.invoke("the last reader", operation)
-    (reply,) = await connection.execute(packed(*operation.words()))
+    (reply,) = await connection.execute(pack_request(*operation.words()))
     outcome = outcome_of(reply)
     recorder.complete(number, operation, outcome)
     if outcome.execution is not Execution.DONE:

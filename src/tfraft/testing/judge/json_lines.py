@@ -6,14 +6,14 @@ from typing import Final, Literal
 import msgspec
 
 from tfraft.errors import SettingError
-from tfraft.record import inspected
+from tfraft.record import prepare_decoding
 from tfraft.testing.judge.history import NOT_RECORDED, Operation, Reply
 
 VERSION: Final = 1
 """The version of the format. Readers ignore unknown keys, and reject a higher version."""
 
 
-@inspected
+@prepare_decoding
 class HistoryHeader(msgspec.Struct, kw_only=True):
     """The first line of a history."""
 

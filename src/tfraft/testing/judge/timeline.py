@@ -11,7 +11,7 @@ from math import inf
 from typing import Final
 
 from tfraft.record import record
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.testing.judge.explanation import Explanation, linearize
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.linearization import Linearization
@@ -55,7 +55,7 @@ class TimelineBar:
     @property
     def text(self) -> str:
         """The request and the answer."""
-        return safe(f"{command_text(self.operation)} → {reply_text(self.operation)}")
+        return escaped(f"{command_text(self.operation)} → {reply_text(self.operation)}")
 
 
 @record
@@ -83,7 +83,8 @@ def timeline(title: str, operations: Sequence[Operation], linearization: Lineari
     drawing += [f'<circle class="c" cx="{x:.0f}" cy="{y}" r="3.5"/>' for x, y in dots]
     drawing += _ticks(positions, layout.times, height - 8)
     labels = [
-        f'<text x="0" y="{row * _ROW_HEIGHT + 16}">{escape(safe(name))}</text>' for row, name in enumerate(layout.names)
+        f'<text x="0" y="{row * _ROW_HEIGHT + 16}">{escape(escaped(name))}</text>'
+        for row, name in enumerate(layout.names)
     ]
     labels_width = 12 + _CHARACTER_WIDTH * max((len(name) for name in layout.names), default=0)
     return (
@@ -150,7 +151,7 @@ def _drawn(bar: TimelineBar, positions: Sequence[float], is_impossible: bool) ->
     if not operation.has_returned:
         css_classes.append("open")
     until = f"{operation.returned_at:.6f} s" if operation.has_returned else "unknown"
-    client = escape(safe(operation.client))
+    client = escape(escaped(operation.client))
     tip = f"<title>{client}: {escape(bar.text)}, from {operation.invoked_at:.6f} s to {until}</title>"
     size = f'x="{left:.0f}" y="{top}" width="{positions[bar.end] - left:.0f}" height="{_BAR_HEIGHT}" rx="3"'
     text = f'<text x="{left + 7:.0f}" y="{top + 15}">{escape(bar.text)}</text>'
@@ -177,8 +178,8 @@ def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -
     operation = explanation.operation
     counterexample = explanation.counterexample
     parts = [
-        f"<h1>{escape(safe(name))} is not linearizable</h1>",
-        f'<p class="bad">{escape(safe(explanation.sentence))}.</p>',
+        f"<h1>{escape(escaped(name))} is not linearizable</h1>",
+        f'<p class="bad">{escape(escaped(explanation.sentence))}.</p>',
         "<p>Each bar is an operation, from request to reply. A bar with an open end has no reply. "
         "The dots are the moments at which a single correct server could have executed them, and the line shows their "
         "order. There is no such moment for the red operation.</p>",

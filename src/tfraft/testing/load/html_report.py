@@ -5,11 +5,11 @@ from datetime import UTC, datetime
 from html import escape
 from typing import Final
 
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.testing.load.histogram import LatencyHistogram
 from tfraft.testing.load.run import LoadResult
 from tfraft.testing.load.statistics import PERCENTILES, Interval, intervals_of, steps_of
-from tfraft.testing.load.text_report import HEADS, bound, headline, remarks, rows_of
+from tfraft.testing.load.text_report import HEADS, format_round_time, headline, remarks, rows_of
 from tfraft.testing.report.charts import ChartBar, ChartLine, bar_chart, line_chart
 from tfraft.testing.report.html_document import html, table
 from tfraft.version import __version__
@@ -34,7 +34,7 @@ def page_of(result: LoadResult) -> str:
 
 
 def _errors(result: LoadResult) -> str:
-    words = [f"{escape(safe(word))} {count:,}" for word, count in result.counts.errors.most_common()]
+    words = [f"{escape(escaped(word))} {count:,}" for word, count in result.counts.errors.most_common()]
     return f'<p class="bad">failed: {" · ".join(words)}</p>' if words else "<p>none failed</p>"
 
 
@@ -84,7 +84,7 @@ def _times(result: LoadResult, intervals: list[Interval]) -> list[str]:
             longest = [float(histogram.longest_us) if histogram.count else None for histogram in times]
             middles = [_middle_s(interval) for interval in intervals]
             lines.append(ChartLine("max", "bad", list(zip(middles, longest, strict=True))))
-            charts.append(line_chart(f"time of {name}", lines, result.elapsed_s, bound, is_log=True))
+            charts.append(line_chart(f"time of {name}", lines, result.elapsed_s, format_round_time, is_log=True))
     return charts
 
 
@@ -104,7 +104,7 @@ def _middle_s(interval: Interval) -> float:
 def _histogram(result: LoadResult) -> str:
     """The number of requests by response time."""
     bars = [
-        ChartBar(f"< {bound(step.to_us)}", [("a", step.writes), ("b", step.reads)])
+        ChartBar(f"< {format_round_time(step.to_us)}", [("a", step.writes), ("b", step.reads)])
         for step in steps_of(result.counts.reads(), result.counts.writes())
     ]
     names = [("a", "writes"), ("b", "reads")]

@@ -7,7 +7,7 @@ from typing import Final
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.errors import SettingError
 from tfraft.record import record
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 
 KEY_PREFIX: Final = "bench:"
 """The prefix of all keys that a load uses."""
@@ -60,7 +60,7 @@ class LoadPlan:
         return commands
 
 
-def checked(plan: LoadPlan) -> LoadPlan:
+def validate_plan(plan: LoadPlan) -> LoadPlan:
     """The plan, if it is valid. Raises SettingError."""
     _check_range("--clients", plan.clients, 1, MAX_CLIENTS)
     _check_range("--pipeline", plan.pipeline, 1, 100_000)
@@ -88,7 +88,7 @@ def seconds_in(text: str) -> float:
     found = re.fullmatch(r"([0-9]{1,9}(?:\.[0-9]{1,9})?)(ms|s|m|h|)", text.strip().lower())
     seconds = float(found[1]) * _UNITS_S[found[2]] if found else math.nan
     if not 0 < seconds <= MAX_DURATION_S:
-        raise SettingError(f'--duration must be at most 24h, such as 10s, 500ms or 2m, not "{safe(text)}"')
+        raise SettingError(f'--duration must be at most 24h, such as 10s, 500ms or 2m, not "{escaped(text)}"')
     return seconds
 
 
@@ -99,4 +99,4 @@ def _check_range(option: str, number: int, least: int, most: int) -> None:
 
 def _check_read_mode(text: str) -> None:
     if not re.fullmatch(r"linearizable|lease|follower|stale:[0-9]{1,9}(\.[0-9]{1,9})?", text):
-        raise SettingError(f'--read-mode must be {_READ_MODES}, not "{safe(text)}"   (--read-mode stale:5)')
+        raise SettingError(f'--read-mode must be {_READ_MODES}, not "{escaped(text)}"   (--read-mode stale:5)')

@@ -14,9 +14,9 @@ from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.errors import CommandError, Unavailable
 from tfraft.security.tls import handshake_problem
 from tfraft.server.config.addresses import host_of, port_of
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.testing.load.client import CONNECT_WAIT_S
-from tfraft.testing.load.workload import packed
+from tfraft.testing.load.workload import pack_request
 
 _ANSWER_WAIT_S: Final = 10.0
 _NOTHING: Final = object()
@@ -74,9 +74,9 @@ async def connect(address: str, credentials: Credentials = NO_CREDENTIALS) -> As
     try:
         connection = RedisConnection(address, reader, writer)
         if login := credentials.login:
-            (reply,) = await connection.execute(packed("AUTH", login.name, login.password))
+            (reply,) = await connection.execute(pack_request("AUTH", login.name, login.password))
             if isinstance(reply, hiredis.ReplyError):
-                raise CommandError(f"{address} rejects the login of {safe(login.name)}: {safe(str(reply))}")
+                raise CommandError(f"{address} rejects the login of {escaped(login.name)}: {escaped(str(reply))}")
         yield connection
     finally:
         writer.transport.abort()
@@ -88,6 +88,6 @@ async def check_server(address: str, credentials: Credentials, handshake: list[t
     Raises Unavailable if it does not answer, CommandError with its message if it refuses."""
     async with connect(address, credentials) as connection:
         for words in handshake:
-            (reply,) = await connection.execute(packed(*words))
+            (reply,) = await connection.execute(pack_request(*words))
             if isinstance(reply, hiredis.ReplyError):
-                raise CommandError(f"{address} refuses {' '.join(words)}: {safe(str(reply))}")
+                raise CommandError(f"{address} refuses {' '.join(words)}: {escaped(str(reply))}")

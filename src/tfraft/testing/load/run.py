@@ -20,7 +20,7 @@ from tfraft.testing.load.plan import LoadPlan
 from tfraft.testing.load.progress import ProgressDisplay
 from tfraft.testing.load.redis_connection import RedisConnection, check_server, connect
 from tfraft.testing.load.request_schedule import ClosedLoop, OpenLoop, RequestSchedule
-from tfraft.testing.load.workload import LoadRequests, packed
+from tfraft.testing.load.workload import LoadRequests, pack_request
 
 UNANSWERED: Final = "UNANSWERED"
 """The error for requests that were not answered before the final timeout."""
@@ -106,9 +106,9 @@ async def _measure(
     counts = LoadCounts(width_for(plan.duration_s))
     schedule: RequestSchedule = ClosedLoop() if plan.rate is None else OpenLoop(plan.rate, plan.duration_s)
     login = plan.credentials.login
-    handshake = [packed(*words) for words in plan.handshake]
+    handshake = [pack_request(*words) for words in plan.handshake]
     if login is not None:
-        handshake.insert(0, packed("AUTH", login.name, login.password))
+        handshake.insert(0, pack_request("AUTH", login.name, login.password))
     load = Load(schedule, workload, counts, plan.pipeline, handshake, plan.credentials)
     clients = [LoadClient(load, plan.addresses, number) for number in range(plan.clients)]
     progress.begin("connecting", plan.clients)

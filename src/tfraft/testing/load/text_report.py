@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Final
 
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.terminal.style import Style
 from tfraft.testing.load.histogram import LatencyHistogram
 from tfraft.testing.load.plan import LoadPlan
@@ -64,7 +64,7 @@ def duration(us: float) -> str:
     return f"{number:,.{decimals}f} {unit}"
 
 
-def bound(us: float) -> str:
+def format_round_time(us: float) -> str:
     """A round time, such as a bound of a histogram step, as text in a suitable unit."""
     size, unit = _unit_of(us)
     return f"{us / size:g} {unit}"
@@ -78,7 +78,7 @@ def _table(result: LoadResult, reads: LatencyHistogram, writes: LatencyHistogram
     counts = result.counts
     elapsed_s = result.elapsed_s
     lines = _aligned([HEADS, *rows_of(result, reads, writes)])
-    errors = [style("red", f"  {safe(word)}  {count:,}") for word, count in counts.errors.most_common()]
+    errors = [style("red", f"  {escaped(word)}  {count:,}") for word, count in counts.errors.most_common()]
     summary = f"{counts.successes:,} answered in {elapsed_s:.2f} s: {counts.successes / elapsed_s:,.0f}/s"
     failed = style("red", f"{counts.errors.total():,} failed") if errors else style("green", "none failed")
     return [style("dim", lines[0]), *lines[1:], "", f"{style('bold', summary)}, {failed}", *errors]
@@ -109,7 +109,7 @@ def _aligned(rows: list[tuple[str, ...]]) -> list[str]:
 def _histogram(steps: Sequence[HistogramStep], style: Style) -> list[str]:
     total = sum(step.reads + step.writes for step in steps)
     most = max(step.reads + step.writes for step in steps)
-    names = [f"{bound(step.from_us)} – {bound(step.to_us)}" for step in steps]
+    names = [f"{format_round_time(step.from_us)} – {format_round_time(step.to_us)}" for step in steps]
     width = max(map(len, names))
     lines = []
     for name, step in zip(names, steps, strict=True):

@@ -51,10 +51,10 @@ class LoadRequests:
         """Requests that remove all keys that may have been written, in batches, with the size of each."""
         numbers = compress(range(self._keys), self._written)
         while part := list(islice(numbers, batch_size)):
-            yield packed("DEL", *[self._key % number for number in part]), len(part)
+            yield pack_request("DEL", *[self._key % number for number in part]), len(part)
 
 
-def packed(*words: str | bytes) -> bytes:
+def pack_request(*words: str | bytes) -> bytes:
     """A request with these arguments."""
     request: tuple[Any, ...] = words  # The type annotation of hiredis allows only one argument.
     data: bytes = hiredis.pack_command(request)

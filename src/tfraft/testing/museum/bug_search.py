@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 
 from tfraft.node.reporting.status import Event
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 from tfraft.testing.museum.exhibit import Exhibit
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.scripted_cluster import StoryLine
@@ -59,7 +59,7 @@ def search_by_script(exhibit: Exhibit) -> Violation | None:
         return exhibit.script.play()
 
 
-@inspected
+@prepare_decoding
 @record
 class Known:
     """The stored result of the search for a bug.
@@ -73,7 +73,7 @@ class Known:
 
 
 @cache
-def known() -> dict[str, Known]:
+def load_results() -> dict[str, Known]:
     """The stored results by name of the exhibit."""
     return msgspec.json.decode(_FILE.read_bytes(), type=dict[str, Known])
 
@@ -92,7 +92,7 @@ def write(found: dict[str, Known]) -> None:
     """Store the results."""
     in_order = {name: found[name] for name in EXHIBITS if name in found}
     _FILE.write_bytes(msgspec.json.format(msgspec.json.encode(in_order), indent=1) + b"\n")
-    known.cache_clear()
+    load_results.cache_clear()
 
 
 @record

@@ -1,6 +1,6 @@
 """An exhibit of the museum: a bug as a patch that replaces correct code, with a description.
 
-Patches are only active within `patched`. The real code has no switches for bugs.
+Patches are only active within `apply_patches`. The real code has no switches for bugs.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -44,11 +44,11 @@ class Exhibit:
 
     def activated(self) -> AbstractContextManager[None]:
         """Activate the bug within a `with` block."""
-        return patched(self.patches)
+        return apply_patches(self.patches)
 
 
 @contextmanager
-def patched(patches: Sequence[Patch]) -> Iterator[None]:
+def apply_patches(patches: Sequence[Patch]) -> Iterator[None]:
     """Activate the patches within the block."""
     originals = [getattr_static(patch.owner, patch.name) for patch in patches]
     for patch, original in zip(patches, originals, strict=True):
@@ -77,7 +77,7 @@ class Chapter:
 
         def register(bug: Bug) -> Bug:
             lesson = " ".join(cleandoc(bug.__doc__ or "").split())
-            title = named(bug)
+            title = exhibit_name(bug)
             self.exhibits[title] = Exhibit(title, section, source, lesson, script, [Patch(owner, name, bug)])
             return bug
 
@@ -87,12 +87,12 @@ class Chapter:
         """A decorator for a further function of the bug `exhibit`, which replaces the attribute `name` of `owner`."""
 
         def register(bug: Bug) -> Bug:
-            self.exhibits[named(exhibit)].patches.append(Patch(owner, name, bug))
+            self.exhibits[exhibit_name(exhibit)].patches.append(Patch(owner, name, bug))
             return bug
 
         return register
 
 
-def named(bug: Callable[..., Any]) -> str:
+def exhibit_name(bug: Callable[..., Any]) -> str:
     """The name of the exhibit for a function."""
     return bug.__name__.replace("_", "-")

@@ -26,7 +26,7 @@ from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.world import World
-from tfraft.trace.entries import described
+from tfraft.trace.entries import describe_entry
 
 TIMEOUT_S: Final = 1.0
 """The minimum election timeout."""
@@ -314,5 +314,5 @@ def _request_text(request: NodeRequest) -> str:
     """A request for the story, with the words of a command instead of its bytes."""
     if not isinstance(request, ClientRequest):
         return str(request)
-    words = described(EntryKind.COMMAND, request.command)
+    words = describe_entry(EntryKind.COMMAND, request.command)
     return f"{words} (client_id={request.client_id}, sequence_num={request.sequence_num})"

@@ -18,15 +18,15 @@ from tfraft.testing.simulator.plan import (
     Plan,
     SlowWork,
     Workload,
-    calm,
-    limited,
+    limit_faults,
+    remove_data_faults,
     with_locks,
     with_long_commands,
     with_shortages,
     with_upgrades,
     with_watch,
 )
-from tfraft.testing.simulator.random_streams import Draw, RandomStreams, between, pick
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, pick, uniform
 
 SHARES: Final = {
     "drills": 0.25,
@@ -124,7 +124,7 @@ def with_drawn_clients(plan: Plan) -> Plan:
         config = replace(plan.config, overlap_from_s=pick(draw, (0.0001, RaftConfig().overlap_from_s)))
         plan = replace(plan, config=config, latency_s=0.005, redis_clients=6 - plan.script_clients)
     if has(plan, "bursts") or has(plan, "overlap"):
-        plan = replace(plan, burst_every_s=between(draw, 1.5, 3.0))
+        plan = replace(plan, burst_every_s=uniform(draw, 1.5, 3.0))
     if has(plan, "migrations"):
         plan = with_migrations(plan)
     if has(plan, "locks"):
@@ -162,7 +162,7 @@ def with_drawn_faults(plan: Plan) -> Plan:
 def with_limits_only(plan: Plan) -> Plan:
     """`plan` with small limits, and without faults that could excuse a refusal or a stall."""
     plan = replace(plan, has_small_limits=True, change_every_s=None, transfer_every_s=None, priorities=False)
-    return limited(plan, frozenset())
+    return limit_faults(plan, frozenset())
 
 
 def with_overload(plan: Plan, work: SlowWork = SlowWork.CODE) -> Plan:
@@ -187,7 +187,7 @@ def with_overload(plan: Plan, work: SlowWork = SlowWork.CODE) -> Plan:
         plan = replace(plan, bytes_per_s=max(BANDWIDTHS))
     elif not has(plan, "overload without faults"):
         return with_drawn_faults(plan)
-    plan = limited(with_healthy_cluster(plan), frozenset())
+    plan = limit_faults(with_healthy_cluster(plan), frozenset())
     return replace(plan, has_python_client=False, lock_clients=0, queue_clients=0, redis_programs=0, has_races=False)
 
 
@@ -196,7 +196,7 @@ def draw_overload(draw: Draw, work: SlowWork) -> Overload:
     call_s = pick(draw, SLOW_CALLS_S)
     has_scripts = draw() < 0.5 and has_lua() and work is SlowWork.CODE
     range_s = pick(draw, (FITTING_QUEUE_S, LONG_QUEUE_S, PIPELINE_S))
-    count = int(between(draw, *range_s) / call_s)
+    count = int(uniform(draw, *range_s) / call_s)
     if range_s is PIPELINE_S:
         return Overload(
             call_s, has_scripts, pipeline_length=count, work=work, leaves_after_s=pick(draw, LEAVES_AFTER_S)
@@ -211,7 +211,7 @@ def with_abandoned_pipeline(plan: Plan) -> Plan:
     """`plan` with a slow pipeline whose client leaves, or closes its sending side."""
     draw = RandomStreams(plan.seed).stream("mix", "abandoned pipeline")
     work = pick(draw, ABANDONED_WORK)
-    leaves_after_s = None if work in (SlowWork.WRITE, SlowWork.CODE) else between(draw, 2.0, 3.0)
+    leaves_after_s = None if work in (SlowWork.WRITE, SlowWork.CODE) else uniform(draw, 2.0, 3.0)
     load = Overload(max(SLOW_CALLS_S), has_lua(), pipeline_length=41, work=work, leaves_after_s=leaves_after_s)
     without_faults = with_overload(plan, SlowWork.BULK)
     return replace(without_faults, overload=load)
@@ -227,7 +227,7 @@ def with_healthy_cluster(plan: Plan) -> Plan:
     """`plan` without random faults, and with the default timeouts and limits, so that time can be checked."""
     config = RaftConfig(max_inflight=8, lease_reads=plan.config.lease_reads, overlap_from_s=plan.config.overlap_from_s)
     return replace(
-        calm(plan),
+        remove_data_faults(plan),
         has_small_limits=False,
         answer_wait_s=ANSWER_WAIT_S,
         config=config,
@@ -247,7 +247,7 @@ def with_healthy_cluster(plan: Plan) -> Plan:
     )
 
 
-def mixed(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, may_drill: bool = True) -> Plan:
+def apply_mix(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = True, may_drill: bool = True) -> Plan:
     """`plan` with the mix of its seed.
 
     The flags leave out the clients of the mix, its faults, or the three special modes: drills, overload and calm."""

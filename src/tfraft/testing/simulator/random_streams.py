@@ -54,11 +54,11 @@ def sample(draw: Draw, options: Sequence[T], count: int) -> list[T]:
     return [left.pop(int(draw() * len(left))) for _ in range(min(count, len(left)))]
 
 
-def between(draw: Draw, low: float, high: float) -> float:
+def uniform(draw: Draw, low: float, high: float) -> float:
     """A uniformly distributed random number from `low` to `high`."""
     return low + (high - low) * draw()
 
 
-def about(draw: Draw, mean: float) -> float:
+def exponential(draw: Draw, mean: float) -> float:
     """An exponentially distributed random duration with the given mean, at most seven times the mean."""
     return min(-log(1 - draw()), 7.0) * mean

@@ -6,14 +6,14 @@ from typing import Final, Literal
 import msgspec
 
 from tfraft.errors import SettingError
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 from tfraft.testing.simulator.plan import Plan
 from tfraft.user_text import text_of
 
 FORMAT: Final = 1
 
 
-@inspected
+@prepare_decoding
 @record
 class SavedFailure:
     """The broken rule, and the plan of the run."""

@@ -20,6 +20,6 @@ class Violation(AssertionError):
         return Violation, (self.rule, self.facts)
 
 
-def listed(servers: Iterable[str]) -> str:
+def join_ids(servers: Iterable[str]) -> str:
     """Servers as text for violations: `s1 s2`, or `none`."""
     return " ".join(servers) or "none"

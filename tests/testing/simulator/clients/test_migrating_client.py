@@ -5,13 +5,13 @@ from dataclasses import replace
 from tfraft.objects.deploys.migration import _OldData
 from tfraft.testing.simulator.clients.migrating_client import SAME_AS_PYTHON
 from tfraft.testing.simulator.mix import with_migrations
-from tfraft.testing.simulator.plan import draw_plan, limited
+from tfraft.testing.simulator.plan import draw_plan, limit_faults
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace
 
 
 def result_of_run():
-    plan = replace(limited(draw_plan(4, 3, 4.0), frozenset()), clients=0, redis_clients=0, real_files=False)
+    plan = replace(limit_faults(draw_plan(4, 3, 4.0), frozenset()), clients=0, redis_clients=0, real_files=False)
     return run_plan(with_migrations(plan), Trace())
 
 

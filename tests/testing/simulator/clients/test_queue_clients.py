@@ -6,7 +6,7 @@ import pytest
 
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store.state.deliveries import Deliveries
-from tfraft.testing.museum.exhibit import Patch, patched
+from tfraft.testing.museum.exhibit import Patch, apply_patches
 from tfraft.testing.simulator.clients.queue_clients import AT_MOST_ONCE, DELETED, Confirmation, Job, Jobs
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages
 from tfraft.testing.simulator.seeds import run_plan
@@ -66,14 +66,14 @@ def retried_write_with_a_new_sequence_number():
 
 @pytest.mark.slow
 def test_simulator_finds_a_bug_that_loses_jobs():
-    with patched([retried_write_with_a_new_sequence_number()]):
+    with apply_patches([retried_write_with_a_new_sequence_number()]):
         found = (run_plan(plan_of(seed), Trace()).violation for seed in range(SEEDS))
         assert any(violation is not None for violation in found)
 
 
 @pytest.mark.slow
 def test_simulator_finds_a_bug_that_revives_a_deleted_queue():
-    with patched([Patch(Deliveries, "forget_key", lambda self, place: None)]):
+    with apply_patches([Patch(Deliveries, "forget_key", lambda self, place: None)]):
         found = (run_plan(plan_of(seed), Trace()).violation for seed in range(SEEDS))
         assert any("what was deleted stays deleted" in str(violation) for violation in found)
 
@@ -82,7 +82,7 @@ def test_simulator_finds_a_bug_that_revives_a_deleted_queue():
 @pytest.mark.parametrize("seed", range(3))
 def test_clean_shutdowns_cause_no_duplicates(seed):
     plan = replace(plan_of(seed), fault_every_s={FaultKind.STOP: 4.0})
-    with patched([Patch(Confirmation, "may_be_late", lambda self: False)]):
+    with apply_patches([Patch(Confirmation, "may_be_late", lambda self: False)]):
         assert run_plan(plan, Trace()).violation is None
 
 

@@ -10,7 +10,7 @@ from tfraft.resp.gateway.applied_waits import AppliedWaits
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store import transactions
 from tfraft.store.commands import transactions as transaction_commands
-from tfraft.testing.museum.exhibit import Patch, patched
+from tfraft.testing.museum.exhibit import Patch, apply_patches
 from tfraft.testing.simulator.clients.redis_clients import COUNTER, check_order
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
@@ -45,7 +45,7 @@ def ignored_watched_keys():
 
 
 def reversed_write_batches():
-    return Patch(write_batcher, "together", lambda commands: transactions.together(commands[::-1]))
+    return Patch(write_batcher, "join_commands", lambda commands: transactions.join_commands(commands[::-1]))
 
 
 def retried_write_with_a_new_sequence_number():
@@ -77,7 +77,7 @@ def test_replies_to_redis_clients_are_linearizable(seed):
     ],
 )
 def test_replies_to_redis_clients_reveal_a_bug(bug):
-    with patched([bug()]):
+    with apply_patches([bug()]):
         found = (run_plan(plan_of(seed), Trace()).violation for seed in range(SEEDS))
         assert any(violation is not None for violation in found)
 

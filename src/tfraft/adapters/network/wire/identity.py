@@ -20,7 +20,7 @@ from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.adapters.network.wire.names import ADDRESS_PATTERN
 from tfraft.core.configuration import EMPTY, Configuration, ServerId
 from tfraft.errors import OTHER_CLUSTER
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 from tfraft.version import LAST_UNLOGGED_VERSION
 
 WITH_CLUSTER_VERSION: Final = f"{VERSION}.1"
@@ -58,7 +58,7 @@ def refusing_cluster(refusal: str) -> str:
     return cluster_id.strip()
 
 
-@inspected
+@prepare_decoding
 @record
 class Versions:
     """The cluster version in the log of a node, and the newest that it supports. Each is 0 if unknown."""
@@ -75,7 +75,7 @@ _NOT_SENT: Final = Versions(0, LAST_UNLOGGED_VERSION)
 """The versions that are assumed for a caller of an older release, which sends none."""
 
 
-@inspected
+@prepare_decoding
 @record
 class Claim:
     """What a node sends with a call: protocol version, cluster (empty if unknown), its own id, the called server's id,

@@ -34,7 +34,7 @@ from tfraft.core.messages import (
     TimeoutNow,
 )
 
-__all__ = ["VERSION", "MalformedMessage", "checked", "decode", "encode", "pack_entries", "unpack_entries"]
+__all__ = ["VERSION", "MalformedMessage", "decode", "encode", "pack_entries", "unpack_entries", "validate_message"]
 
 M = TypeVar("M", bound=Message)
 
@@ -56,10 +56,10 @@ def decode(data: bytes) -> Message:
     layout = _BY_FIRST_BYTE.get(data[0])
     if layout is None:
         raise MalformedMessage(f"a message must start with version and kind, not with byte {data[0]:#04x}")
-    return checked(layout.read(data))
+    return validate_message(layout.read(data))
 
 
-def checked(message: M) -> M:
+def validate_message(message: M) -> M:
     """Return `message`. Raises `MalformedMessage` for values that no server sends, whatever the encoding."""
     match message:
         case AppendEntries() | AppendEntriesReply() | Busy():

@@ -1,7 +1,7 @@
 """Converts messages between servers to and from raft.proto. No I/O here.
 
 Fields are copied by name, so a new field of a record needs only a field of the same name in raft.proto.
-Messages that no server sends raise `MalformedMessage`, as in the binary format (see `wire.checked`).
+Messages that no server sends raise `MalformedMessage`, as in the binary format (see `messages.validate_message`).
 """
 
 from dataclasses import fields
@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.entries import unpack_configuration, unpack_entries
-from tfraft.adapters.network.wire.messages import checked
+from tfraft.adapters.network.wire.messages import validate_message
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.entry import NO_ENTRIES
 from tfraft.core.messages import (
@@ -51,7 +51,7 @@ def write_pre_vote_reply(reply: PreVoteReply) -> pb.PreVoteReply:
 def read_append_entries(message: pb.AppendEntries) -> AppendEntries:
     """Decode an AppendEntries. Raises `MalformedMessage`."""
     entries = unpack_entries(message.entries) if message.entries else NO_ENTRIES
-    return checked(_read(AppendEntries, message, entries=entries))
+    return validate_message(_read(AppendEntries, message, entries=entries))
 
 
 def write_append_entries_reply(reply: AppendEntriesReply) -> pb.AppendEntriesReply:

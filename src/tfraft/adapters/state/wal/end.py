@@ -20,7 +20,7 @@ from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.wal.metadata import LogPosition
 from tfraft.adapters.state.wal.segments_on_disk import END_NAME
-from tfraft.record import inspected
+from tfraft.record import prepare_decoding
 
 _FORMAT: Final = 1
 
@@ -60,7 +60,7 @@ def _encode(mark: bytes, position: LogPosition) -> bytes:
     return msgspec.json.encode({**fields, "checksum": checksum}) + b"\n"
 
 
-@inspected
+@prepare_decoding
 class _Fields(msgspec.Struct, forbid_unknown_fields=True):
     format: int
     mark: str

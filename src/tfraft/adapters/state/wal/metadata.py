@@ -31,7 +31,7 @@ from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.core.base import NO_BASE, Base
 from tfraft.core.configuration import ServerId
 from tfraft.errors import ForeignData
-from tfraft.record import inspected, record
+from tfraft.record import prepare_decoding, record
 
 FORMAT: Final = 2
 """The newest format of metadata and segments; newer ones are refused."""
@@ -122,7 +122,7 @@ def _footer(body: bytes) -> bytes:
 _SegmentNumber = Annotated[int, msgspec.Meta(ge=1)]
 
 
-@inspected
+@prepare_decoding
 class _Fields(msgspec.Struct, forbid_unknown_fields=True):
     format: int
     cluster_id: str

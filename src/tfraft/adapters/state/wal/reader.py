@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.files import as_data_error, reason_of
-from tfraft.adapters.state.log_files import LogFiles, opened
+from tfraft.adapters.state.log_files import LogFiles, open_descriptor
 from tfraft.adapters.state.wal.end import read_end
 from tfraft.adapters.state.wal.metadata import Metadata
 from tfraft.adapters.state.wal.saves import Decode, MalformedSave, decode_each
@@ -117,7 +117,7 @@ class LogReader:
         with as_data_error(directory, "read"):
             last = max([metadata.last_segment, *segment_numbers(self._files, directory)])
         for number in range(metadata.first_segment, last + 1):
-            with self._reading(number), opened(self._files, directory / segment_name(number)) as file:
+            with self._reading(number), open_descriptor(self._files, directory / segment_name(number)) as file:
                 yield from self._saves_of(read_segment(self._files, file, metadata.mark, number), file)
         self._check_end()
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.adapters.state.files import as_data_error, replace_file
-from tfraft.adapters.state.log_files import LogFiles, opened
+from tfraft.adapters.state.log_files import LogFiles, open_descriptor
 from tfraft.adapters.state.replay import Replay
 from tfraft.adapters.state.wal.metadata import Metadata, decode
 from tfraft.adapters.state.wal.reader import LogEnd, LogReader, Torn
@@ -81,7 +81,7 @@ def create_log(files: LogFiles, directory: Path, metadata: Metadata, largest_seg
 
 
 def _require_empty_segment(files: LogFiles, path: Path) -> None:
-    with opened(files, path) as file:
+    with open_descriptor(files, path) as file:
         if end_of_data(partial(files.read_at, file), FIRST_RECORD, files.size(file)) > FIRST_RECORD:
             raise CorruptLog(str(path), FIRST_RECORD, 1, f"it is in use, but {METADATA_NAME} is missing")
 
@@ -112,7 +112,7 @@ def cut_off(files: LogFiles, directory: Path, torn: Torn, last_index: int) -> st
     The header is overwritten last: until then the rest still looks torn, even if this is interrupted by a crash."""
     path = directory / segment_name(torn.segment.number)
     kept = torn_path(files, directory, torn.segment, torn.offset)
-    with opened(files, path) as file:
+    with open_descriptor(files, path) as file:
         replace_file(files, kept, files.read_at(file, torn.offset, torn.end - torn.offset))
         message = (
             f"{path}: cutting off {torn.end - torn.offset} bytes at byte {torn.offset}; the last index kept is "
@@ -130,7 +130,7 @@ def cut_off(files: LogFiles, directory: Path, torn: Torn, last_index: int) -> st
 
 
 def _rewrite_last_record(files: LogFiles, directory: Path, end: LogEnd) -> None:
-    with opened(files, directory / segment_name(end.segment.number)) as file:
+    with open_descriptor(files, directory / segment_name(end.segment.number)) as file:
         start = end.offset - end.last_size
         files.write_at(file, start, files.read_at(file, start, end.last_size))
         files.sync_data(file)

@@ -27,7 +27,7 @@ from tfraft.course.final.languages import Language
 from tfraft.course.syllabus import NODE
 from tfraft.errors import SettingError
 from tfraft.system.capacity import usable_cores
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.terminal.streams import print_to_stderr
 
 
@@ -131,7 +131,7 @@ def _languages_of(entries: Sequence[StudentUpload], settings: GradingSettings) -
             if language is not None:
                 language.require_tools()
         except SettingError as error:
-            raise SettingError(f"{safe(entry.name)} cannot be graded, because {error}") from None
+            raise SettingError(f"{escaped(entry.name)} cannot be graded, because {error}") from None
         languages.append(language)
     return list(dict.fromkeys(languages))
 
@@ -158,7 +158,7 @@ def _is_in_submission(program: str) -> bool:
 def _warn_without_sandbox(confinement: Confinement) -> str:
     """Print a warning that there is no sandbox, and return it. At a terminal, ask whether to continue."""
     warning = f"NO SANDBOX: {confinement.lack}. Submissions can read and change your files, and use the network."
-    print_to_stderr(safe(warning))
+    print_to_stderr(escaped(warning))
     print_to_stderr(confinement.remedy)
     if os.isatty(0) and os.isatty(2):
         print_to_stderr("Grade without a sandbox? [y/N]")
@@ -188,7 +188,7 @@ def _grade_with_progress(
     done = count(1)
 
     def show_progress(graded: Graded) -> None:
-        print_to_stderr(f"{next(done):4}/{len(entries)}  {graded.grade:3}  {graded.result:11}{safe(graded.name)}")
+        print_to_stderr(f"{next(done):4}/{len(entries)}  {graded.grade:3}  {graded.result:11}{escaped(graded.name)}")
 
     return grade_all(entries, settings, confinement, usable_cores(), show_progress)
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from tfraft.course.check import FailedRun, Report, explanation, wrapped
+from tfraft.course.check import FailedRun, Report, explanation, wrap_text
 from tfraft.course.syllabus import AnyStep, milestones_of
 
 _MAX_PRINTED_LINES = 20
@@ -58,7 +58,7 @@ def failure_lines(failure: FailedRun, report: Report, path: Path) -> list[str]:
             lines.append("  …")
         lines += [f"  {line:.150}" for line in printed[-_MAX_PRINTED_LINES:]]
     if (unsafe := report.unsafe_failure) is not None:
-        lines += ["", *wrapped("Unsafe:    ", f"in “{unsafe.title}”, {unsafe.mistake.facts}.")]
+        lines += ["", *wrap_text("Unsafe:    ", f"in “{unsafe.title}”, {unsafe.mistake.facts}.")]
     return lines
 
 

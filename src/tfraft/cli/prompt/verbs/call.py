@@ -13,7 +13,7 @@ from tfraft.objects.definition import MethodSignature, ObjectType, type_of
 from tfraft.objects.raised import Raised
 from tfraft.objects.values.codec import ValueCodec
 from tfraft.store import replies
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 
 
 async def call(context: Context, args: list[str]) -> None:
@@ -31,7 +31,7 @@ async def call(context: Context, args: list[str]) -> None:
     typed, *arguments = args
     matching = [title for title in methods if title.lower() == typed.lower()]
     if not matching:
-        raise CommandError(f"there is no method {safe(typed)}. Choose one of {', '.join(methods)}")
+        raise CommandError(f"there is no method {escaped(typed)}. Choose one of {', '.join(methods)}")
     declared, method = methods[typed if typed in methods else matching[0]]
     await _execute(context, declared, method, arguments)
 

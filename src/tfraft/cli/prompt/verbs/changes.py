@@ -9,7 +9,7 @@ from tfraft.client.changes import ChangeKind, KeyChange
 from tfraft.client.watch_position import WatchPosition, pattern_for
 from tfraft.clusters.typed_commands import StoreCommands
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import as_word, safe
+from tfraft.terminal.escapes import as_word, escaped
 
 _MAX_ROWS: Final = 20
 _MAX_BYTES: Final = 200
@@ -37,7 +37,7 @@ async def changes(context: Context, args: list[str]) -> None:
     if recent:
         rows = [TableRow((change.revision, *_cells(change))) for change in recent]
         context.output.table(Table(("revision", "what", "key", "value"), rows, long="value"))
-    keys = f"keys that start with {safe(prefix)}" if prefix else "all keys"
+    keys = f"keys that start with {escaped(prefix)}" if prefix else "all keys"
     text = f"{'the latest' if recent else 'no recent'} changes of {keys}."
     if context.follow is not None:
         context.follow(cluster.as_client().watch(prefix=prefix, since=position.cursor))

@@ -5,7 +5,7 @@ import re
 from tfraft.cli.prompt.verb import Context
 from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 
 _DESCRIPTIONS = {
     Consistency.LINEARIZABLE: "reads see every write acknowledged or read before; the leader asks a majority (§6.4)",
@@ -28,7 +28,7 @@ async def consistency(context: Context, args: list[str]) -> None:
 def _set(context: Context, args: list[str]) -> None:
     if args[0].lower() not in NAMES:
         raise CommandError(
-            f"{safe(args[0])} is not a consistency level. Choose {', '.join(NAMES)}, such as CONSISTENCY stale 5s"
+            f"{escaped(args[0])} is not a consistency level. Choose {', '.join(NAMES)}, such as CONSISTENCY stale 5s"
         )
     level = Consistency[args[0].upper()]
     needs_age = level is Consistency.STALE
@@ -42,7 +42,7 @@ def _set(context: Context, args: list[str]) -> None:
 def _seconds(text: str) -> float:
     match = _SECONDS.fullmatch(text)
     if match is None:
-        raise CommandError(f"{safe(text)} is not a duration. Use seconds or milliseconds, such as 5s or 200ms")
+        raise CommandError(f"{escaped(text)} is not a duration. Use seconds or milliseconds, such as 5s or 200ms")
     number = float(match[1])
     unit = (match[2] or "s").lower()
     return number / 1000 if unit == "ms" else number

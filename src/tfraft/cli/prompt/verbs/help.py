@@ -12,7 +12,7 @@ from tfraft.cli.prompt.verbs import faults, why
 from tfraft.cli.prompt.verbs.election_progress import WIDTH
 from tfraft.errors import CommandError
 from tfraft.store import COMMANDS, MAX_KEY_BYTES, MAX_VALUE_BYTES, Command
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.trace.sections import sections_of
 
 _WIDEST_USAGE: Final = 40
@@ -93,7 +93,9 @@ async def help_(context: Context, args: list[str]) -> None:
     elif sections:
         why.explain(context, sections)
     else:
-        raise CommandError(unknown_command(safe(words), {name.upper(): f"HELP {name}" for name in (*TOPICS, *known)}))
+        raise CommandError(
+            unknown_command(escaped(words), {name.upper(): f"HELP {name}" for name in (*TOPICS, *known)})
+        )
 
 
 def _topic_named(words: str) -> str:

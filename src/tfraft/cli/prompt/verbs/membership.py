@@ -8,7 +8,7 @@ from tfraft.clusters.answer_check import raise_unless_ok
 from tfraft.clusters.health import Quorum
 from tfraft.core.requests import TransferLeadership, UpdateServer
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 
 
 async def add(context: Context, args: list[str]) -> None:
@@ -18,10 +18,10 @@ async def add(context: Context, args: list[str]) -> None:
     if len(names) > 1:
         raise CommandError("ADD needs one node, and LEARNER if it should not vote: ADD n4 LEARNER")
     server_id, answer = await context.cluster.add(names[0] if names else None, context.timeout_s, learner=learner)
-    raise_unless_ok(answer, f"{safe(server_id)} was not added")
+    raise_unless_ok(answer, f"{escaped(server_id)} was not added")
     quorum = await health.quorum_of(context.cluster)
     if answer.reason:  # There was nothing to do.
-        context.output.say(f"{safe(answer.reason)}. {_voters(quorum)}")
+        context.output.say(f"{escaped(answer.reason)}. {_voters(quorum)}")
     elif learner:
         context.output.say(
             f"{server_id} added as a learner: it receives all entries, but has no vote. {_voters(quorum)}"
@@ -44,7 +44,7 @@ async def change(context: Context, args: list[str]) -> None:
     raise_unless_ok(answer, "the voters were not changed")
     quorum = await health.quorum_of(context.cluster)
     now = "is now the only voter" if len(quorum.voters) == 1 else "are now the voters"
-    outcome = safe(answer.reason) or f"{' '.join(quorum.voters)} {now}, by joint consensus (§4.3)"
+    outcome = escaped(answer.reason) or f"{' '.join(quorum.voters)} {now}, by joint consensus (§4.3)"
     context.output.say(f"{outcome}. {_voters(quorum)}")
 
 
@@ -54,7 +54,7 @@ async def update(context: Context, args: list[str]) -> None:
     answer = await context.cluster.ask(UpdateServer(node.server_id, args[1]), context.timeout_s)
     raise_unless_ok(answer, f"the address of {node.server_id} was not changed")
     outcome = answer.reason or f"{node.server_id} now has the address {args[1]}"
-    context.output.say(f"{safe(outcome)}.")
+    context.output.say(f"{escaped(outcome)}.")
 
 
 async def remove(context: Context, args: list[str]) -> None:

@@ -7,7 +7,7 @@ from tfraft.cli.prompt.suggestions import most_similar
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.election_progress import WIDTH
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import safe
+from tfraft.terminal.escapes import escaped
 from tfraft.trace.sections import TERMS, Section, sections_in, sections_of
 
 
@@ -29,7 +29,7 @@ def find_sections(words: str) -> list[Section]:
         return sections
     meant = most_similar(words, [term.upper() for term in TERMS])
     advice = f"Did you mean WHY {meant.lower()}?" if meant else "Try: WHY raft, WHY quorum, WHY §3.4"
-    raise CommandError(f"there is no explanation of {safe(words)}. {advice}")
+    raise CommandError(f"there is no explanation of {escaped(words)}. {advice}")
 
 
 def explain(context: Context, sections: Iterable[Section]) -> None:

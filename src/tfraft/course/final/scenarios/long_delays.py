@@ -25,7 +25,7 @@ from tfraft.course.final.scenarios.long_logs import write
 from tfraft.course.final.scenarios.moves import ATTEMPT_MS, LONGEST_TIMEOUT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.old_messages import OldMessages
 from tfraft.course.final.values import size_of
-from tfraft.course.liveness import listed
+from tfraft.course.liveness import join_names
 from tfraft.course.server import CANDIDATE
 from tfraft.record import record
 
@@ -215,7 +215,9 @@ class _Delay:
         if trouble is Trouble.CRASH:
             for name in self._affected:
                 world.crash(name)
-        text = trouble.value.format(listed(self._affected)) if self._affected else "some clients wait for lost answers"
+        text = (
+            trouble.value.format(join_names(self._affected)) if self._affected else "some clients wait for lost answers"
+        )
         world.narrate("Tell", None, f"for {ms / 1000:g} s, {text}")
         if trouble is Trouble.PAUSE:
             _let_pass(world, ms, (self._others, _MESSAGES_OF_ALL))
@@ -269,7 +271,7 @@ class _Delay:
         late = old_messages.between(self._majority)
         if self._rng.random() < 0.5:
             self._rng.shuffle(late)
-        world.narrate("Tell", None, f"old messages arrive, and then {listed(self._majority)} reach each other")
+        world.narrate("Tell", None, f"old messages arrive, and then {join_names(self._majority)} reach each other")
         world.repeat(packet for packet in late if packet.target not in self._affected)
         world.settle()
         if self._affected and not self._fault.keeps_leader:
@@ -341,7 +343,7 @@ def _write_many(world: DirectedNetwork, names: Sequence[str], writes: int) -> No
         _write_at_once(world, names, leader, min(writes - done, _WRITES_AT_ONCE))
     written = len(world.calls) - calls_before
     world.narrate(
-        "Tell", None, f"meanwhile, {listed(list(names))} have answered {written:,} more of the clients' writes"
+        "Tell", None, f"meanwhile, {join_names(list(names))} have answered {written:,} more of the clients' writes"
     )
 
 

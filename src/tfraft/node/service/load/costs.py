@@ -24,7 +24,7 @@ from tfraft.store.repeats import FEW_WORDS
 from tfraft.store.scripting.finding import contains_script
 from tfraft.store.selection import IN
 from tfraft.store.store import Store
-from tfraft.store.transactions import EXEC, apart, commands_in
+from tfraft.store.transactions import EXEC, commands_in, split_commands
 from tfraft.store.types.values import Value
 
 GUESS_S: Final = 10e-6
@@ -92,7 +92,7 @@ def is_quick(command: bytes) -> bool:
     starts = _quick_starts()
     if command[_START] in starts:
         return True
-    return starts.issuperset(map(_start_of, apart(command)))
+    return starts.issuperset(map(_start_of, split_commands(command)))
 
 
 def may_take_long(command: bytes) -> bool:
@@ -106,7 +106,7 @@ def slow_calls_in(command: bytes) -> list[SlowCall]:
     """The calls in an encoded command that are not quick, apart from scripts."""
     starts = _quick_starts()
     calls: list[SlowCall] = []
-    for position, part in enumerate(apart(command)):
+    for position, part in enumerate(split_commands(command)):
         if _start_of(part) not in starts:
             calls += _slow_calls(_words_in(part), position, 0, registry.MAX_DEPTH)
     return calls

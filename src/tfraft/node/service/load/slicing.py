@@ -9,7 +9,7 @@ from typing import Final
 
 from tfraft.core.requests import ClientRequest
 from tfraft.store import codec
-from tfraft.store.transactions import BEHIND_SLOW, apart, cut_short, may_cut_before, together
+from tfraft.store.transactions import BEHIND_SLOW, cut_short, join_commands, may_cut_before, split_commands
 from tfraft.version import CUT_MARKS_SINCE, TIME_SLICES_SINCE
 
 NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", BEHIND_SLOW])
@@ -22,14 +22,14 @@ def first_parts_of(request: ClientRequest, count: int, version: int, *, is_follo
     """A command that executes only the first `count` parts of `request`; None if that is impossible or unnecessary.
 
     `is_followed` means that later batches of its session wait. A cut also returns those to their sender."""
-    parts = apart(request.command)
+    parts = split_commands(request.command)
     if not request.client_id or parts == [request.command]:
         return None
     rest = len(parts) - count
     if not request.in_order:
         may_refuse_rest = len(parts) <= MAX_COMBINED_CALLS and not request.needs_whole_batch
         if rest and may_refuse_rest and version >= TIME_SLICES_SINCE:
-            return together(parts[:count] + [NOT_EXECUTED] * rest)
+            return join_commands(parts[:count] + [NOT_EXECUTED] * rest)
         return None
     if (rest or is_followed) and version >= CUT_MARKS_SINCE and may_cut_before(parts, count):
         return cut_short(parts, count, version)

@@ -10,7 +10,7 @@ from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
-from tfraft.store.transactions import apart, is_marked_command, replies_in, together
+from tfraft.store.transactions import is_marked_command, join_commands, replies_in, split_commands
 
 
 @record
@@ -35,7 +35,7 @@ class Shortage:
 
         A TF.EACH wraps commands of different clients, its parts. The parts that add data are replaced by commands that
         fail."""
-        parts = apart(request.command)
+        parts = split_commands(request.command)
         are_refused = [adds_data(part, version) for part in parts]
         if is_refused_as_a_whole(parts, are_refused):
             on_answer(Answer(AnswerStatus.OVERLOADED, reason=self.reason, cause=self.cause))
@@ -48,7 +48,7 @@ class Shortage:
             on_answer = partial(self._reword, replies.unknown_command(words), on_answer)
         refusal = codec.encode(words)
         kept = [refusal if is_refused else part for part, is_refused in zip(parts, are_refused, strict=True)]
-        return replace(request, command=together(kept)), on_answer
+        return replace(request, command=join_commands(kept)), on_answer
 
     def _reword(self, unknown: bytes, on_answer: OnAnswer, answer: Answer) -> None:
         """Pass on the answer to a TF.EACH, with the proper error in place of each reply `unknown`."""

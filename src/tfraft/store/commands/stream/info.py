@@ -38,7 +38,7 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
         fields[b"groups"] = replies.integer(len(value.groups))
         fields[b"first-entry"] = entry_reply(first[0]) if first else replies.NIL
         fields[b"last-entry"] = entry_reply(last[0]) if last else replies.NIL
-        return replies.named(fields)
+        return replies.named_map(fields)
     match [word.upper() for word in options]:
         case [b"FULL"]:
             count = _DEFAULT_COUNT
@@ -51,7 +51,7 @@ def xinfo_stream(database: Database, args: list[bytes]) -> bytes:
     limit = None if count == 0 else count
     groups = [_full_group(database, value, name, limit) for name in sorted(value.groups)]
     entries = entries_reply(value.entries_between(0, MAX_ID, limit))
-    return replies.named({**_general_fields(value), b"entries": entries, b"groups": replies.array(groups)})
+    return replies.named_map({**_general_fields(value), b"entries": entries, b"groups": replies.array(groups)})
 
 
 def _general_fields(value: StreamValue) -> dict[bytes, bytes]:
@@ -88,7 +88,7 @@ def _full_group(database: Database, value: StreamValue, name: bytes, limit: int 
         for entry_id, consumer, delivered_ms, deliveries in islice(group.pending, limit)
     ]
     consumers = [_full_consumer(database, group, consumer_name, limit) for consumer_name in sorted(group.consumers)]
-    return replies.named(
+    return replies.named_map(
         {
             b"name": replies.bulk(name),
             **_progress(database, value, group),
@@ -109,7 +109,7 @@ def _full_consumer(database: Database, group: ConsumerGroup, name: bytes, limit:
         fields[b"active-time"] = replies.integer(group.active_ms(name))
     fields[b"pel-count"] = replies.integer(group.count_pending(name))
     fields[b"pending"] = replies.array(pending)
-    return replies.named(fields)
+    return replies.named_map(fields)
 
 
 @command("XINFO GROUPS stream", since=2, arity=3, flags="readonly", keys=AFTER_SUBCOMMAND, example="events")
@@ -126,7 +126,7 @@ def _group(database: Database, value: StreamValue, name: bytes) -> bytes:
         b"consumers": replies.integer(len(group.consumers)),
         b"pending": replies.integer(len(group.pending)),
     }
-    return replies.named(fields | _progress(database, value, group))
+    return replies.named_map(fields | _progress(database, value, group))
 
 
 @command(
@@ -152,7 +152,7 @@ def _consumer(database: Database, group: ConsumerGroup, name: bytes) -> bytes:
     if not redis70.applies(database):
         active_ms = group.active_ms(name)
         fields[b"inactive"] = replies.integer(NEVER if active_ms == NEVER else max(database.time_ms - active_ms, 0))
-    return replies.named(fields)
+    return replies.named_map(fields)
 
 
 @command("XINFO HELP", since=2, arity=2, flags="loading stale", keys=None)

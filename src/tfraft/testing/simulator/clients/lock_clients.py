@@ -15,7 +15,7 @@ from tfraft.client.locking.leases import AsyncLease
 from tfraft.errors import LeaseLost, Refused, Unavailable
 from tfraft.testing.simulator.checks.excuses import Setback
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
-from tfraft.testing.simulator.random_streams import between, pick
+from tfraft.testing.simulator.random_streams import pick, uniform
 from tfraft.testing.simulator.violation import Violation
 
 FENCING: Final = "fenced writes of two holders never interleave"
@@ -54,12 +54,12 @@ class LockClient(LeaseHolder):
                 async with self._client.lock("lock", TTL_S, wait_s=pick(self._draw, (0.0, 1.0, 3.0))) as lease:
                     self._world.leases.check_acquired(self._name, lease, TTL_S)
                     if self._draw() < LONG_LEASE_PROBABILITY:
-                        await self._keep(lease, TTL_S, between(self._draw, 0.0, 2 * TTL_S))
+                        await self._keep(lease, TTL_S, uniform(self._draw, 0.0, 2 * TTL_S))
                     for _ in range(pick(self._draw, (1, 2, 3))):
                         await self._write(lease)
 
     async def _write(self, lease: AsyncLease) -> None:
-        cut_off_s = between(self._draw, 0.0, 3 * TTL_S) if self._draw() < CUT_OFF_PROBABILITY else 0.0
+        cut_off_s = uniform(self._draw, 0.0, 3 * TTL_S) if self._draw() < CUT_OFF_PROBABILITY else 0.0
         if cut_off_s:
             self._cut_off(cut_off_s)
         token = b"%d %b" % (lease.token, self._new_token())

@@ -8,7 +8,7 @@ from typing import Final
 from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
 from tfraft.record import record
 from tfraft.store import codec, replies
-from tfraft.store.transactions import replies_in, together, transaction
+from tfraft.store.transactions import join_commands, replies_in, transaction
 from tfraft.testing.judge.history import Reply, Words
 from tfraft.testing.simulator.ledger import result_of_method
 from tfraft.testing.simulator.random_streams import Draw, pick
@@ -76,7 +76,7 @@ class ClientOperation:
         """The encoded command for the state machine."""
         encoded = [codec.encode(list(words)) for words in self.scripts or self.commands]
         if self.is_batch:
-            return together(encoded)
+            return join_commands(encoded)
         return encoded[0] if len(encoded) == 1 else codec.encode(transaction([], encoded))
 
     def is_refused_for_shortage(self, response: bytes) -> bool:

@@ -7,7 +7,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.testing.simulator.clients.operations import ClientOperation
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, RequestSender
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, exponential, pick
 
 STICKY_PROBABILITY: Final = 0.4
 """The probability that a client stays with its node. Such clients reach deposed leaders that have not stepped down."""
@@ -54,7 +54,7 @@ class SimulatedClient:
         self._stopped = True
 
     def _pause(self, mean_s: float, then: Callable[[], None]) -> None:
-        self._loop.call_later(about(self._think_time, mean_s), then)
+        self._loop.call_later(exponential(self._think_time, mean_s), then)
 
     def _next(self) -> None:
         if self._stopped:

@@ -42,7 +42,7 @@ from tfraft.testing.simulator.loops.task_loop import TaskLoop
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.peers import answer_within
 from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.random_streams import RandomStreams, about
+from tfraft.testing.simulator.random_streams import RandomStreams, exponential
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.write_ledger import WriteLedger
 
@@ -166,7 +166,7 @@ class PythonClient(ABC):
         self.tasks.run_inside(callback, args)
 
     def _later(self, mean_s: float, callback: Callable[..., object], *args: object) -> None:
-        self._world.loop.call_later(about(self._draw, mean_s), self._run, "", callback, *args)
+        self._world.loop.call_later(exponential(self._draw, mean_s), self._run, "", callback, *args)
 
     def _start(self, call: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
         self._update_members()
@@ -183,7 +183,7 @@ class PythonClient(ABC):
 
     async def _continues_after(self, mean_s: float) -> bool:
         """Sleep for a random time, and return whether the client should make further calls."""
-        await asyncio.sleep(about(self._draw, mean_s))
+        await asyncio.sleep(exponential(self._draw, mean_s))
         return not self._is_stopped
 
     # --- Connections ---
@@ -253,7 +253,7 @@ class PythonClient(ABC):
         for _ in range(MAX_RETRIES):
             if not (isinstance(result, OutcomeUnknown) and result.can_retry):
                 break
-            await asyncio.sleep(about(self._draw, RETRY_AFTER_S))
+            await asyncio.sleep(exponential(self._draw, RETRY_AFTER_S))
             result = await self._retry(what, result, first_sent_at, commands)
         return result
 

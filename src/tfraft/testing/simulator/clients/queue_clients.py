@@ -16,7 +16,7 @@ from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.redis_clients import RedisClient
 from tfraft.testing.simulator.clients.redis_server import AT_MOST_ONCE_KEY
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import about, pick
+from tfraft.testing.simulator.random_streams import exponential, pick
 from tfraft.testing.simulator.simulated_host import LOOK_AGAIN_S, SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 
@@ -234,7 +234,7 @@ class QueueClient(RedisClient):
         self.jobs.unanswered.append(sent_at)
         self._send([command], on_reply, wait_s=float(timeout))
         if self._step is not None and self._draw() < DISCONNECT_PROBABILITY:
-            self._loop.call_later(about(self._draw, float(timeout) / 2), self._give_up, self._step)
+            self._loop.call_later(exponential(self._draw, float(timeout) / 2), self._give_up, self._step)
 
     def _count_success(self, name: str) -> None:
         self.done[name] = self.done.get(name, 0) + 1

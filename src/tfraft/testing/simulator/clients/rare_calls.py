@@ -9,7 +9,7 @@ from tfraft.errors import ClientClosed, TfRaftError
 from tfraft.store import codec, replies
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
-from tfraft.testing.simulator.random_streams import about, pick
+from tfraft.testing.simulator.random_streams import exponential, pick
 from tfraft.testing.simulator.violation import Violation
 
 THINK_TIME_S: Final = 1.0
@@ -58,7 +58,7 @@ class RareCalls(PythonClient):
         self._world.writes.record_sent([token])
         async with self._cluster:
             write = self._start(self._attempt("the last SET", self._client.set(self._name, token)))
-            await asyncio.sleep(about(self._draw, CLOSES_AFTER_S))
+            await asyncio.sleep(exponential(self._draw, CLOSES_AFTER_S))
         self._record_write(token, await write)
         with suppress(ClientClosed):
             await self._cluster.execute(_GET)

@@ -13,7 +13,7 @@ from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.redis_clients import DISCONNECT_PROBABILITY, RedisClient, SentRequests
 from tfraft.testing.simulator.clients.redis_outcomes import OWN_ERROR, OWN_TEXT, Outcomes, RedisAction
 from tfraft.testing.simulator.clients.redis_server import SimulatedTransport
-from tfraft.testing.simulator.random_streams import about, pick
+from tfraft.testing.simulator.random_streams import exponential, pick
 
 MAX_PARTS: Final = 6
 WEIGHTS: Final = {"write": 9, "mix": 2, "read": 3, "transaction": 2, "watch": 1, "session": 2, "select": 2, "hello": 1}
@@ -173,7 +173,7 @@ class RedisProgram(RedisClient):
         assert self._step is not None, "no reply comes at once"
         self._step.count = sum(len(action.requests) for action in actions)
         if self._draw_feature("impatient"):
-            self._loop.call_later(about(self._draw, EARLY_CLOSE_S), self._give_up, self._step)
+            self._loop.call_later(exponential(self._draw, EARLY_CLOSE_S), self._give_up, self._step)
 
     def _read_late(self) -> float:
         """Stop reading for a while, and return for how long."""

@@ -21,7 +21,7 @@ from tfraft.resp.outage import OutageWatch
 from tfraft.resp.server import RespServer
 from tfraft.resp.state import ServerState
 from tfraft.store.state.waiters import SERVER_BYTES
-from tfraft.store.transactions import apart
+from tfraft.store.transactions import split_commands
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.loops.task_loop import TaskLoop
@@ -68,7 +68,7 @@ class CheckedNode:
 
     def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         """See `RaftNode.request`."""
-        if isinstance(request, ClientRequest) and len(apart(request.command)) > 1:
+        if isinstance(request, ClientRequest) and len(split_commands(request.command)) > 1:
             self._coverage[RareState.WRITTEN_TOGETHER] += 1
 
         def on_checked(answer: Answer) -> None:

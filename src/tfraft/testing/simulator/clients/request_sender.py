@@ -13,7 +13,7 @@ from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.clients.operations import ClientOperation
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import RandomStreams, between, pick
+from tfraft.testing.simulator.random_streams import RandomStreams, pick, uniform
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 
 LOSS: Final = 0.02
@@ -122,10 +122,10 @@ class RequestSender:
         """Deliver a copy of `request` to a random server later. The answer is ignored."""
         target = pick(self._late_copies, list(self._hosts))
         attempt = Attempt(lambda answer: None)
-        self._loop.call_later(between(self._late_copies, *LATE_S), self._deliver, attempt, target, request)
+        self._loop.call_later(uniform(self._late_copies, *LATE_S), self._deliver, attempt, target, request)
 
     def _transmit(self, callback: Callable[..., None], *args: object) -> None:
-        delay_s = between(self._delay, *NETWORK_DELAY_S)
+        delay_s = uniform(self._delay, *NETWORK_DELAY_S)
         if self._lost() >= self.loss:
             self._loop.call_later(delay_s, callback, *args)
 

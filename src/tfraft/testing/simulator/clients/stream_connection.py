@@ -13,7 +13,7 @@ from tfraft.resp.pubsub import Subscribers
 from tfraft.testing.simulator.checks.request_checker import RequestChecker
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
-from tfraft.testing.simulator.random_streams import Draw, about
+from tfraft.testing.simulator.random_streams import Draw, exponential
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 
 RETRANSMISSION_S: Final = 0.2
@@ -62,9 +62,11 @@ class StreamConnection:
         elif self.draw() < RESETS_PER_LOSS * quality.loss:
             if self.source in self.hosts:
                 self.hosts[self.source].resets_at.append(self.loop.now)
-            self.loop.call_later(about(self.draw, NOTICE_S), call, _BROKEN)
+            self.loop.call_later(exponential(self.draw, NOTICE_S), call, _BROKEN)
         else:
-            self.loop.call_later(quality.latency_s + about(self.draw, quality.jitter_s) + link.extra_delay_s, arrive)
+            self.loop.call_later(
+                quality.latency_s + exponential(self.draw, quality.jitter_s) + link.extra_delay_s, arrive
+            )
 
     def _deliver(self, request: NodeRequest, call: _Call) -> None:
         host = self.hosts.get(self.target)

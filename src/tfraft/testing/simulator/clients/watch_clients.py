@@ -15,7 +15,7 @@ from tfraft.store import codec
 from tfraft.store.transactions import transaction
 from tfraft.testing.simulator.clients.request_sender import RequestSender
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import RandomStreams, between, pick
+from tfraft.testing.simulator.random_streams import RandomStreams, pick, uniform
 from tfraft.testing.simulator.violation import Violation
 
 _COUNTERS: Final = (b"watched:z", b"watched:a")
@@ -99,7 +99,7 @@ class WatchClient:
                 self._acknowledged += 1
             if answer.status is not AnswerStatus.OK:
                 self._leader = answer.leader_hint
-            self._loop.call_later(between(self._draw, 0.0, 0.2), self._write)
+            self._loop.call_later(uniform(self._draw, 0.0, 0.2), self._write)
 
         if not self._is_stopped:
             self._sender.send(self._leader or pick(self._draw, self._servers()), INCREMENT, on_answer)
@@ -108,8 +108,8 @@ class WatchClient:
         def on_answer(answer: Answer) -> None:
             self.watch.check(answer)
             if self._draw() < 0.02:
-                self._break_ends_at = self._loop.now + between(self._draw, 0.0, 10.0)
-            self._loop.call_later(between(self._draw, 0.0, 0.05), self._poll)
+                self._break_ends_at = self._loop.now + uniform(self._draw, 0.0, 10.0)
+            self._loop.call_later(uniform(self._draw, 0.0, 0.05), self._poll)
 
         if self._is_stopped:
             is_idle = not self.what_is_missing()

@@ -17,7 +17,7 @@ from tfraft.store.sessions import Sessions
 from tfraft.testing.simulator.checks.oracle import Oracle
 from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import RandomStreams, about, pick
+from tfraft.testing.simulator.random_streams import RandomStreams, exponential, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import NextStore, StateMachineChecker
 from tfraft.testing.simulator.violation import Violation
@@ -72,7 +72,7 @@ class BackupOperator:
     def begin(self) -> None:
         """Start taking backups, if the plan includes them."""
         if self._every_s is not None:
-            self._loop.call_later(about(self._draw, self._every_s), self._send_periodically)
+            self._loop.call_later(exponential(self._draw, self._every_s), self._send_periodically)
 
     def stop(self) -> None:
         """Stop taking backups."""

@@ -13,7 +13,7 @@ from tfraft.testing.simulator.checks.quorum import tolerates_a_failure
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
 from tfraft.testing.simulator.plan import FaultKind, Plan, PlannedFault, Trigger
-from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick, sample
+from tfraft.testing.simulator.random_streams import RandomStreams, exponential, pick, sample, uniform
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 
 TRIGGER_DELAY_S: Final = 0.004
@@ -181,9 +181,9 @@ class FaultInjector:
             if host.server_id == target or draw() < MISSING_REPORTS:
                 continue
             if draw() < LATE_REPORTS:
-                delay_s = between(draw, 0.0, 2 * self._plan.config.election_timeout_s)
+                delay_s = uniform(draw, 0.0, 2 * self._plan.config.election_timeout_s)
             else:
-                delay_s = about(draw, 3 * self._plan.latency_s)
+                delay_s = exponential(draw, 3 * self._plan.latency_s)
             self._loop.call_later(delay_s, self._report, host, target)
 
     def _report_healthy_leader_gone(self) -> None:
@@ -194,7 +194,7 @@ class FaultInjector:
         host = pick(draw, list(self._hosts.values()))
         if leader is not None and host.running and not leader_is_busy(host.raft):
             host.report_gone(leader.server_id)
-        self._loop.call_later(about(draw, FALSE_REPORT_EVERY_S), self._report_healthy_leader_gone)
+        self._loop.call_later(exponential(draw, FALSE_REPORT_EVERY_S), self._report_healthy_leader_gone)
 
     def _report(self, host: SimulatedHost, target: ServerId) -> None:
         if not self._stopped:
@@ -204,7 +204,7 @@ class FaultInjector:
 
     def _schedule_next(self, kind: FaultKind) -> None:
         draw = self._streams.stream("next fault", kind)
-        at_s = self._plan.near_a_burst(self._loop.now + about(draw, self._plan.fault_every_s[kind]), draw)
+        at_s = self._plan.near_a_burst(self._loop.now + exponential(draw, self._plan.fault_every_s[kind]), draw)
         self._loop.call_at(at_s, self._inject_periodically, kind)
 
     def _inject_periodically(self, kind: FaultKind) -> None:
@@ -241,7 +241,7 @@ class FaultInjector:
         return tuple(name for name in self._hosts if name == host.server_id or draw() < 0.5)
 
     def _duration_s(self, draw: Callable[[], float]) -> float:
-        return min(between(draw, *DURATION) * self._plan.config.election_timeout_s, MAX_DURATION_S)
+        return min(uniform(draw, *DURATION) * self._plan.config.election_timeout_s, MAX_DURATION_S)
 
     # --- Injection and repair ---
 
@@ -268,7 +268,7 @@ class FaultInjector:
         elif fault.kind is FaultKind.DISK_ERROR:
             disk.failing = True
         else:
-            disk.slowness = between(self._streams.stream("slowness", host.server_id), *SLOW_DISK)
+            disk.slowness = uniform(self._streams.stream("slowness", host.server_id), *SLOW_DISK)
             self._repair_later(fault, disk.heal)
 
     def _inject_link_fault(self, fault: PlannedFault) -> None:

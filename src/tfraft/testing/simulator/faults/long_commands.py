@@ -12,7 +12,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
 from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.random_streams import RandomStreams, about, between, pick
+from tfraft.testing.simulator.random_streams import RandomStreams, exponential, pick, uniform
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 
@@ -53,7 +53,7 @@ class LongCommands:
     def begin(self) -> None:
         """Start the next command after a while, unless the plan has none, or is over by then."""
         if (every_s := self._plan.long_command_every_s) is not None:
-            at_s = self._loop.now + about(self._draw, every_s)
+            at_s = self._loop.now + exponential(self._draw, every_s)
             self._loop.call_at(min(at_s, self._plan.duration_s), self._start_one)
 
     def _start_one(self) -> None:
@@ -67,14 +67,14 @@ class LongCommands:
             return
         if leader is not None and all(host.node.busy.may_notify for host in self._hosts.values() if host.node):
             self._term = self._term or leader.raft.current_term
-            duration_s = between(self._draw, *DURATION_S)
+            duration_s = uniform(self._draw, *DURATION_S)
             first = pick(self._draw, [leader, leader, *self._hosts.values()])
             self.compute(first, duration_s)
             if first is leader and self._draw() < 0.5:
                 followers = [host for host in self._hosts.values() if host is not leader]
                 for host in followers:
-                    delay_s = duration_s + between(self._draw, 0.0, 2 * self._plan.config.heartbeat_interval_s)
-                    self._loop.call_later(delay_s, self.compute, host, duration_s * between(self._draw, 0.5, 1.5))
+                    delay_s = duration_s + uniform(self._draw, 0.0, 2 * self._plan.config.heartbeat_interval_s)
+                    self._loop.call_later(delay_s, self.compute, host, duration_s * uniform(self._draw, 0.5, 1.5))
         self.begin()
 
     def compute(self, host: SimulatedHost, duration_s: float) -> None:
@@ -101,6 +101,6 @@ class LongCommands:
             for server in host.raft.peers:
                 self._network.send(host.server_id, server, notice)
             if self._draw() < LONG_CALLS:
-                step_s = between(self._draw, 0.0, 0.7 * GRACE_S)
+                step_s = uniform(self._draw, 0.0, 0.7 * GRACE_S)
         next_at = min(self._loop.now + step_s, ends_at)
         self._loop.call_at(next_at, self._step, host, life, ends_at, next_at - self._loop.now)

@@ -21,7 +21,7 @@ from tfraft.testing.simulator.coverage import Coverage, RareState
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.membership_changes import RandomChanges
 from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, pick
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, exponential, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 
 MAX_VOTERS: Final = 7
@@ -64,7 +64,7 @@ class PeriodicOperator(ABC):
     def begin(self) -> None:
         """Start sending requests, if the plan includes them."""
         if self._every_s is not None:
-            at_s = self._plan.near_a_burst(self._loop.now + about(self._when, self._every_s), self._when)
+            at_s = self._plan.near_a_burst(self._loop.now + exponential(self._when, self._every_s), self._when)
             self._loop.call_at(at_s, self._send_periodically)
 
     def stop(self) -> None:
@@ -124,7 +124,7 @@ class MembershipOperator(PeriodicOperator):
             return
         host = self._hosts[self._newcomer()]
         host.pause()
-        self._loop.call_later(about(self._what, 2 * self._plan.config.election_timeout_s), host.resume)
+        self._loop.call_later(exponential(self._what, 2 * self._plan.config.election_timeout_s), host.resume)
         self._send_change(AddServer(host.server_id, host.server_id))
 
     def _send_to(self, leader: SimulatedHost) -> None:
@@ -133,7 +133,9 @@ class MembershipOperator(PeriodicOperator):
         if self._second() < SECOND_PROBABILITY:
             self._loop.call_later(self._second() * SECOND_WITHIN_S, self._send_change, self._draw_request(leader))
         if self._repeat() < REPEAT_PROBABILITY:
-            self._loop.call_later(about(self._repeat, self._plan.config.election_timeout_s), self._send_change, request)
+            self._loop.call_later(
+                exponential(self._repeat, self._plan.config.election_timeout_s), self._send_change, request
+            )
 
     def _draw_request(self, leader: SimulatedHost) -> MembershipChange:
         raft = leader.raft

@@ -26,7 +26,7 @@ from tfraft.core.requests import NodeRequest
 from tfraft.node.busy import still_arriving
 from tfraft.ports import OnAnswer, OnReply
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import Draw, RandomStreams, about, between
+from tfraft.testing.simulator.random_streams import Draw, RandomStreams, exponential, uniform
 from tfraft.testing.simulator.violation import Violation
 
 LATE_COPY_S: Final = (0.3, 6.0)
@@ -198,7 +198,7 @@ class SimulatedNetwork:
         link = self.link(source, target)
         link_quality = self.link_quality
         # Draw the delay even if the message is lost, so that message n of a link always has the same delay.
-        delay_s = link_quality.latency_s + about(link.jitter, link_quality.jitter_s) + link.extra_delay_s
+        delay_s = link_quality.latency_s + exponential(link.jitter, link_quality.jitter_s) + link.extra_delay_s
         is_lost = link_quality.loss and link.lost() < link_quality.loss
         if is_lost or link.blocks or target not in self._servers:
             if self._on_event is not None:
@@ -215,11 +215,11 @@ class SimulatedNetwork:
             link.last_arrival_at = arrival_at
         self._loop.call_at(arrival_at, deliver)
         if link_quality.duplication and link.doubled() < link_quality.duplication:
-            self._loop.call_later(delay_s + about(link.copy_jitter, link_quality.jitter_s), deliver)
+            self._loop.call_later(delay_s + exponential(link.copy_jitter, link_quality.jitter_s), deliver)
             if self._on_event is not None:
                 self._on_event("DuplicateMessage", source, target, message)
         if link_quality.zombies and link.returns() < link_quality.zombies:
-            self._loop.call_later(between(link.return_time, *LATE_COPY_S), deliver)
+            self._loop.call_later(uniform(link.return_time, *LATE_COPY_S), deliver)
 
     def _occupy(self, source: ServerId, target: ServerId, duration_s: float) -> float:
         """Use a link for this time, once it is free. Returns the time from now until that is over."""
