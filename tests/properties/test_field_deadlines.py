@@ -103,4 +103,4 @@ def test_fields_expire_as_in_a_simple_model(steps):
             store.apply(codec.encode(command_for((name, *arguments))))
         assert store.next_deadline_ms() == model.next_deadline_ms()
         for key, fields in model.hashes.items():
-            assert dict(store._shared.first.get(key) or {}).keys() == fields.keys()
+            assert dict(store._shared.database_0.get(key) or {}).keys() == fields.keys()

@@ -102,7 +102,7 @@ def indexed(monkeypatch):
 )
 def test_a_command_does_not_walk_through_a_value_with_an_index(monkeypatch, indexed, command):
     for kind in (b"s", b"h"):
-        monkeypatch.setattr(type(indexed._shared.first.get(kind)), "__iter__", None)
+        monkeypatch.setattr(type(indexed._shared.database_0.get(kind)), "__iter__", None)
     assert not isinstance(ask(indexed, command), replies.ErrorReply)
 
 

@@ -31,7 +31,7 @@ def stream_of(many):
 def extended(many=MANY):
     """A store with everything that is new, and its first database."""
     store = Store()
-    database = store._shared.first
+    database = store._shared.database_0
     database.create(b"list", ListValue(b"item %d" % number for number in range(many)))
     members = SortedSetValue()
     for number in range(many):
@@ -110,7 +110,7 @@ def test_the_order_of_a_list_is_part_of_the_checksums():
     stores = []
     for items in ([b"a", b"b"], [b"b", b"a"]):
         store = Store()
-        store._shared.first.create(b"list", ListValue(items))
+        store._shared.database_0.create(b"list", ListValue(items))
         stores.append(store)
     assert stores[0].digest() != stores[1].digest()
     assert fingerprint_of(stores[0]) != fingerprint_of(stores[1])
@@ -148,7 +148,7 @@ def test_an_invalid_part_of_a_value_is_reported_as_damage(damage):
     from tfraft.store.snapshots.snapshot import add_rows
 
     with pytest.raises(CorruptState, match="damaged"):
-        add_rows(Store()._shared.first, [(b"key", msgspec.msgpack.Ext(code, part), None)])
+        add_rows(Store()._shared.database_0, [(b"key", msgspec.msgpack.Ext(code, part), None)])
 
 
 def test_the_memory_of_a_large_hash_is_freed_in_steps():

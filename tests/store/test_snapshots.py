@@ -58,7 +58,7 @@ def test_a_snapshot_keeps_the_insertion_order_of_fields_and_members(filled: Stor
     decoder = msgspec.msgpack.Decoder(list[tuple[bytes, msgspec.Raw, int | None]] | int)
     rows: dict[bytes, object] = {key: content for key, content, _ in reader.rows(decoder)}
     reader.end()
-    assert list(rows) == list(filled._shared.first.keys())
+    assert list(rows) == list(filled._shared.database_0.keys())
     assert rows[b"hash"] == msgspec.Raw(msgspec.msgpack.encode({b"b": b"1", b"a": b"2"}))
     assert rows[b"set"] == msgspec.Raw(msgspec.msgpack.encode([b"z", b"y", b"x"]))
 
@@ -269,7 +269,7 @@ def test_a_value_is_not_copied_after_the_snapshot_has_written_it() -> None:
 
 @pytest.mark.parametrize("given_up", [True, False])
 def test_a_value_is_not_copied_after_the_snapshot_is_complete_or_closed(filled: Store, given_up: bool) -> None:
-    database = filled._shared.first
+    database = filled._shared.database_0
     stored = database.get(b"hash")
     pieces = filled.snapshot()
     next(pieces)

@@ -32,7 +32,7 @@ def fill(store, commands, keys):
 def tracked_in(store):
     """The number of references that the collector follows in the keys and values, by the type of their holders."""
     gc.collect(0)  # Tuples are untracked when they survive their first collection.
-    buckets = store._shared.first._buckets
+    buckets = store._shared.database_0._buckets
     waiting, seen, found = [bucket.values for bucket in buckets if bucket.values], set(), Counter()
     while waiting:
         holder = waiting.pop()

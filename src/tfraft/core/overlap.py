@@ -16,9 +16,9 @@ MAX_UNANSWERED: Final = 2 * STARTS_PER_ROUND_TRIP
 
 @dataclass(slots=True)
 class Overlap:
-    """Round trips of one kind. They overlap if they take at least `from_s`."""
+    """Round trips of one kind. They overlap if they take at least `min_round_trip_s`."""
 
-    from_s: float
+    min_round_trip_s: float
     round_trip_s: float = 0.0
     """The fastest of the recent round trips. The value at most doubles with each round trip, so that a brief delay has
     no effect."""
@@ -27,12 +27,12 @@ class Overlap:
 
     def finished(self, took_s: float) -> None:
         """Note how long a round trip has taken."""
-        self.round_trip_s = min(took_s, max(2 * self.round_trip_s, self.from_s / 4))
+        self.round_trip_s = min(took_s, max(2 * self.round_trip_s, self.min_round_trip_s / 4))
 
     @property
     def is_on(self) -> bool:
         """Whether round trips are slow enough to overlap."""
-        return self.round_trip_s >= self.from_s
+        return self.round_trip_s >= self.min_round_trip_s
 
     def next_at(self, unanswered: int) -> float:
         """When the next round trip may start while `unanswered` others are in progress. An answer may make it

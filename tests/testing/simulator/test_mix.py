@@ -9,7 +9,7 @@ import pytest
 from tfraft.cli.app import run
 from tfraft.cli.commands import simulate
 from tfraft.errors import PackageMissing
-from tfraft.node.service.founding import Founding
+from tfraft.node.service.founding import FoundingWait
 from tfraft.testing.simulator.mix import DURATION_S, SHARES, apply_mix
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages
 from tfraft.testing.simulator.replays import read_replay, write_replay
@@ -174,6 +174,6 @@ def test_fixed_membership_changes_no_voter_and_loses_no_disk(plans_of):
 @pytest.mark.ci
 @pytest.mark.lua
 def test_write_before_all_founders_vote_is_found(monkeypatch):
-    monkeypatch.setattr(Founding, "is_pending", lambda self: False)
+    monkeypatch.setattr(FoundingWait, "is_pending", lambda self: False)
     plan = next(plan for seed in range(1, 101) if (plan := plan_of(seed, 3.0)).founds_in_turn and plan.servers > 2)
     assert run_plan(plan, Trace()).violation.rule == "a new cluster stores nothing until all founders vote"

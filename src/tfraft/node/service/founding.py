@@ -15,7 +15,7 @@ from tfraft.ports import OnAnswer
 from tfraft.store.store import Store
 
 
-class Founding:
+class FoundingWait:
     """The rule for a server whose settings list this many `founders`."""
 
     def __init__(self, raft: RaftState, store: Store, founders: int) -> None:

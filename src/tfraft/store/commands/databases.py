@@ -96,7 +96,7 @@ def tf_in(database: Database, args: list[bytes]) -> bytes:
     target, inner = resolve_database(database, args)
     if inner is args:  # `resolve_database` returns invalid arguments unchanged.
         raise CommandFailed(b"ERR TF.IN takes the number of a database and a single command")
-    if target is not database.shared.first and not _reads_inside(args):
+    if target is not database.shared.database_0 and not _reads_inside(args):
         database.shared.is_extended = True
     return registry.run(target, inner)
 
