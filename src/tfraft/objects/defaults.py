@@ -1,8 +1,8 @@
 """The defaults of fields.
 
 Each server has its own copy of a class, so a default such as `uuid4()` or `settings.LIMIT` may differ between them.
-Such a *computed* default is stored before it is first used. A literal default is not stored, so it changes when the
-code changes.
+Such a default, which code computes, is stored before it is first used. A literal default is not stored, so it changes
+when the code changes.
 """
 
 import ast

@@ -4,9 +4,9 @@ After `self.last = self.orders[name] = order`, both places have the same object 
 place is stored as separate JSON. A change in a later call would affect only one copy, whereas in plain Python it
 affects both. Such a change is refused. Storing the object twice is allowed, since many objects are never changed again.
 
-An object that occurs more than once at the end of a call becomes a *group*, whose *members* are its stored copies. The
-note of each entry says where in its value there are members of groups (see `entries.py`), and one hash has the number
-of members of each group.
+An object that occurs more than once at the end of a call becomes a *sharing group*, whose members are its stored
+copies. The note of each entry says where in its value there are members of groups (see `entries.py`), and one hash has
+the number of members of each group.
 """
 
 import os

@@ -466,19 +466,19 @@ class StoredSequence(_View, MutableSequence[Any]):
     """Stands for a list. Its entries are named by their indexes.
 
     An insertion or deletion moves all later items. From the first moved item on, the items are kept in a real list, the
-    *tail*, until `flush` stores them."""
+    list `pending`, until `flush` stores them."""
 
-    __slots__ = ("_entries", "_tail", "_tail_start", "_values")
+    __slots__ = ("_entries", "_pending", "_pending_start", "_values")
     _empty: Any = []  # noqa: RUF012 -- it is never changed
 
     def __init__(self, entries: FieldEntries, values: ValueCodec) -> None:
         self._entries = entries
         self._values = values
-        self._tail_start = len(entries.data)
-        self._tail: list[Any] = []
+        self._pending_start = len(entries.data)
+        self._pending: list[Any] = []
 
     def __len__(self) -> int:
-        return self._tail_start + len(self._tail)
+        return self._pending_start + len(self._pending)
 
     def __getitem__(self, index: Any) -> Any:
         found = self._positions(index)
@@ -488,11 +488,11 @@ class StoredSequence(_View, MutableSequence[Any]):
         found = self._positions(index, "assignment ")
         if isinstance(found, range):
             items = list(value)
-            self._tail_from(0)[index] = items
-        elif found < self._tail_start:
+            self._pending_from(0)[index] = items
+        elif found < self._pending_start:
             self._entries.put(b"%d" % found, self._values, value)
         else:
-            self._tail[found - self._tail_start] = value
+            self._pending[found - self._pending_start] = value
 
     def __delitem__(self, index: Any) -> None:
         found = self._positions(index, "assignment ")
@@ -501,8 +501,8 @@ class StoredSequence(_View, MutableSequence[Any]):
         else:
             positions = found if found.step > 0 else found[::-1]
         if positions:
-            tail = self._tail_from(positions[0])
-            del tail[positions[0] - self._tail_start : positions[-1] + 1 - self._tail_start : positions.step]
+            pending = self._pending_from(positions[0])
+            del pending[positions[0] - self._pending_start : positions[-1] + 1 - self._pending_start : positions.step]
 
     def __reversed__(self) -> Iterator[Any]:
         def from_position(position: int) -> Iterator[Any]:
@@ -524,47 +524,47 @@ class StoredSequence(_View, MutableSequence[Any]):
     __mul__ = __rmul__ = _operator_on_copy(operator.mul)
 
     def __imul__(self, times: int) -> Self:  # type: ignore[misc]
-        self._tail_from(0).__imul__(times)
+        self._pending_from(0).__imul__(times)
         return self
 
     def append(self, value: Any) -> None:
-        self._tail.append(value)
+        self._pending.append(value)
 
     def insert(self, index: int, value: Any) -> None:
         position, _, _ = slice(operator.index(index), None).indices(len(self))  # Clamps the index, as a list does.
-        self._tail_from(position).insert(position - self._tail_start, value)
+        self._pending_from(position).insert(position - self._pending_start, value)
 
     def pop(self, index: int = -1) -> Any:
         if not -len(self) <= operator.index(index) < len(self):
             raise IndexError("pop index out of range" if self else "pop from empty list")
         position = index % len(self)
-        return self._tail_from(position).pop(position - self._tail_start)
+        return self._pending_from(position).pop(position - self._pending_start)
 
     def reverse(self) -> None:
-        self._tail_from(0).reverse()
+        self._pending_from(0).reverse()
 
     def sort(self, **options: Any) -> None:
         """As for a list."""
-        self._tail_from(0).sort(**options)
+        self._pending_from(0).sort(**options)
 
     def clear(self) -> None:
         self._entries.clear()
-        self._tail_start = 0
-        self._tail = []
+        self._pending_start = 0
+        self._pending = []
 
     def copy(self) -> list[Any]:
         return list(map(self._item_at, range(len(self))))
 
     @property
-    def tail(self) -> list[Any]:
+    def pending(self) -> list[Any]:
         """The items that are not in the entries yet. Do not change it."""
-        return self._tail
+        return self._pending
 
     def flush(self) -> None:
-        """Store the tail in the entries."""
+        """Store the pending items in the entries."""
         for position in range(len(self), len(self._entries.data)):
             self._entries.delete(b"%d" % position)
-        for position, item in enumerate(self._tail, self._tail_start):
+        for position, item in enumerate(self._pending, self._pending_start):
             self._entries.put(b"%d" % position, self._values, item)
 
     def _positions(self, index: Any, purpose: str = "") -> int | range:
@@ -574,13 +574,13 @@ class StoredSequence(_View, MutableSequence[Any]):
             raise IndexError(f"list {purpose}index out of range") from None
 
     def _item_at(self, position: int) -> Any:
-        if position >= self._tail_start:
-            return self._tail[position - self._tail_start]
+        if position >= self._pending_start:
+            return self._pending[position - self._pending_start]
         return self._entries.get(b"%d" % position, self._values)
 
-    def _tail_from(self, position: int) -> list[Any]:
-        """Extend the tail backwards until it includes `position`, and return it."""
-        if position < self._tail_start:
-            self._tail[:0] = list(map(self._item_at, range(position, self._tail_start)))
-            self._tail_start = position
-        return self._tail
+    def _pending_from(self, position: int) -> list[Any]:
+        """Extend the pending items backwards until they include `position`, and return them."""
+        if position < self._pending_start:
+            self._pending[:0] = list(map(self._item_at, range(position, self._pending_start)))
+            self._pending_start = position
+        return self._pending

@@ -3,10 +3,10 @@
 In plain Python, hooks run once. But we rebuild a record whenever it is read, and run its hooks again, so that they set
 the attributes that they derive. In that run they can neither refuse the record nor replace its stored values.
 
-A value that a method has built or changed is *judged*: its hooks run, and each exception is a *complaint*. A complaint
-fails the call, unless it also applies to a value that the call has read. Suppose a validator requires that a booking
-starts in the future. After that time, a method can still add a note to the booking, or move it to another field, but
-cannot give it another start in the past.
+The hooks of a value that a method has built or changed run once more, to validate it. A validation error fails the
+call, unless it also applies to a value that the call has read. Suppose a validator requires that a booking starts in
+the future. After that time, a method can still add a note to the booking, or move it to another field, but cannot give
+it another start in the past.
 """
 
 from collections import deque
@@ -17,7 +17,7 @@ from typing import Any
 
 from tfraft.objects.values.records import kind_of, parts_in
 
-Complaints = dict[Hashable, Exception]
+ValidationErrors = dict[Hashable, Exception]
 """The exceptions of hooks. Two exceptions have the same key if the same rule has refused the same value."""
 
 
@@ -65,19 +65,19 @@ def put_back(part: Any, contents: list[Any]) -> None:
         part.extend(contents)
 
 
-def complaints_about(value: Any, *, is_input: bool = False) -> Complaints:
+def validation_errors(value: Any, *, is_input: bool = False) -> ValidationErrors:
     """The exceptions that the hooks of the records in a value raise. They may change the value, so pass a copy."""
     records = [(kind, part) for _, part in parts_in(value) if (kind := kind_of(part.__class__))]
     # Records with their own JSON are encoded for the check, so they come first, before any hook has changed them.
     records.sort(key=lambda kind_and_record: not kind_and_record[0].has_own_json)
     for kind, record in records:
-        kind.prepare_judging(record)
-    complaints: Complaints = {}
+        kind.prepare_validation(record)
+    errors: ValidationErrors = {}
     for kind, record in records:
         for refusal in kind.refusals_of(record, is_input=is_input):
             key = refusal.name, _rule_of(refusal.cause), _repr_if_scalar(refusal.value)
-            complaints[key] = refusal.error
-    return complaints
+            errors[key] = refusal.error
+    return errors
 
 
 def _rule_of(error: object) -> Hashable:
@@ -93,7 +93,7 @@ def _repr_if_scalar(value: Any) -> str:
 
 
 class Originals:
-    """The values with hooks that one call has read. Their hooks run only if a new value causes a complaint."""
+    """The values with hooks that one call has read. Their hooks run only if a new value fails its validation."""
 
     def __init__(self) -> None:
         self._readers: deque[Callable[[], Any]] = deque()
@@ -108,14 +108,14 @@ class Originals:
         self._readers.clear()
         self._excused.clear()
 
-    def check(self, complaints: Complaints) -> None:
-        """Raise one of the `complaints`, unless each of them also applies to a value that was read."""
+    def check(self, errors: ValidationErrors) -> None:
+        """Raise one of the `errors`, unless each of them also applies to a value that was read."""
         # A migration stores values in the order in which it has read them, so each search goes on where the last ended.
         for _ in range(len(self._readers)):
-            if self._excused.issuperset(complaints):
+            if self._excused.issuperset(errors):
                 return
-            self._excused.update(complaints_about(self._readers[0]()))
+            self._excused.update(validation_errors(self._readers[0]()))
             self._readers.rotate(-1)
-        for key, error in complaints.items():
+        for key, error in errors.items():
             if key not in self._excused:
                 raise error

@@ -1,6 +1,6 @@
-"""RecordKind: one interface to dataclasses, attrs classes, msgspec structs and pydantic models (all called *records*).
+"""RecordKind: one interface to dataclasses, attrs classes, msgspec structs and pydantic models (all called records).
 
-`plain_classes.py`, `structs.py` and `models.py` implement it. For *hooks* and *judging*, see `hooks.py`.
+`plain_classes.py`, `structs.py` and `models.py` implement it. For hooks, see `hooks.py`.
 
 Attributes go by their names in Python. The `label` of an attribute is its name in whatever is stored or sent.
 """
@@ -183,7 +183,7 @@ class RecordKind:
                 have_passed = False
         return have_passed
 
-    def prepare_judging(self, record: Any) -> None:
+    def prepare_validation(self, record: Any) -> None:
         """Call this for all records in a value before `refusals_of` any of them."""
 
     def refusals_of(self, record: Any, *, is_input: bool) -> Iterator[Refusal]:

@@ -304,7 +304,7 @@ class Model(RecordKind):
                 parsed = _call_validator(function, parsed)
         return parsed
 
-    def prepare_judging(self, record: Any) -> None:
+    def prepare_validation(self, record: Any) -> None:
         """Mark the unset fields that must be validated as set.
 
         pydantic does not validate a default, but the default may have been changed in place. A literal may be a

@@ -1,7 +1,7 @@
 """Describes types, so that two versions of a class can be compared during a deploy.
 
 JSON hides several kinds of change: an attribute that the reader lacks is dropped, the value of an enum may have come to
-stand for another member, and pydantic reads "007" as 7. The *shape* of a type lists all that can occur in it, by path:
+stand for another member, and pydantic reads "007" as 7. The shape of a type lists all that can occur in it, by path:
 
     wish.price          an attribute, by the name that it is `StoredAs`
     wish.price:int      a kind of value
