@@ -115,23 +115,27 @@ class _ModelBuilder:
         attributes of that result that are as they were stored.
 
         Raises LookupError if the JSON does not fit the types."""
+        # The iterators are lazy: a later candidate runs code of the user, and `_choose` goes on where `next` stopped.
         candidates = {
             name: self._candidates(name, validated, name in same) for name in self.readers if name in self.stored
         }
         fields: dict[str, Any] = {}
         for name in self.readers:
             if name in candidates:
-                fields[name] = next(candidates[name])
+                fields[name] = next(candidates[name])  # Raises LookupError if no value has the field's type.
             elif validated is None:
-                fields[name] = self.kind.default_of(name, fields)
-            else:
+                fields[name] = self.kind.default_of(name, fields)  # Raises LookupError if the field is required.
+            else:  # The field is not stored, and pydantic has supplied its default.
                 fields[name] = getattr(validated, name)
-        if fields and not self.stored:
+        if fields and not self.stored:  # JSON without any attribute, such as a number, is no model of defaults.
             raise LookupError
         model = self.kind.construct(fields, self.stored)
+        # A field that would be stored differently needs another candidate. If there is none, but pydantic has accepted
+        # the JSON, the first one stays: a serializer of the user need not give the same JSON twice.
         for name in candidates.keys() - _unchanged_names(self.kind, model, self.stored, _is_similar):
             if not self._choose(model, name, candidates[name]) and validated is None:
                 raise LookupError(name)
+        # The hooks run to set the attributes that they derive. They must not replace a stored one (see `hooks.py`).
         kept = {name: value for name, value in self.kind.fields_of(model).items() if name in self.stored}
         with kept_as_it_is(kept):
             self.kind.run_hooks(model)

@@ -9,6 +9,9 @@ An attribute has up to four keys:
 
 JSON is parsed only where its type has such attributes, and all other bytes stay as they are. In a union, the form says
 which member's keys apply. Without a form, it is the member that fits best, as in `rebuilding.py`.
+
+A form finds a record by its path, such as `$.orders[2]`. Paths are stored, so they must be built exactly as in
+`records.parts_in`: the attribute of a record has its label, and any other part has its position, also in a TypedDict.
 """
 
 import re
@@ -222,9 +225,8 @@ class Renaming:
         Also returns the classes of its records, because the new keys may no longer distinguish them. `as_input` means
         that the result goes to validators unchanged. Raises ValueError."""
         translation = _Translation(self, dict(classes), is_reading=True, as_input=as_input)
-        return msgspec.json.encode(
-            translation.translated(msgspec.Raw(data), self._root, "$", "python")
-        ), translation.classes
+        translated = translation.translated(msgspec.Raw(data), self._root, "$", "python")
+        return msgspec.json.encode(translated), translation.classes
 
 
 def old_aliases_in(annotation: Any) -> dict[str, str]:
@@ -274,34 +276,36 @@ class _Translation:
     def _translate_member(self, parsed: Any, member: _Member, path: str, style: str) -> Any:
         kind = member.kind
         if self._as_input and _expects_aliases(kind):
-            style = "expected"
+            style = "expected"  # Also for all records inside, since pydantic reads them in the same call.
 
-        def attribute(name: str, part: msgspec.Raw, index: int) -> Any:
-            inner = f"{path}.{kind.label(name)}" if kind else f"{path}[{index}]"
+        def attribute(name: str, part: msgspec.Raw, position: int = 0) -> Any:
+            inner = f"{path}.{kind.label(name)}" if kind else f"{path}[{position}]"
             return self.translated(part, member.nodes[name], inner, style)
 
-        if kind and kind.is_root:
-            return attribute("root", msgspec.Raw(msgspec.json.encode(parsed)), 0)
-        if kind and kind.is_array:
-            by_index = dict(enumerate(kind.names, start=0 if kind.tag is None else 1))
+        if kind and kind.is_root:  # The JSON of a RootModel is that of its only attribute.
+            return attribute("root", msgspec.Raw(msgspec.json.encode(parsed)))
+        if kind and kind.is_array:  # A struct with `array_like` has no keys. Its tag, if any, comes first.
+            by_position = dict(enumerate(kind.names, start=0 if kind.tag is None else 1))
             return [
-                attribute(by_index[position], part, position) if position in by_index else part
+                attribute(by_position[position], part) if position in by_position else part
                 for position, part in enumerate(parsed)
             ]
         names = self._names_in(parsed, member)
         result = {}
-        for index, (key, part) in enumerate(parsed.items()):
+        for position, (key, part) in enumerate(parsed.items()):
             if key in names:
-                name = names[key]
-                new_key = getattr(member.keys[name], style)
-                result[new_key] = attribute(name, part, index)
-            elif key not in member.by_python_key:  # Otherwise, it is left from an earlier attribute with that name.
+                new_key = getattr(member.keys[names[key]], style)
+                result[new_key] = attribute(names[key], part, position)
+            elif key in member.by_python_key:
+                continue  # It is left from an earlier attribute, and must not be read as the one that now has its name.
+            else:  # A tag, or an extra of a model. If an attribute gets the same key, the attribute wins.
                 result.setdefault(key, part)
         if self._is_reading:
+            # An attribute without a key of its own may be nested in another value, as with pydantic's `AliasPath`.
             for name in member.keys.keys() - names.values():
                 new_key = getattr(member.keys[name], style)
                 for part in _found_at(member.keys[name].paths, parsed):
-                    result.setdefault(new_key, attribute(name, part, 0))
+                    result.setdefault(new_key, attribute(name, part))
         return result
 
     def _names_in(self, parsed: dict[str, Any], member: _Member) -> dict[str, str]:
@@ -310,39 +314,46 @@ class _Translation:
         return {key: name for key, name in member.by_python_key.items() if key in parsed}
 
     def _member_for(self, parsed: Any, node: _TypeNode, path: str) -> _Member | None:
+        """The member whose keys apply to this JSON. With None, its own keys stay as they are, like those of a dict."""
         members = [member for member in node.members if member.has_outline_of(parsed)]
         if path in self.classes:
+            # The form names the class. If the type no longer has that class, the decoder reports it.
             return next((member for member in members if has_name(member.cls, self.classes[path][0])), None)
         if not self._is_reading:
+            # The form of a new value names each record of a labelled class, so this JSON is not one of them.
             members = [member for member in members if member.cls not in self._renaming.labelled]
-        inner_node = node.values if isinstance(parsed, dict) else node.item(0)
-        has_others = bool(inner_node.types)  # The JSON may also be a plain mapping or array.
         if not members:
             return None
-        if len(members) == 1 and not has_others:
+        inner_node = node.values if isinstance(parsed, dict) else node.item(0)
+        may_be_plain = bool(inner_node.types)  # The union also has a plain mapping or array.
+        if len(members) == 1 and not may_be_plain:
             return members[0]
-        ranks: list[list[_Member]] = [[], [], []]  # The members by their `distance`.
-        for member in members:
-            ranks[self._distance(parsed, member)].append(member)
-        if ranks[0] or ranks[1] or has_others:
-            ranks.pop()
-        for rank in ranks:
+        closest, close, distant = self._by_distance(parsed, members)
+        # A distant member would drop keys, so it is tried only if nothing else can be meant.
+        has_better = closest or close or may_be_plain
+        for rank in [closest, close] if has_better else [distant]:
             found = self._accepting(parsed, rank, path)
-            if len(found) > 1 and node.model is None:
+            if len(found) > 1 and node.model is None:  # Within a model, the first one wins, as in pydantic.
                 raise ambiguity_error([member.cls for member in found], path, is_input=self._renaming.is_input)
             if found:
                 best = found[0]
                 if best.kind and node.has_renamed and self._is_reading:
+                    # Only the stored keys may tell the members apart, and the decoder will not see those.
                     self.classes[path] = [best.cls.__name__]
                 return best
-        return None if has_others else next(member for rank in ranks for member in rank)
+        # No member accepts the JSON. With the keys of the nearest one, the decoder's error names the real fault.
+        return None if may_be_plain else (closest + close + distant)[0]
 
-    def _distance(self, parsed: Any, member: _Member) -> int:
-        if not isinstance(parsed, dict):
-            return 1
-        names = self._names_in(parsed, member)
-        others = {key for key in parsed if key not in names}
-        return distance(member.kind, others, is_complete=len(names) == len(member.keys))
+    def _by_distance(self, parsed: Any, members: list[_Member]) -> list[list[_Member]]:
+        """Three lists, for the members with a `distance` of 0, 1 and 2."""
+        if not isinstance(parsed, dict):  # An array has no keys to compare.
+            return [[], members, []]
+        ranks: list[list[_Member]] = [[], [], []]
+        for member in members:
+            names = self._names_in(parsed, member)
+            others = parsed.keys() - names.keys()
+            ranks[distance(member.kind, others, is_complete=len(names) == len(member.keys))].append(member)
+        return ranks
 
     def _accepting(self, parsed: Any, members: list[_Member], path: str) -> list[_Member]:
         """The members that accept the JSON. As in pydantic, those that need not convert it come first."""
