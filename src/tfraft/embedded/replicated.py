@@ -23,26 +23,52 @@ R = TypeVar("R", bound=ReplicatedBase)
 
 class Replicated(ReplicatedBase):
     """The base class of objects whose annotated fields are stored in a cluster, and used by `@command` and `@query`
-    methods. A class may have options, as in `class Ledger(Replicated, name="ledger", schema=2)`.
+    methods.
 
-    `name` identifies its data, and is by default that of the class. `schema` is their version; see `migrate`."""
+        class Counter(Replicated):
+            total: int = 0
+
+            @command
+            def add(self, amount: int) -> int:
+                self.total += amount
+                return self.total
+
+    To get the object, call `node`, `connect`, `using` or `in_memory` on its class.
+
+    A class may have options, as in `class Counter(Replicated, name="counter", schema=2)`. `name` identifies its data,
+    and is by default that of the class. `schema` is their version; see `migrate`."""
 
     @classmethod
     def node(
         cls, server_id: str, members: Mapping[str, str] | str, *, data: str | os.PathLike[str], **settings: Any
     ) -> "ObjectContext[Self]":
-        """For `with`, `async with` or `.start()`: the object, with an `EmbeddedNode` that has these arguments."""
+        """For `with`, `async with` or `.start()`: the object, with a server of its cluster in this process.
+
+            async with Counter.node("n1", "n1=127.0.0.1:7001", data="n1") as counter:
+                await counter.add(1)
+
+        `server_id` names this server among the `members`, which are all ids with their addresses. `data` is its
+        directory. `settings` are the further arguments of `EmbeddedNode`."""
         node = EmbeddedNode(server_id, members, data=data, objects=[cls, *settings.pop("objects", ())], **settings)
         return ObjectContext(cls, node.clients, node)
 
     @classmethod
     def connect(cls, addresses: str | Sequence[str] | Mapping[str, str], **options: Any) -> "ObjectContext[Self]":
-        """Like `node`, but only as a client. It takes the arguments of `tfraft.connect`."""
+        """Like `node`, but only as a client of a running cluster, whose servers have the class.
+
+            async with Counter.connect("127.0.0.1:7001") as counter:
+                await counter.add(1)
+
+        `addresses` are those of one or more servers. `options` are the further arguments of `tfraft.connect`."""
         return ObjectContext(cls, LazyClients(",".join(addresses_in(addresses)), options))
 
     @classmethod
     def using(cls, source: Client | AsyncClient | EmbeddedNode | StoreCommands) -> Self:
-        """The object of a cluster, a node or a client, with the client's timeout and consistency of reads."""
+        """The object, reached through `source`: a cluster, a node or a client.
+
+            counter = Counter.using(client)
+
+        Its calls have the client's timeout and consistency of reads."""
         if isinstance(source, StoreCommands):
             source = source.as_client()
         if isinstance(source, EmbeddedNode):
@@ -53,7 +79,10 @@ class Replicated(ReplicatedBase):
     def in_memory(cls, *, upgrade_from: "Replicated | None" = None, once_ttl_s: float | None = None) -> Self:
         """A new object without a cluster, for tests. Its values are checked and encoded as usual.
 
-        To test `migrate`, pass the in-memory object of an earlier version of the class: both have the same data.
+            assert Counter.in_memory().add.blocking(1) == 1
+
+        To test `migrate`, pass the in-memory object of an earlier version of the class as `upgrade_from`: both have the
+        same data. Idempotency keys are kept for `once_ttl_s`; by default, for 24 hours.
         A method or a migration that a server would stop with its default settings gets a RuntimeWarning."""
         from tfraft.node.settings import NodeSettings  # Callers need neither a node nor the store.
         from tfraft.objects.in_memory import PrivateStore, ServerLimits
