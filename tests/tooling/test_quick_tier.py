@@ -37,3 +37,30 @@ def test_rows_have_the_counts_of_the_quick_tests_in_any_surroundings(tmp_path):
         "    0 passed: the key-value store and its commands; 1 skipped",
         "    1 passed: the manual, the tools, and the rest",
     ]
+
+
+ASYNC_TESTS = """
+import asyncio, functools, pytest
+
+async def test_passes(): await asyncio.sleep(0)
+async def test_fails(): await asyncio.sleep(0); assert False
+
+@pytest.mark.virtual_time
+async def test_skips_waiting(): assert asyncio.get_running_loop().clock.skips
+
+def test_is_not_awaited(): return test_fails()
+def test_forgets_an_await(): test_fails()
+"""
+
+
+@pytest.mark.ci
+@pytest.mark.process
+def test_async_test_is_either_awaited_or_fails(tmp_path):
+    shutil.copy(ROOT / "pyproject.toml", tmp_path)
+    shutil.copy(ROOT / "tests" / "conftest.py", tmp_path)
+    (tmp_path / "test_async.py").write_text(ASYNC_TESTS)
+    command = [sys.executable, "-m", "pytest", "-rp", "test_async.py"]
+    environ = {**os.environ, "PYTHONPATH": str(ROOT)}
+    done = subprocess.run(command, cwd=tmp_path, env=environ, capture_output=True, text=True)
+    passed = [line.partition("::")[2] for line in done.stdout.splitlines() if line.startswith("PASSED")]
+    assert passed == ["test_passes", "test_skips_waiting"], done.stdout
