@@ -106,39 +106,39 @@ class Judge:
         if entry.kind is EntryKind.CONFIGURATION:
             self.configurations[index] = Configuration.decode(entry.data)
         elif is_write(entry):
-            token = entry.data.decode()
-            if token in self.executed:
-                raise Harm(Kind.UNTRUE_ANSWER, f"The write {token} was sent once, but is executed twice.")
-            self.executed.add(token)
-            self._check_refusal(token)
+            handle = entry.data.decode()
+            if handle in self.executed:
+                raise Harm(Kind.UNTRUE_ANSWER, f"The write {handle} was sent once, but is executed twice.")
+            self.executed.add(handle)
+            self._check_refusal(handle)
 
     # --- Clients ---
 
-    def on_call(self, token, request, term):
-        self.calls[token] = Call(request, self.seen_index, term)
+    def on_call(self, handle, request, term):
+        self.calls[handle] = Call(request, self.seen_index, term)
 
-    def on_read(self, name, token, applied_index):
+    def on_read(self, name, handle, applied_index):
         """A read is stale if it lacks a write that a client had already seen."""
-        for entry in self.committed[applied_index : self.calls[token].seen_index]:
+        for entry in self.committed[applied_index : self.calls[handle].seen_index]:
             if is_write(entry):
-                sentence = f"Server {name} answers the read {token} without {named(entry)}"
+                sentence = f"Server {name} answers the read {handle} without {named(entry)}"
                 raise Harm(Kind.STALE_READ, f"{sentence}, which a client had already seen.")
 
-    def on_answer(self, name, token, outcome, unapplied):
+    def on_answer(self, name, handle, outcome, unapplied):
         """A confirmed request has taken effect, and a refused one never does.
 
         `unapplied` are the configurations that this server has committed, and that no server has applied yet."""
-        call = self.calls[token]
+        call = self.calls[handle]
         if isinstance(outcome, Done) or outcome.status is AnswerStatus.OK:
-            if not self._has_taken_effect(token, call, unapplied):
+            if not self._has_taken_effect(handle, call, unapplied):
                 raise Harm(
-                    Kind.UNTRUE_ANSWER, f"Server {name} confirms the request {token}, which has not taken effect."
+                    Kind.UNTRUE_ANSWER, f"Server {name} confirms the request {handle}, which has not taken effect."
                 )
         elif outcome.status in NEVER_EXECUTED:
             call.is_refused = True
-            self._check_refusal(token)
+            self._check_refusal(handle)
 
-    def _has_taken_effect(self, token, call, unapplied):
+    def _has_taken_effect(self, handle, call, unapplied):
         if isinstance(call.request, TransferLeadership):
             leaders = [name for term, name in self.leaders.items() if term >= call.term]
             return not call.request.target or call.request.target in leaders
@@ -146,12 +146,12 @@ class Judge:
             oldest = max(index for index in self.configurations if index <= call.seen_index)
             since_call = [one for index, one in self.configurations.items() if index >= oldest]
             return any(fulfils(configuration, call.request) for configuration in since_call + unapplied)
-        return token in self.executed
+        return handle in self.executed
 
-    def _check_refusal(self, token):
-        if token in self.executed and self.calls[token].is_refused:
+    def _check_refusal(self, handle):
+        if handle in self.executed and self.calls[handle].is_refused:
             raise Harm(
-                Kind.UNTRUE_ANSWER, f"The write {token} is executed, although its client is told that it is not."
+                Kind.UNTRUE_ANSWER, f"The write {handle} is executed, although its client is told that it is not."
             )
 
     def check_changes_were_accepted(self):

@@ -35,18 +35,18 @@ Outcome = Done | Read | Answer
 
 
 class Callers(Observer, ABC):
-    """Clients and operators. Each request has a token, and must be answered only once."""
+    """Clients and operators. Each request has a handle, and must be answered only once."""
 
     def __init__(self) -> None:
         super().__init__()
         self.now = 0.0
         self.outcomes: dict[str, Outcome] = {}
         self.asked: dict[str, int] = {}
-        """For each token, the number of entries committed on any server at the time of the request."""
+        """For each handle, the number of entries committed on any server at the time of the request."""
         self.stale: set[str] = set()
         """The reads that need not reflect all entries committed before them."""
         self.waiting: dict[ServerId, set[str]] = {}
-        """The tokens that each server has not answered yet. After a crash they are never answered."""
+        """The handles that each server has not answered yet. After a crash they are never answered."""
 
     @abstractmethod
     def turn(self, name: ServerId) -> None:
@@ -61,69 +61,69 @@ class Callers(Observer, ABC):
         return None
 
     def propose(self, name: ServerId, command: str) -> str:
-        """Propose a command to a server. Returns the token, which is the command."""
+        """Propose a command to a server. Returns the handle, which is the command."""
         return self.propose_data(name, command.encode(), command)
 
-    def propose_data(self, name: ServerId, data: bytes, token: str, kind: EntryKind = EntryKind.COMMAND) -> str:
-        """Propose the data of an entry to a server. Returns the token."""
-        self._ask(name, token)
-        self.raft(name).propose(data, token, kind)
+    def propose_data(self, name: ServerId, data: bytes, handle: str, kind: EntryKind = EntryKind.COMMAND) -> str:
+        """Propose the data of an entry to a server. Returns the handle."""
+        self._ask(name, handle)
+        self.raft(name).propose(data, handle, kind)
         self.turn(name)
-        return token
+        return handle
 
     def query(
         self,
         name: ServerId,
-        token: str,
+        handle: str,
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
     ) -> str:
-        """Send a read to a server. Returns the token."""
-        self._ask(name, token)
+        """Send a read to a server. Returns the handle."""
+        self._ask(name, handle)
         if consistency is Consistency.STALE:
-            self.stale.add(token)
-        self.raft(name).query(token, self.clock(name), consistency, max_staleness_s)
+            self.stale.add(handle)
+        self.raft(name).query(handle, self.clock(name), consistency, max_staleness_s)
         self.turn(name)
-        return token
+        return handle
 
-    def change(self, name: ServerId, request: MembershipChange, token: str) -> str:
-        """Send a membership change to a server. Returns the token."""
-        self._ask(name, token)
-        self.raft(name).change_membership(request, token, self.optional_clock(name))
+    def change(self, name: ServerId, request: MembershipChange, handle: str) -> str:
+        """Send a membership change to a server. Returns the handle."""
+        self._ask(name, handle)
+        self.raft(name).change_membership(request, handle, self.optional_clock(name))
         self.turn(name)
-        return token
+        return handle
 
-    def add_server(self, name: ServerId, new_server: ServerId, token: str = "") -> str:
-        """Ask a server to add another one to the cluster. Returns the token."""
-        return self.change(name, AddServer(new_server), token or f"add {new_server}")
+    def add_server(self, name: ServerId, new_server: ServerId, handle: str = "") -> str:
+        """Ask a server to add another one to the cluster. Returns the handle."""
+        return self.change(name, AddServer(new_server), handle or f"add {new_server}")
 
-    def add_learner(self, name: ServerId, new_server: ServerId, token: str = "") -> str:
-        """Ask a server to add another one as a learner. Returns the token."""
-        return self.change(name, AddServer(new_server, learner=True), token or f"learn {new_server}")
+    def add_learner(self, name: ServerId, new_server: ServerId, handle: str = "") -> str:
+        """Ask a server to add another one as a learner. Returns the handle."""
+        return self.change(name, AddServer(new_server, learner=True), handle or f"learn {new_server}")
 
-    def remove_server(self, name: ServerId, old_server: ServerId, token: str = "") -> str:
-        """Ask a server to remove one from the cluster. Returns the token."""
-        return self.change(name, RemoveServer(old_server), token or f"remove {old_server}")
+    def remove_server(self, name: ServerId, old_server: ServerId, handle: str = "") -> str:
+        """Ask a server to remove one from the cluster. Returns the handle."""
+        return self.change(name, RemoveServer(old_server), handle or f"remove {old_server}")
 
-    def change_servers(self, name: ServerId, voters: str, token: str = "") -> str:
-        """Ask a server to replace all voters in one step. Returns the token."""
+    def change_servers(self, name: ServerId, voters: str, handle: str = "") -> str:
+        """Ask a server to replace all voters in one step. Returns the handle."""
         request = ChangeServers(tuple((voter, "") for voter in voters))
-        return self.change(name, request, token or f"change to {voters}")
+        return self.change(name, request, handle or f"change to {voters}")
 
-    def transfer(self, name: ServerId, target: ServerId = "", token: str = "") -> str:
-        """Ask a server to transfer its leadership. Returns the token."""
-        token = self._ask(name, token or f"transfer to {target or 'anybody'}")
-        self.raft(name).transfer_leadership(TransferLeadership(target), token, self.optional_clock(name))
+    def transfer(self, name: ServerId, target: ServerId = "", handle: str = "") -> str:
+        """Ask a server to transfer its leadership. Returns the handle."""
+        handle = self._ask(name, handle or f"transfer to {target or 'anybody'}")
+        self.raft(name).transfer_leadership(TransferLeadership(target), handle, self.optional_clock(name))
         self.turn(name)
-        return token
+        return handle
 
-    def _ask(self, name: ServerId, token: str) -> str:
-        assert token not in self.asked, f"two requests with the token {token}"
-        self.asked[token] = len(self.invariants.committed)
-        self.waiting[name].add(token)
-        return token
+    def _ask(self, name: ServerId, handle: str) -> str:
+        assert handle not in self.asked, f"two requests with the handle {handle}"
+        self.asked[handle] = len(self.invariants.committed)
+        self.waiting[name].add(handle)
+        return handle
 
-    def _settle(self, name: ServerId, token: str, outcome: Outcome) -> None:
-        assert token not in self.outcomes, f"{token} is answered twice: {self.outcomes[token]}, then {outcome}"
-        self.outcomes[token] = outcome
-        self.waiting[name].remove(token)
+    def _settle(self, name: ServerId, handle: str, outcome: Outcome) -> None:
+        assert handle not in self.outcomes, f"{handle} is answered twice: {self.outcomes[handle]}, then {outcome}"
+        self.outcomes[handle] = outcome
+        self.waiting[name].remove(handle)

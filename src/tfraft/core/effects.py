@@ -12,7 +12,7 @@ from tfraft.core.messages import Message
 from tfraft.core.requests import Answer
 from tfraft.record import record
 
-Token = Any
+RequestHandle = Any
 """Any value that identifies a request to its caller. Raft returns it with the result and never inspects it."""
 
 Envelope = tuple[ServerId, Message]
@@ -59,20 +59,20 @@ class Save:
 class Committed:
     """Consecutive committed entries, to be applied once and in order. The first one has the index `first_index`.
 
-    `tokens[i]` belongs to the proposal of entry `i`, or is None. The list is empty if there are no waiting
+    `handles[i]` belongs to the proposal of entry `i`, or is None. The list is empty if there are no waiting
     proposals."""
 
     first_index: int
     entries: Entries
-    tokens: list[Token]
+    handles: list[RequestHandle]
 
     def first(self, count: int) -> "Committed":
         """The first `count` entries."""
-        return Committed(self.first_index, self.entries.first(count), self.tokens[:count])
+        return Committed(self.first_index, self.entries.first(count), self.handles[:count])
 
     def skip(self, count: int) -> "Committed":
         """All entries except the first `count`."""
-        return Committed(self.first_index + count, self.entries.skip(count), self.tokens[count:])
+        return Committed(self.first_index + count, self.entries.skip(count), self.handles[count:])
 
 
 @record
@@ -80,7 +80,7 @@ class ConfirmedReads:
     """Reads that can be answered once the state machine has applied the entries up to `read_index` (§6.4)."""
 
     read_index: int
-    tokens: list[Token]
+    handles: list[RequestHandle]
 
 
 @record
@@ -101,7 +101,7 @@ class Piece:
 class Settled:
     """The result of a request that has no entry to apply: a refusal, or the end of a membership change."""
 
-    token: Token
+    handle: RequestHandle
     answer: Answer
 
 

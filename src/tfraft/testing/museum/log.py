@@ -268,9 +268,9 @@ def an_overwritten_write_is_acknowledged(self: Raft, committed: Any) -> None:
     """A client waits for the entry at index 7. Another leader overwrites it, and the new entry is committed: the client
     gets OK for a write that was lost. A waiting request must be identified by index and term."""
     raft = self.state
-    tokens = committed.tokens
-    if not tokens:
-        tokens.extend([None] * len(committed.entries))
+    handles = committed.handles
+    if not handles:
+        handles.extend([None] * len(committed.entries))
     for index, term in list(raft.orphans):
         if index <= raft.commit_index:
-            tokens[index - committed.first_index] = raft.orphans.pop((index, term))
+            handles[index - committed.first_index] = raft.orphans.pop((index, term))

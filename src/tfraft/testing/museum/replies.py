@@ -4,7 +4,7 @@ from itertools import count
 from typing import Any
 
 from tfraft.core import roles
-from tfraft.core.effects import Token
+from tfraft.core.effects import RequestHandle
 from tfraft.core.entry import EntryKind
 from tfraft.core.raft import Raft
 from tfraft.core.requests import AnswerStatus, ClientRequest
@@ -91,8 +91,8 @@ def writes_are_refused_at_step_down(raft: RaftState) -> None:
     waiting = list(raft.proposals.values())
     raft.proposals.clear()
     correct_leave_leadership(raft)
-    for token in waiting:
-        raft.settle(token, AnswerStatus.NOT_LEADER)
+    for handle in waiting:
+        raft.settle(handle, AnswerStatus.NOT_LEADER)
 
 
 @exhibit(roles, "leave_leadership", "§6.3", CLASSIC, script=a_leader_gives_up)
@@ -104,19 +104,19 @@ def writes_are_forgotten_at_step_down(raft: RaftState) -> None:
 
 @exhibit(Raft, "propose", "§3.6", "the first tf-raft", script=a_write)
 def writes_are_acknowledged_when_they_are_appended(
-    self: Raft, data: bytes, token: Token, kind: EntryKind = EntryKind.COMMAND
+    self: Raft, data: bytes, handle: RequestHandle, kind: EntryKind = EntryKind.COMMAND
 ) -> None:
     """The client gets OK as soon as the entry is in the leader's log. If this server is lost, so is the write."""
     correct_propose(self, data, lambda answer: None, kind)
-    self.state.settle(token, AnswerStatus.OK if self.state.role is Role.LEADER else AnswerStatus.NOT_LEADER)
+    self.state.settle(handle, AnswerStatus.OK if self.state.role is Role.LEADER else AnswerStatus.NOT_LEADER)
 
 
 @exhibit(RaftState, "settle", "§6.3", CLASSIC, script=a_write)
-def everybody_is_told_twice(self: RaftState, token: Token, status: AnswerStatus, reason: str = "") -> None:
+def everybody_is_told_twice(self: RaftState, handle: RequestHandle, status: AnswerStatus, reason: str = "") -> None:
     """Each request gets two replies. The second one is taken for the reply to the next request, so from then on every
     client receives wrong replies."""
-    correct_settle(self, token, status, reason)
-    correct_settle(self, token, status, reason)
+    correct_settle(self, handle, status, reason)
+    correct_settle(self, handle, status, reason)
 
 
 @exhibit(Store, "apply", "§2.1", "many systems: order of sets, random numbers, clocks", script=many_writes)
