@@ -14,7 +14,7 @@ from tests.support.recorder import eventually
 from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.wal.check import verify
 from tfraft.adapters.state.wal.manager import WalStateManager
-from tfraft.adapters.state.wal.metadata import MARK_BYTES, Metadata
+from tfraft.adapters.state.wal.metadata import LOG_ID_BYTES, Metadata
 from tfraft.adapters.state.wal.recovery import create_log, open_log
 from tfraft.adapters.state.wal.segments_on_disk import segment_numbers
 from tfraft.core.base import Base
@@ -233,7 +233,7 @@ class CountingFiles(DeletingFiles):
 def test_large_segments_are_deleted_in_steps_between_saves(tmp_path: Path) -> None:
     """Otherwise the next save waits for the deletion."""
     files = CountingFiles()
-    metadata = Metadata("", "n1", bytes(MARK_BYTES))
+    metadata = Metadata("", "n1", bytes(LOG_ID_BYTES))
     create_log(files, tmp_path, metadata, 64 * MIB)
     writer = open_log(files, tmp_path, metadata, 64 * MIB).writer
     large = Entry(1, EntryKind.COMMAND, bytes(6 * MIB))
@@ -274,7 +274,7 @@ class ShrinkingDisk(LogFiles):
 
 def test_segments_become_smaller_when_the_disk_fills_up(tmp_path):
     """Also the one that is being prepared: its zeros would use up the space that deletes need."""
-    files, metadata = ShrinkingDisk(), Metadata("", "n1", bytes(MARK_BYTES))
+    files, metadata = ShrinkingDisk(), Metadata("", "n1", bytes(LOG_ID_BYTES))
     create_log(files, tmp_path, metadata, 64 * MIB)
     writer = open_log(files, tmp_path, metadata, 64 * MIB).writer
     for index in range(1, 61):

@@ -12,7 +12,8 @@
     "checksum": "crc32c:0a1b2c3d"
     }
 
-`__init__.py` defines segments, the mark and the base. `place` is the position in the log at which the base was set.
+`mark` is the log id. `__init__.py` explains segments and the base. `place` is the position in the log at which the base
+was set.
 
 The file is replaced whenever a segment is added or deleted, so that a missing segment is detected.
 
@@ -36,7 +37,7 @@ from tfraft.record import prepare_decoding, record
 FORMAT: Final = 2
 """The newest format of metadata and segments; newer ones are refused."""
 
-MARK_BYTES: Final = 8
+LOG_ID_BYTES: Final = 8
 
 LogPosition = tuple[int, int]
 """A position in the log: the number of a segment, and an offset in it."""
@@ -48,7 +49,7 @@ class Metadata:
 
     cluster_id: str
     server_id: ServerId
-    mark: bytes
+    log_id: bytes
     """Random bytes that identify this log."""
     first_segment: int = 1
     last_segment: int = 1
@@ -71,7 +72,7 @@ class Metadata:
             "format": self.format,
             "cluster_id": self.cluster_id,
             "server_id": self.server_id,
-            "mark": self.mark.hex(),
+            "mark": self.log_id.hex(),
             "first_segment": self.first_segment,
             "last_segment": self.last_segment,
             "base": msgspec.Raw(encode_base(self.base)),
@@ -100,13 +101,13 @@ def decode(text: bytes, name: str) -> Metadata:
         refuse_damaged(name, "its checksum does not match its contents")
     try:
         fields = msgspec.convert(header, _Fields)
-        mark = bytes.fromhex(fields.mark)
+        log_id = bytes.fromhex(fields.mark)
     except (msgspec.ValidationError, ValueError) as error:
         refuse_damaged(name, f"its fields are wrong: {error}")
     return Metadata(
         cluster_id=fields.cluster_id,
         server_id=fields.server_id,
-        mark=mark,
+        log_id=log_id,
         first_segment=fields.first_segment,
         last_segment=fields.last_segment,
         base=fields.base.to_base(),
@@ -127,7 +128,7 @@ class _Fields(msgspec.Struct, forbid_unknown_fields=True):
     format: int
     cluster_id: str
     server_id: str
-    mark: Annotated[str, msgspec.Meta(min_length=2 * MARK_BYTES, max_length=2 * MARK_BYTES)]
+    mark: Annotated[str, msgspec.Meta(min_length=2 * LOG_ID_BYTES, max_length=2 * LOG_ID_BYTES)]
     first_segment: _SegmentNumber
     last_segment: _SegmentNumber
     base: BaseFields

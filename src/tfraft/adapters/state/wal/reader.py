@@ -118,7 +118,7 @@ class LogReader:
             last = max([metadata.last_segment, *segment_numbers(self._files, directory)])
         for number in range(metadata.first_segment, last + 1):
             with self._reading(number), open_descriptor(self._files, directory / segment_name(number)) as file:
-                yield from self._saves_of(read_segment(self._files, file, metadata.mark, number), file)
+                yield from self._saves_of(read_segment(self._files, file, metadata.log_id, number), file)
         self._check_end()
 
     def _saves_of(self, segment: Segment, file: int) -> Iterator[LoggedSave]:
@@ -211,7 +211,7 @@ class LogReader:
         segment = self.end.segment.number
         offset = self.end.offset
         try:
-            closed_at = read_end(self._files, self._directory, self._metadata.mark)
+            closed_at = read_end(self._files, self._directory, self._metadata.log_id)
         except CorruptState as error:
             raise self._damage(segment, f"it may have continued, since {error}", offset) from error
         minimum_end = max(self._metadata.place, closed_at)

@@ -68,7 +68,7 @@ def create_log(files: LogFiles, directory: Path, metadata: Metadata, largest_seg
     """Create an empty log, durably. A crash during this leaves no metadata, and at most an empty segment.
 
     Raises CorruptLog if there is a segment with data."""
-    segment = Segment(metadata.mark, metadata.first_segment, segment_size(metadata.first_segment, largest_segment))
+    segment = Segment(metadata.log_id, metadata.first_segment, segment_size(metadata.first_segment, largest_segment))
     with as_data_error(directory, "written"):
         numbers = segment_numbers(files, directory)
         for number in numbers:

@@ -17,7 +17,7 @@ from tfraft.adapters.state.files import as_data_error, temporary_of
 from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.snapshots_on_disk import snapshots_in
 from tfraft.adapters.state.wal.manager import SEGMENT_SIZE_BYTES
-from tfraft.adapters.state.wal.metadata import MARK_BYTES, Metadata
+from tfraft.adapters.state.wal.metadata import LOG_ID_BYTES, Metadata
 from tfraft.adapters.state.wal.recovery import create_log, open_log
 from tfraft.adapters.state.wal.repair import NO_NOTE, damaged_directories, latest_configuration, write_note
 from tfraft.adapters.state.wal.saves import encode_save
@@ -84,7 +84,7 @@ def _write_log(files: LogFiles, directory: Path, log: UsableLog, server_id: Serv
         _link_or_copy(files, log.snapshot.path, directory)
     if incarnation := latest_configuration(saved).incarnation_of(server_id):
         write_note(files, directory, replace(NO_NOTE, incarnation=incarnation))
-    metadata = Metadata(log.cluster_id, server_id, os.urandom(MARK_BYTES))
+    metadata = Metadata(log.cluster_id, server_id, os.urandom(LOG_ID_BYTES))
     create_log(files, directory, metadata, SEGMENT_SIZE_BYTES)
     with closing(open_log(files, directory, metadata, SEGMENT_SIZE_BYTES).writer) as writer:
         for save in _saves_of(saved):

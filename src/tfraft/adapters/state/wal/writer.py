@@ -207,7 +207,7 @@ class LogWriter:
         if self._last_size:
             self._check_segment()
             self.own_directory.check()
-            write_end(self._files, self._directory, self.metadata.mark, (self._segment.number, self._offset))
+            write_end(self._files, self._directory, self.metadata.log_id, (self._segment.number, self._offset))
 
     def close(self) -> None:
         """Close the files."""
@@ -277,7 +277,7 @@ class LogWriter:
         needed = FIRST_RECORD + record_bytes
         needed += -needed % SECTOR  # Round up: a segment is a whole number of sectors.
         size = min(segment_size(number, self._largest_segment), self._max_new_segment_bytes())
-        return Segment(self.metadata.mark, number, max(size, needed))
+        return Segment(self.metadata.log_id, number, max(size, needed))
 
     def _max_new_segment_bytes(self) -> int:
         share = self._files.free_bytes(self._directory) // SHARE_OF_FREE_SPACE
@@ -321,7 +321,7 @@ class LogWriter:
     def _open(self, number: int) -> tuple[int, Segment]:
         file = self._files.open(self._path(number))
         try:
-            return file, read_segment(self._files, file, self.metadata.mark, number)
+            return file, read_segment(self._files, file, self.metadata.log_id, number)
         except BaseException:
             self._files.close(file)
             raise
