@@ -63,7 +63,7 @@ class LogAgainstList(RuleBasedStateMachine):
         self.rows.extend(later)
         self.log.extend(Entries.from_rows(later))
 
-    def start_of_tail(self, max_entries: int, max_bytes: int) -> int:
+    def start_of_suffix(self, max_entries: int, max_bytes: int) -> int:
         """The expected result, computed entry by entry."""
         start = len(self.rows)
         while start > self.base and max_entries > 0 and len(self.rows[start - 1].data) <= max_bytes:
@@ -108,7 +108,7 @@ class LogAgainstList(RuleBasedStateMachine):
             assert self.log.kind_at(index) == row.kind
         assert self.log.term_at(self.base) == self.log.base_term
         assert self.log.term_at(self.base - 1) == self.log.term_at(len(self.rows) + 1) == 0
-        assert self.log.start_of_tail(len(self.rows), 3, 7) == self.start_of_tail(3, 7)
+        assert self.log.start_of_suffix(len(self.rows), 3, 7) == self.start_of_suffix(3, 7)
         assert self.log.size_bytes(self.base + 1, len(self.rows)) == sum(
             len(row.data) for row in self.rows[self.base :]
         )

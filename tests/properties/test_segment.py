@@ -5,14 +5,14 @@ from contextlib import suppress
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.adapters.state.framed import records_of, tail_of
+from tests.adapters.state.framed import records_of, segment_end_of
 from tfraft.adapters.state.replay import Replay
 from tfraft.adapters.state.wal.saves import MalformedSave, decode_joined, decode_save, encode_save
 from tfraft.adapters.state.wal.segment import (
     FIRST_RECORD,
     SECTOR,
     Segment,
-    Tail,
+    SegmentEnd,
     encode_preamble,
     encode_record,
     record_size,
@@ -62,9 +62,9 @@ class Filled:
         self.end = len(data)
         self.data = data.ljust(self.segment.size, b"\0")
 
-    def read(self, data: bytes) -> tuple[list[bytes], Tail]:
+    def read(self, data: bytes) -> tuple[list[bytes], SegmentEnd]:
         """The bodies and the tail in a changed version of this segment."""
-        return [each.body for each in records_of(data, self.segment)], tail_of(data, self.segment)
+        return [each.body for each in records_of(data, self.segment)], segment_end_of(data, self.segment)
 
 
 filled_segments = st.builds(Filled, marks, numbers, st.lists(bodies, min_size=1, max_size=4))
@@ -119,7 +119,7 @@ def test_records_survive_writing_and_reading(mark: bytes, number: int, contents:
     filled = Filled(mark, number, contents)
     found, tail = filled.read(filled.data)
     assert found == contents
-    assert tail == Tail(filled.end)
+    assert tail == SegmentEnd(filled.end)
 
 
 @given(filled_segments, st.data())

@@ -2,7 +2,14 @@
 
 from itertools import pairwise
 
-from tfraft.adapters.state.wal.segment import FIRST_RECORD, Records, Segment, Tail, classify_tail, read_records
+from tfraft.adapters.state.wal.segment import (
+    FIRST_RECORD,
+    Records,
+    Segment,
+    SegmentEnd,
+    classify_segment_end,
+    read_records,
+)
 from tfraft.record import record
 
 
@@ -29,7 +36,7 @@ def records_of(data: bytes, segment: Segment) -> list[Framed]:
     ]
 
 
-def tail_of(data: bytes, segment: Segment) -> Tail:
+def segment_end_of(data: bytes, segment: Segment) -> SegmentEnd:
     """What follows the last record."""
     end = max((run.end for run in runs_of(data, segment)), default=FIRST_RECORD)
-    return classify_tail(lambda offset, length: data[offset : offset + length], segment, end)
+    return classify_segment_end(lambda offset, length: data[offset : offset + length], segment, end)

@@ -17,7 +17,7 @@ from tfraft.adapters.state.wal.segment import (
     SECTOR,
     WINDOW,
     Segment,
-    Tail,
+    SegmentEnd,
     decode_preamble,
     encode_preamble,
     encode_record,
@@ -46,8 +46,8 @@ def records_of(data: bytes, segment: Segment = SEGMENT) -> list[Framed]:
     return framed.records_of(data, segment)
 
 
-def tail_of(data: bytes, segment: Segment = SEGMENT) -> Tail:
-    return framed.tail_of(data, segment)
+def segment_end_of(data: bytes, segment: Segment = SEGMENT) -> SegmentEnd:
+    return framed.segment_end_of(data, segment)
 
 
 # --- The format ---
@@ -132,7 +132,7 @@ def test_record_can_fill_its_segment_to_the_last_byte() -> None:
     body = bytes(SEGMENT.size - FIRST_RECORD - HEADER_BYTES - 8)
     data = filled(body)
     assert [each.body for each in records_of(data)] == [body]
-    assert tail_of(data) == Tail(SEGMENT.size)
+    assert segment_end_of(data) == SegmentEnd(SEGMENT.size)
 
 
 @pytest.mark.parametrize("length", [0, 1, WINDOW - 200, WINDOW, 3 * WINDOW])
@@ -164,17 +164,17 @@ def test_record_truncated_by_the_end_of_the_file_is_ignored(length: int) -> None
 
 
 def test_zeros_mark_the_end_of_the_log() -> None:
-    assert tail_of(filled()) == Tail(FIRST_RECORD)
-    assert tail_of(filled(b"x")) == Tail(128)
+    assert segment_end_of(filled()) == SegmentEnd(FIRST_RECORD)
+    assert segment_end_of(filled(b"x")) == SegmentEnd(128)
 
 
 def test_zeros_and_data_are_distinguished_over_many_read_windows() -> None:
     segment = Segment(MARK, 1, 3 * WINDOW)
     data = filled(b"x", segment=segment)
-    assert tail_of(data, segment) == Tail(128)
+    assert segment_end_of(data, segment) == SegmentEnd(128)
     far = bytearray(data)
     far[-1] = 1
-    assert tail_of(bytes(far), segment) == Tail(3 * WINDOW)
+    assert segment_end_of(bytes(far), segment) == SegmentEnd(3 * WINDOW)
 
 
 def test_later_record_is_found_at_any_window_boundary() -> None:
@@ -182,7 +182,7 @@ def test_later_record_is_found_at_any_window_boundary() -> None:
     for length in range(WINDOW - 200, WINDOW + 100, 32):
         data = filled(b"a" * length, b"later", segment=segment)
         damaged = data[:FIRST_RECORD] + bytes(SECTOR - FIRST_RECORD) + data[SECTOR:]
-        assert "a later one follows" in tail_of(damaged, segment).damage
+        assert "a later one follows" in segment_end_of(damaged, segment).damage
 
 
 def test_log_marker_in_the_data_of_a_torn_record_is_not_a_later_record() -> None:
@@ -190,8 +190,8 @@ def test_log_marker_in_the_data_of_a_torn_record_is_not_a_later_record() -> None
     stolen = filled(b"x")[FIRST_RECORD:128]
     data = filled(MARK * 100 + stolen * 10 + b"y" * 600)
     torn = data[:FIRST_RECORD] + bytes(SECTOR - FIRST_RECORD) + data[SECTOR:]
-    assert tail_of(torn).damage == ""
-    assert tail_of(torn).end == record_size(800 + 640 + 600) + FIRST_RECORD
+    assert segment_end_of(torn).damage == ""
+    assert segment_end_of(torn).end == record_size(800 + 640 + 600) + FIRST_RECORD
 
 
 @pytest.mark.parametrize(
@@ -210,7 +210,7 @@ def test_log_marker_in_the_data_of_a_torn_record_is_not_a_later_record() -> None
 )
 def test_zeros_in_the_last_record_are_a_torn_write_or_damage(start: int, end: int, damage: str) -> None:
     data = filled(bytes(range(1, 256)) * 6)
-    assert tail_of(data[:start] + bytes(end - start) + data[end:]).damage == damage
+    assert segment_end_of(data[:start] + bytes(end - start) + data[end:]).damage == damage
 
 
 @pytest.mark.parametrize(("zeros", "damage"), [(SECTOR, False), (SECTOR - 1, True), (HEADER_BYTES, True), (1, True)])
@@ -220,7 +220,7 @@ def test_missing_header_is_a_torn_write_only_if_its_whole_sector_is_missing(zero
     data = filled(first, bytes(range(1, 256)) * 6)
     assert [each.offset for each in records_of(data)] == [FIRST_RECORD, SECTOR]
     zeroed = data[:SECTOR] + bytes(zeros) + data[SECTOR + zeros :]
-    assert bool(tail_of(zeroed).damage) == damage
+    assert bool(segment_end_of(zeroed).damage) == damage
 
 
 # --- Saves ---

@@ -13,7 +13,7 @@ from tfraft.adapters.state.wal import segment as segment_module
 from tfraft.adapters.state.wal import writer as wal_writer
 from tfraft.adapters.state.wal.metadata import LogPosition
 from tfraft.adapters.state.wal.reader import LogEnd
-from tfraft.adapters.state.wal.segment import HEADER_BYTES, ReadAt, Segment, Tail, end_of_data
+from tfraft.adapters.state.wal.segment import HEADER_BYTES, ReadAt, Segment, SegmentEnd, end_of_data
 from tfraft.adapters.state.wal.writer import LogWriter
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Save
@@ -39,20 +39,20 @@ correct_install = FileSnapshotStore.install
 # --- The end of the log ---
 
 
-@exhibit(wal_reader, "classify_tail", "§3.8", "NuRaft 185", the_power_goes_in_the_middle_of_a_write)
-def a_torn_end_is_taken_for_damage(read: ReadAt, segment: Segment, offset: int) -> Tail:
+@exhibit(wal_reader, "classify_segment_end", "§3.8", "NuRaft 185", the_power_goes_in_the_middle_of_a_write)
+def a_torn_end_is_taken_for_damage(read: ReadAt, segment: Segment, offset: int) -> SegmentEnd:
     """After a power failure during a write, the last record is incomplete. It was never acknowledged, so it can be
     removed. But the server takes it for a damaged disk, and refuses to start after each power failure."""
     end = end_of_data(read, offset, segment.size)
-    return Tail(end, "the last record is incomplete" if end > offset else "")
+    return SegmentEnd(end, "the last record is incomplete" if end > offset else "")
 
 
-@exhibit(wal_reader, "classify_tail", "§3.8", "NATS 7587", a_bit_flips)
-def damage_is_taken_for_a_torn_end(read: ReadAt, segment: Segment, offset: int) -> Tail:
+@exhibit(wal_reader, "classify_segment_end", "§3.8", "NATS 7587", a_bit_flips)
+def damage_is_taken_for_a_torn_end(read: ReadAt, segment: Segment, offset: int) -> SegmentEnd:
     """A record in the middle has a wrong checksum, and the log is truncated there, as after a power failure. But the
     later records were synced and acknowledged, and other servers rely on them. This is a damaged disk, and the server
     must not vote until the others have repaired its log."""
-    return Tail(end_of_data(read, offset, segment.size))
+    return SegmentEnd(end_of_data(read, offset, segment.size))
 
 
 @exhibit(segment_module, "record_size", "§3.8", CLASSIC, the_power_goes_and_some_sectors_are_there)

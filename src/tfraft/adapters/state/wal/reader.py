@@ -25,7 +25,7 @@ from tfraft.adapters.state.wal.segment import (
     ReadAt,
     Records,
     Segment,
-    classify_tail,
+    classify_segment_end,
     read_records,
 )
 from tfraft.adapters.state.wal.segments_on_disk import WrongSegment, read_segment, segment_name, segment_numbers
@@ -191,15 +191,15 @@ class LogReader:
     def _end_segment(self, read: ReadAt, segment: Segment) -> None:
         """Check the data after the last valid record of a segment. If the log ends here, later segments must be
         empty."""
-        tail = classify_tail(read, segment, self._offset)
-        if tail.damage:
-            raise self._error_if_continued or self._damage(segment.number, tail.damage)
-        if tail.end > self._offset:
+        segment_end = classify_segment_end(read, segment, self._offset)
+        if segment_end.damage:
+            raise self._error_if_continued or self._damage(segment.number, segment_end.damage)
+        if segment_end.end > self._offset:
             if self._error_if_continued is not None:
                 raise self._error_if_continued
             if segment.number > self._metadata.last_segment:
                 raise self._damage(segment.number, _NOT_IN_METADATA)
-            self.torn = Torn(segment, self._offset, tail.end)
+            self.torn = Torn(segment, self._offset, segment_end.end)
             self._error_if_continued = self._damage(
                 segment.number, "the record there is damaged, and a later segment is in use"
             )
