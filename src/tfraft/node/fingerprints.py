@@ -1,8 +1,8 @@
-"""Fingerprints of the state at certain log indexes, called marks, so that the states of servers can be compared.
+"""Fingerprints of the state at certain log indexes, so that the states of servers can be compared.
 
-The servers choose the same marks without exchanging messages. After a fingerprint, each server pauses, and then waits
-for an index that is divisible by a large power of two: the more entries are applied per pause, the larger the power. So
-servers that start at different times, or are slower, still have fingerprints at common indexes.
+The servers choose the same fingerprint indexes without exchanging messages. After a fingerprint, each server pauses,
+and then waits for an index that is divisible by a large power of two: the more entries are applied per pause, the
+larger the power. So servers that start at different times, or are slower, still have fingerprints at common indexes.
 
 A fingerprint is a hash of the state.
 """
@@ -23,32 +23,35 @@ PAUSE_TIMES: Final = 100
 
 
 class Fingerprints:
-    """The fingerprints of one server, by index. Marks are multiples of `every`, a power of two."""
+    """The fingerprints of one server, by index. The indexes are multiples of `every`, a power of two."""
 
     def __init__(self, sessions: Sessions, loop: Scheduler, every: int) -> None:
         self._sessions = sessions
         self._loop = loop
         self._every = every
         self._is_computing = False
-        self._last_mark = 0
+        self._last_index = 0
         self._began_at = float("-inf")
         self._pause_s = PAUSE_S
         self.by_index: dict[int, str] = {}
         self.next_index = 0
-        """The next possible mark. The entries of most turns end before it, and need not be split into runs."""
+        """The next possible fingerprint index. The entries of most turns end before it, and need not be split into
+        runs."""
 
     def runs(self, committed: Committed) -> Iterator[Committed]:
-        """Split the entries into runs that end at marks. The caller must apply each run before it requests the next."""
+        """Split the entries into runs that end at possible fingerprint indexes.
+
+        The caller must apply each run before it requests the next."""
         while True:
-            before_mark = -committed.first_index % self._every  # The number of entries before the next multiple.
-            mark = committed.first_index + before_mark
-            if before_mark >= len(committed.entries):
+            before_index = -committed.first_index % self._every  # The number of entries before the next multiple.
+            index = committed.first_index + before_index
+            if before_index >= len(committed.entries):
                 break
-            yield committed.first(before_mark + 1)
-            committed = committed.skip(before_mark + 1)
-            if self._is_due(mark):
-                self._begin(mark)
-        self.next_index = mark
+            yield committed.first(before_index + 1)
+            committed = committed.skip(before_index + 1)
+            if self._is_due(index):
+                self._begin(index)
+        self.next_index = index
         if committed.entries:
             yield committed
 
@@ -57,13 +60,13 @@ class Fingerprints:
         waited_s = self._loop.time() - self._began_at
         if self._is_computing or waited_s < self._pause_s:
             return False
-        entries_per_pause = int((index - self._last_mark) * self._pause_s / waited_s)
+        entries_per_pause = int((index - self._last_index) * self._pause_s / waited_s)
         power_of_two = 1 << entries_per_pause.bit_length()
         return index % power_of_two == 0
 
     def _begin(self, index: int) -> None:
         self._is_computing = True
-        self._last_mark = index
+        self._last_index = index
         self._began_at = self._loop.time()
         self._next_step(index, self._sessions.fingerprint())
 

@@ -29,11 +29,11 @@ CHECK_INTERVAL_S: Final = 30.0
 class UncomparedEntries:
     """Measures how long the state of `node` has been due for a comparison with another voter.
 
-    A comparison is due once the node has applied `2 * mark_every` entries since the last successful one."""
+    A comparison is due once the node has applied `2 * fingerprint_every` entries since the last successful one."""
 
-    def __init__(self, node: RaftNode, mark_every: int) -> None:
+    def __init__(self, node: RaftNode, fingerprint_every: int) -> None:
         self._node = node
-        self._mark_every = mark_every
+        self._fingerprint_every = fingerprint_every
         self._compared_index: int | None = None
         self._due_since: float | None = None
 
@@ -53,7 +53,7 @@ class UncomparedEntries:
         if max(matching_indexes, default=0) > self._compared_index:
             self._compared_index = max(matching_indexes)
             self._due_since = None
-        if self._due_since is None and own.last_applied >= self._compared_index + 2 * self._mark_every:
+        if self._due_since is None and own.last_applied >= self._compared_index + 2 * self._fingerprint_every:
             self._due_since = now
 
     def samples(self) -> Iterable[Sample]:
