@@ -11,7 +11,7 @@ from tfraft.store.transactions import (
     CUT,
     count_before_cut,
     cut_short,
-    is_marked_command,
+    is_tagged_command,
     join_commands,
     may_cut_before,
     replies_after_cut,
@@ -111,4 +111,4 @@ def test_no_cut_separates_a_command_from_its_client_or_ends_a_session_run(parts,
 
 def test_only_a_mark_with_one_command_is_a_marked_command():
     batches = [[MARK, INCR], [INCR, INCR], [MARK, INCR, INCR]]
-    assert list(map(is_marked_command, batches)) == [True, False, False]
+    assert list(map(is_tagged_command, batches)) == [True, False, False]

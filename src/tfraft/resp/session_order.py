@@ -29,10 +29,10 @@ class SessionRun:
     is_followed: bool = False
 
     def on_answer(self, answer: Answer) -> None:
-        """Pass the answer to the slot, without the reply to a mark (see `TrackedKeys.mark`).
+        """Pass the answer to the slot, without the reply to a client tag (see `TrackedKeys.client_tag`).
 
-        A stored response may include such a reply even if this attempt has no mark, because the first attempt had
+        A stored response may include such a reply even if this attempt has no client tag, because the first attempt had
         one."""
-        if answer.response.startswith(_TWO_REPLIES):  # The first of the two replies is that of the mark.
+        if answer.response.startswith(_TWO_REPLIES):  # The first of the two replies is that of the tag.
             answer = replace(answer, response=replies_in(answer.response)[1])
         self.slot.on_write(answer)

@@ -81,13 +81,13 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
     client.unwatch()
     if transaction.is_aborted or watch_failed:
         raise CommandFailed(_ABORTED)
-    mark = b""
+    tag = b""
     if client.tracking is not None:
         tracked = client.server.tracked
         reads = client.tracking.wants_reads
         tracked.add(client, transaction.read_keys if reads else ())
         writes = transaction.may_write or not transaction.only_reads
-        mark = tracked.mark(client, writes=writes, reads=reads and transaction.has_script)
+        tag = tracked.client_tag(client, writes=writes, reads=reads and transaction.has_script)
     commands = [queued.encoded for queued in transaction.commands if queued.encoded]
     then = partial(_reply, client, transaction, NIL_ARRAY if client.in_resp2 else replies.NIL)
     if not commands and not watched and not request.client_id:
@@ -98,12 +98,12 @@ def execute(client: ClientState, request: ClientRequest) -> Result:
     # Connection commands, such as HELLO and SELECT, take effect when the transaction is answered.
     changes_connection = len(commands) < len(transaction.commands)
     encoded = codec.encode(words_of(watched, commands))
-    seems_to_read = transaction.only_reads and not request.client_id and not mark
+    seems_to_read = transaction.only_reads and not request.client_id and not tag
     if seems_to_read and not transaction.may_write:
         return ClusterReply(ClientQuery(encoded), then, changes_connection=changes_connection)
     write_request = ClientRequest(encoded, request.client_id, request.sequence_num, request.lowest_unanswered)
     return ClusterReply(
-        write_request, then, mark=mark, seems_to_read=seems_to_read, changes_connection=changes_connection
+        write_request, then, tag=tag, seems_to_read=seems_to_read, changes_connection=changes_connection
     )
 
 

@@ -10,7 +10,7 @@ from tfraft.ports import OnAnswer
 from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
-from tfraft.store.transactions import is_marked_command, join_commands, replies_in, split_commands
+from tfraft.store.transactions import is_tagged_command, join_commands, replies_in, split_commands
 
 
 @record
@@ -65,4 +65,4 @@ def is_refused_as_a_whole(parts: list[bytes], are_refused: list[bool]) -> bool:
     """Whether a request of these parts gets a refusal instead of an entry.
 
     That includes a single command that only a TF.CLIENT precedes; otherwise its session would store the refusal."""
-    return all(are_refused) or (are_refused == [False, True] and is_marked_command(parts))
+    return all(are_refused) or (are_refused == [False, True] and is_tagged_command(parts))
