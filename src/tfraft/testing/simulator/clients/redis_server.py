@@ -168,7 +168,7 @@ class SimulatedRedisServer(RespServer):
             limits = replace(limits, max_waiting_commands=FEW_WAITING_COMMANDS)
         self._state = ServerState(self.gateway, limits, as_asyncio, durable=True, subscribers=self.subscribers)
         # A real server draws a random token. It goes into the log, so here it must be the same in every run.
-        self._state.blocked_clients.server_token = life.rjust(SERVER_BYTES).encode()
+        self._state.blocked_clients.short_run_id = life.rjust(SERVER_BYTES).encode()
         self._server = cast(Any, NoSocket())
         self.connections = cast(set[Connection], OrderedSet())
         self.loop = loop
