@@ -9,13 +9,13 @@ from tfraft.store.session import OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.transactions import (
     CUT,
-    count_before_cut,
-    cut_short,
+    count_before_split,
     is_tagged_command,
     join_commands,
-    may_cut_before,
-    replies_after_cut,
+    may_split_before,
+    replies_after_split,
     replies_in,
+    split_batch,
 )
 
 INCR = codec.encode([b"INCR", b"n"])
@@ -40,33 +40,33 @@ def executes_next(sessions, lowest_unanswered=1):
 @pytest.mark.parametrize(("version", "count"), [(6, 0), (6, 2), (7, 0), (7, 2), (7, 3)])
 def test_as_many_parts_are_executed_as_the_replies_say(version, count):
     store = Store()
-    replies = replies_in(store.apply(cut_short([INCR] * 3, count, version)))
-    assert (count_before_cut(replies, 3), store.apply(INCR)) == (count, b":%d\r\n" % (count + 1))
+    replies = replies_in(store.apply(split_batch([INCR] * 3, count, version)))
+    assert (count_before_split(replies, 3), store.apply(INCR)) == (count, b":%d\r\n" % (count + 1))
 
 
 def test_a_whole_batch_has_no_cut():
-    assert count_before_cut(replies_in(Store().apply(join_commands([INCR] * 2))), 2) is None
+    assert count_before_split(replies_in(Store().apply(join_commands([INCR] * 2))), 2) is None
 
 
 @IN_ANY_VERSION
 def test_replies_after_a_cut_are_those_that_the_store_gives(version):
-    replies = replies_in(Store().apply(cut_short([INCR] * 5, 2, version)))
-    assert replies[2:] == replies_after_cut(3, version)
+    replies = replies_in(Store().apply(split_batch([INCR] * 5, 2, version)))
+    assert replies[2:] == replies_after_split(3, version)
 
 
 @IN_ANY_VERSION
 def test_the_cut_is_known_even_if_replies_are_left_out(monkeypatch, version):
     monkeypatch.setattr(transactions, "MAX_EACH_BYTES", 1)
-    assert count_before_cut(replies_in(Store().apply(cut_short([INCR] * 3, 1, version))), 3) == 1
+    assert count_before_split(replies_in(Store().apply(split_batch([INCR] * 3, 1, version))), 3) == 1
 
 
 def test_a_cut_takes_a_few_bytes():
-    assert len(cut_short([INCR] * 1000, 1, 7)) - len(join_commands([INCR])) == 11
+    assert len(split_batch([INCR] * 1000, 1, 7)) - len(join_commands([INCR])) == 11
 
 
 @IN_ANY_VERSION
 def test_a_session_refuses_later_writes_until_the_cut_is_acknowledged(version):
-    sessions = sessions_after(cut_short([INCR] * 2, 1, version), version)
+    sessions = sessions_after(split_batch([INCR] * 2, 1, version), version)
     assert [executes_next(sessions, lowest_unanswered) for lowest_unanswered in (1, 2)] == [False, True]
 
 
@@ -106,7 +106,7 @@ def test_an_older_version_has_no_cut_mark():
 
 @pytest.mark.parametrize(("parts", "allowed"), [([INCR, MARK, INCR], [0, 1, 3]), ([MARK, INCR], [])])
 def test_no_cut_separates_a_command_from_its_client_or_ends_a_session_run(parts, allowed):
-    assert [position for position in range(len(parts) + 1) if may_cut_before(parts, position)] == allowed
+    assert [position for position in range(len(parts) + 1) if may_split_before(parts, position)] == allowed
 
 
 def test_only_a_mark_with_one_command_is_a_marked_command():

@@ -1,6 +1,6 @@
 """Shortens a batch of slow built-in commands to one time slice, before it enters the log.
 
-The sender repeats the rest. A batch of Redis clients is cut short with a mark (see `store/transactions.py`). In a batch
+The sender repeats the rest. A batch of Redis clients is split with a TF.CUT (see `store/transactions.py`). In a batch
 that the Python client has combined, the remaining calls are refused. Older clients get their whole batch: up to release
 0.4.0, `tf-raft import` stopped at a refused command.
 """
@@ -9,8 +9,8 @@ from typing import Final
 
 from tfraft.core.requests import ClientRequest
 from tfraft.store import codec
-from tfraft.store.transactions import BEHIND_SLOW, cut_short, join_commands, may_cut_before, split_commands
-from tfraft.version import CUT_MARKS_SINCE, TIME_SLICES_SINCE
+from tfraft.store.transactions import BEHIND_SLOW, join_commands, may_split_before, split_batch, split_commands
+from tfraft.version import TF_CUT_SINCE, TIME_SLICES_SINCE
 
 NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", BEHIND_SLOW])
 MAX_COMBINED_CALLS: Final = 64
@@ -21,7 +21,7 @@ most of it again after each slice."""
 def first_parts_of(request: ClientRequest, count: int, version: int, *, is_followed: bool) -> bytes | None:
     """A command that executes only the first `count` parts of `request`; None if that is impossible or unnecessary.
 
-    `is_followed` means that later batches of its session wait. A cut also returns those to their sender."""
+    `is_followed` means that later batches of its session wait. A split also returns those to their sender."""
     parts = split_commands(request.command)
     if not request.client_id or parts == [request.command]:
         return None
@@ -31,6 +31,6 @@ def first_parts_of(request: ClientRequest, count: int, version: int, *, is_follo
         if rest and may_refuse_rest and version >= TIME_SLICES_SINCE:
             return join_commands(parts[:count] + [NOT_EXECUTED] * rest)
         return None
-    if (rest or is_followed) and version >= CUT_MARKS_SINCE and may_cut_before(parts, count):
-        return cut_short(parts, count, version)
+    if (rest or is_followed) and version >= TF_CUT_SINCE and may_split_before(parts, count):
+        return split_batch(parts, count, version)
     return None
