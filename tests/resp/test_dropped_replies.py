@@ -115,7 +115,7 @@ async def test_waiting_client_gets_an_error_if_its_command_cannot_be_sent_again(
         client.send(requests("BLPOP q 0"))
         await eventually(lambda: one.server.state.blocked_clients.count)
         one.gateway.refusals.append(Answer(status))
-        one.gateway.store.wait_listener.on_called(None)
+        one.gateway.store.wait_listener.on_woken(None)
         await client.expect(NO_LEADER)
 
 

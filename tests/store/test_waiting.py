@@ -16,7 +16,7 @@ A1, A2, B1 = "server-a1", "server-a2", "server-b1"
 def notified(store):
     """The tickets of notified clients, one list for each event."""
     notified = []
-    store.wait_listener.on_called = lambda tickets: notified.append(tickets and [ticket.decode() for ticket in tickets])
+    store.wait_listener.on_woken = lambda tickets: notified.append(tickets and [ticket.decode() for ticket in tickets])
     return notified
 
 

@@ -2,10 +2,10 @@
 
 A command that may wait is sent as `TF.WAIT command ticket`. The ticket identifies the waiting command. If the command
 finds nothing, its ticket is appended to a queue for each of its keys. All servers apply the same log, so they all have
-the same queues. When a key gets members, each server *calls* (wakes) the tickets that are first in the key's queue, and
-the server of such a client sends the command again. So clients are served in the order in which they began to wait,
-even at different servers, and a member stays in the database until a server takes it for a connected client. Waiting
-takes no log entries.
+the same queues. When a key gets members, each server wakes the tickets that are first in the key's queue, and the
+server of such a client sends the command again. So clients are served in the order in which they began to wait, even at
+different servers, and a member stays in the database until a server takes it for a connected client. Waiting takes no
+log entries.
 
 The queues are only a hint. No reply depends on them, and snapshots do not contain them: if they are incomplete, clients
 are served in another order, or a command is sent in vain.
@@ -25,8 +25,8 @@ class QueueKeyspace(Protocol):
     def get(self, key: bytes) -> object:
         """The value of `key`, or None."""
 
-    def call_waiting(self, key: bytes, *, is_new: bool = True) -> None:
-        """Call the clients that wait for members of `key`, if it has any."""
+    def wake_waiting(self, key: bytes, *, is_new: bool = True) -> None:
+        """Wake the clients that wait for members of `key`, if it has any."""
 
 
 AwaitedKey = tuple[QueueKeyspace, bytes, bytes]
@@ -35,16 +35,16 @@ AwaitedKey = tuple[QueueKeyspace, bytes, bytes]
 
 class WaitQueues:
     """The tickets of waiting commands, in the order of the log. `listener` is notified of the tickets that are
-    called."""
+    woken."""
 
-    __slots__ = ("_called", "_keys", "_listener", "queues")
+    __slots__ = ("_keys", "_listener", "_woken", "queues")
 
     def __init__(self, listener: WaitListener) -> None:
         self._listener = listener
         self.queues: dict[AwaitedKey, dict[bytes, None]] = {}
-        """The tickets to call for each key, the first in the queue first. There are no empty queues."""
-        self._called: dict[AwaitedKey, dict[bytes, None]] = {}
-        """The tickets that were called for each key, until their commands are executed. They are not called for each
+        """The tickets to wake for each key, the first in the queue first. There are no empty queues."""
+        self._woken: dict[AwaitedKey, dict[bytes, None]] = {}
+        """The tickets that were woken for each key, until their commands are executed. They are not woken for each
         further member: with a thousand members and as many clients, this would take half a second."""
         self._keys: dict[bytes, list[AwaitedKey]] = {}
 
@@ -59,40 +59,40 @@ class WaitQueues:
             if present is keys:
                 self.queues.setdefault(key, {})[ticket] = None
             else:
-                self._call_again(key)  # The ticket was called, but others have taken the members.
+                self._wake_again(key)  # The ticket was woken, but others have taken the members.
 
     def remove(self, tickets: Iterable[bytes]) -> None:
-        """Remove tickets from all queues, and call the next ones if there are members for them."""
+        """Remove tickets from all queues, and wake the next ones if there are members for them."""
         for database, name, _ in self._forget(tickets):
-            database.call_waiting(name, is_new=False)
+            database.wake_waiting(name, is_new=False)
 
-    def call(self, key: AwaitedKey, count: int | None) -> None:
-        """Call the first tickets that wait for `key`, which must have a queue, until `count` tickets are called.
+    def wake(self, key: AwaitedKey, count: int | None) -> None:
+        """Wake the first tickets that wait for `key`, which must have a queue, until `count` tickets are woken.
 
-        With None, calls all of them. They then leave their queues, until their servers send the commands again."""
+        With None, wakes all of them. They then leave their queues, until their servers send the commands again."""
         queue = self.queues[key]
         if count is None:
             tickets = list(queue)
             self._forget(tickets)
         else:
-            already_called = len(self._called.get(key, ()))
-            tickets = list(islice(queue, max(count - already_called, 0)))
+            already_woken = len(self._woken.get(key, ()))
+            tickets = list(islice(queue, max(count - already_woken, 0)))
             if not tickets:
                 return
-            self._called.setdefault(key, {}).update(dict.fromkeys(tickets))
+            self._woken.setdefault(key, {}).update(dict.fromkeys(tickets))
             _delete(self.queues, key, tickets)
-        self._listener.on_called(tickets)
+        self._listener.on_woken(tickets)
 
-    def _call_again(self, key: AwaitedKey) -> None:
-        """Put called tickets back to the beginning of their queue."""
-        called = self._called.pop(key, None)
-        if called is not None:
-            self.queues[key] = called | self.queues.get(key, {})
+    def _wake_again(self, key: AwaitedKey) -> None:
+        """Put woken tickets back to the beginning of their queue."""
+        woken = self._woken.pop(key, None)
+        if woken is not None:
+            self.queues[key] = woken | self.queues.get(key, {})
 
     def end(self, key: AwaitedKey) -> None:
-        """Call all tickets that wait for `key`, if any, as it does not exist any more."""
+        """Wake all tickets that wait for `key`, if any, as it does not exist any more."""
         if key in self.queues:
-            self.call(key, None)
+            self.wake(key, None)
 
     def _forget(self, tickets: Iterable[bytes]) -> Iterable[AwaitedKey]:
         """Remove tickets from all queues, and return the keys for which others still wait."""
@@ -100,31 +100,31 @@ class WaitQueues:
         for ticket in tickets:
             for key in self._keys.pop(ticket, ()):
                 _delete(self.queues, key, [ticket])
-                _delete(self._called, key, [ticket])
+                _delete(self._woken, key, [ticket])
                 awaited[key] = None
         return [key for key in awaited if key in self.queues]
 
     def skip(self, tickets: Iterable[bytes]) -> None:
-        """Note that these tickets were called some time ago. They will be called again for new members.
+        """Note that these tickets were woken some time ago. They will be woken again for new members.
 
         If a ticket still waits although its key has members, its server seems to be down: all tickets of that server
-        are removed, and the next ones are called."""
+        are removed, and the next ones are woken."""
         down = set()
         for ticket in tickets:
             keys = self._keys.get(ticket, ())
             if any(map(_has_members, keys)):
                 down.add(ticket[:SERVER_BYTES])
             for key in keys:
-                self._call_again(key)
+                self._wake_again(key)
         if down:
             self.remove([ticket for ticket in self._keys if ticket[:SERVER_BYTES] in down])
 
     def reset(self) -> None:
         """Forget all tickets, because the databases were replaced. Every waiting client must try again."""
         self.queues.clear()
-        self._called.clear()
+        self._woken.clear()
         self._keys.clear()
-        self._listener.on_called(None)
+        self._listener.on_woken(None)
 
 
 def _has_members(key: AwaitedKey) -> bool:

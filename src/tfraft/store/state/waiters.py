@@ -23,10 +23,10 @@ Queues = dict[bytes, OrderedDict[bytes, None]]
 class WaitListener:
     """Notifies a server about its waiting clients. The callbacks run within a command, and must not use the store."""
 
-    __slots__ = ("is_open", "on_added", "on_called")
+    __slots__ = ("is_open", "on_added", "on_woken")
 
     def __init__(self) -> None:
-        self.on_called: Callable[[Sequence[bytes] | None], None] = lambda tickets: None
+        self.on_woken: Callable[[Sequence[bytes] | None], None] = lambda tickets: None
         """Gets the tickets that were served or dismissed, or None if any may have been."""
         self.on_added: Callable[[], None] = lambda: None
         """Called for each new waiter."""
