@@ -5,9 +5,9 @@ import pytest
 from tests.resp.resp_lab import lab, on_both_loops, request
 from tests.support.budgets import FullReader, is_waiting_for, shares_in, use_up
 from tests.support.recorder import eventually
-from tfraft.adapters.network.request_budget import STEP_BYTES
+from tfraft.adapters.network.request_budget import GRANT_BYTES
 
-VALUE = b"x" * STEP_BYTES
+VALUE = b"x" * GRANT_BYTES
 SET = request("SET", "key", VALUE)
 BULK = b"$%d\r\n%b\r\n" % (len(VALUE), VALUE)
 

@@ -6,10 +6,10 @@ from tests.support.recorder import run_virtually
 from tfraft.adapters.network.request_budget import (
     BUDGET_BYTES,
     CHECK_INTERVAL_S,
+    GRANT_BYTES,
     MAX_BYTES,
     SLOW_CHECKS,
     STALLED_CHECKS,
-    STEP_BYTES,
     RequestBudget,
     Share,
 )
@@ -95,11 +95,11 @@ def test_endless_pipeline_gives_way_once_it_has_an_answer():
     async def story():
         budget = RequestBudget()
         pipeline = Connection(budget)
-        await pipeline.receive(BUDGET_BYTES + STEP_BYTES)
+        await pipeline.receive(BUDGET_BYTES + GRANT_BYTES)
         pipeline.execute()
         other = Share(lambda: None, lambda: None)
         budget.update(other, MIB, is_executing=False)
-        pipeline.share.count_received(STEP_BYTES)
+        pipeline.share.count_received(GRANT_BYTES)
         budget.update(pipeline.share, BUDGET_BYTES, is_executing=False)
         await asyncio.sleep(0)
         assert pipeline.share.is_waiting
