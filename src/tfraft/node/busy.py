@@ -1,10 +1,10 @@
 """Detects that a node is busy: its event loop computes for a long time without running its timers.
 
-A timer, the *beat*, records how much processor time the thread of the event loop has used. If that thread has used much
-more since the last beat, and is still running, the node is busy. Another thread polls `notice`, and notifies the peers
-(see `core/busy.py`). So the detection adds no cost to requests, and it does not matter what takes the time: a command,
-a script, the conversion of a reply, or garbage collection. A node that is frozen, or whose disk hangs, uses no
-processor time, and is never busy.
+A timer samples how much processor time the thread of the event loop has used. If that thread has used much more since
+the last sample, and is still running, the node is busy. Another thread polls `notice`, and notifies the peers (see
+`core/busy.py`). So the detection adds no cost to requests, and it does not matter what takes the time: a command, a
+script, the conversion of a reply, or garbage collection. A node that is frozen, or whose disk hangs, uses no processor
+time, and is never busy.
 
 On a slow network, a large message also holds up the heartbeats and replies behind it. The transport reports that it is
 `still_arriving`, and the receiver then treats the sender as busy. A follower asks its leader to do the same for it.
@@ -25,12 +25,12 @@ from tfraft.core.raft import Raft
 from tfraft.ports import CountsSyncs, ScheduledCall, Scheduler, StateManager
 from tfraft.version import BUSY_NOTICES_SINCE
 
-BEAT_S: Final = 0.05
-"""The interval between two beats, each of which costs about 0.1 ms. The interval is halved for short election
+SAMPLE_INTERVAL_S: Final = 0.05
+"""The interval between two samples, each of which costs about 0.1 ms. The interval is halved for short election
 timeouts."""
 LATE_S: Final = 0.025
-"""A node is busy when its beat is late by this much processor time. Short requests never delay it that much, however
-many there are."""
+"""A node is busy when its next sample is late by this much processor time. Short requests never delay it that much,
+however many there are."""
 REPEAT_S: Final = 0.1
 """The interval between two notices."""
 SAVED_BYTES_PER_S: Final = 10_000_000
@@ -63,11 +63,15 @@ class BusyWatch:
         self._syncs = 0
         self._writing_until = -inf
         self._send = send
-        self._beat_s = BEAT_S if raft.state.config.election_timeout_s >= 10 * BEAT_S else BEAT_S / 2
+        self._interval_s = (
+            SAMPLE_INTERVAL_S
+            if raft.state.config.election_timeout_s >= 10 * SAMPLE_INTERVAL_S
+            else SAMPLE_INTERVAL_S / 2
+        )
         self._processor_time: Callable[[], float] = lambda: 0.0
         self._timer: ScheduledCall | None = None
-        self._beat_at = 0.0
-        self._used_at_beat_s = 0.0
+        self._sampled_at = 0.0
+        self._used_at_sample_s = 0.0
         self._used_at_notice_s = 0.0
         self._notice_at = -inf
         self.waited_s = 0.0
@@ -80,42 +84,42 @@ class BusyWatch:
         """Called after the node has been busy, with the start and the end of that period."""
 
     def start(self, processor_time: Callable[[], float]) -> None:
-        """Start the beat. `processor_time` returns the seconds that the event loop has used, and may be called from any
+        """Start sampling. `processor_time` returns the seconds that the event loop has used, and may be called from any
         thread."""
         self._processor_time = lambda: processor_time() + self.waited_s
-        self._used_at_beat_s = processor_time()
-        self._beat()
+        self._used_at_sample_s = processor_time()
+        self._sample()
 
     def count_all_delays(self) -> None:
-        """Count any delay of the event loop as being busy, and start the beat if necessary.
+        """Count any delay of the event loop as being busy, and start sampling if necessary.
 
         This is for nodes that share one loop: they are delayed together, so none of them has been silent."""
         self._processor_time = self._loop.time
-        self._used_at_beat_s = self._loop.time()
+        self._used_at_sample_s = self._loop.time()
         if self._timer is None:
-            self._beat()
+            self._sample()
 
     def stop(self) -> None:
-        """Stop the beat and the notices."""
+        """Stop the sampling and the notices."""
         self.may_notify = False
         self.is_stopped = True
         if self._timer is not None:
             self._timer.cancel()
 
     def catch_up(self, now: float) -> None:
-        """Postpone the timeouts if the node has been busy since the last beat. Call this before they are checked."""
+        """Postpone the timeouts if the node has been busy since the last sample. Call this before they are checked."""
         used_s = self._processor_time()
         if self._until_busy_s(used_s) <= 0:
             # Some time always counts, so that timeouts also expire during a series of long commands.
-            self._raft.was_busy(max(now - self._beat_at - self._beat_s, 0.0), now)
-            self.on_busy(self._beat_at, now)
-        self._beat_at = now
-        self._used_at_beat_s = used_s
+            self._raft.was_busy(max(now - self._sampled_at - self._interval_s, 0.0), now)
+            self.on_busy(self._sampled_at, now)
+        self._sampled_at = now
+        self._used_at_sample_s = used_s
         self._notice_at = -inf
 
     def catch_up_if_late(self, now: float) -> None:
         """Like `catch_up`, but cheap enough for every request."""
-        if now - self._beat_at >= self._beat_s + LATE_S:
+        if now - self._sampled_at >= self._interval_s + LATE_S:
             self.catch_up(now)
 
     def notice(self) -> Busy | None:
@@ -184,9 +188,9 @@ class BusyWatch:
 
     def _until_busy_s(self, used_s: float) -> float:
         """How much more processor time the loop may use before it counts as busy; at most 0 if it is busy."""
-        return self._used_at_beat_s + self._beat_s + LATE_S - used_s
+        return self._used_at_sample_s + self._interval_s + LATE_S - used_s
 
-    def _beat(self) -> None:
+    def _sample(self) -> None:
         self.catch_up(self._loop.time())
         self.may_notify = self._cluster_version() >= BUSY_NOTICES_SINCE
-        self._timer = self._loop.call_at(self._beat_at + self._beat_s, self._beat)
+        self._timer = self._loop.call_at(self._sampled_at + self._interval_s, self._sample)

@@ -1,10 +1,10 @@
 """Keeps the log from growing faster than the snapshot that will shorten it.
 
 A snapshot is generated in short steps between turns, but a turn can add megabytes to the log. So the log may use its
-*room*, the bytes by which it may grow during the snapshot, only in proportion to the part of the snapshot that has been
-written. Beyond that, a leader keeps writes in its backlog (see `admission/rule.py`), and a follower *holds* its
-AppendEntries. These wait in order, before the core has seen them, which for Raft is the same as a slow network. Reads
-continue, and the snapshot gets the time that the writes would have taken.
+growth budget, the bytes by which it may grow during the snapshot, only in proportion to the part of the snapshot that
+has been written. Beyond that, a leader keeps writes in its backlog (see `admission/rule.py`), and a follower *holds*
+its AppendEntries. These wait in order, before the core has seen them, which for Raft is the same as a slow network.
+Reads continue, and the snapshot gets the time that the writes would have taken.
 
 A snapshot that is very slow must not stop the service. So after a short wait, more input is accepted anyway, until it
 is clear that the snapshot hangs (`Compaction.is_stuck`).
@@ -20,7 +20,7 @@ from tfraft.core.state import RaftState, Role
 from tfraft.ports import ScheduledCall, Scheduler
 
 FREE_SHARE: Final = 0.25
-"""The fraction of its room that the log may use before any of the snapshot has been written."""
+"""The fraction of its growth budget that the log may use before any of the snapshot has been written."""
 EARNED_SHARE: Final = 0.5
 """The fraction that is added gradually as the snapshot is written. The rest is for the last write, and for wrong
 estimates."""
@@ -58,14 +58,14 @@ class LogPace:
         """Whether the log has grown as much as the progress of the snapshot allows."""
         return bool(self._held) or self._grown_bytes >= self._earned_bytes
 
-    def begin(self, room_bytes: float, expected_bytes: int, grown_bytes: int) -> None:
-        """Let the log grow by `room_bytes` while a snapshot of `expected_bytes` is written.
+    def begin(self, budget_bytes: float, expected_bytes: int, grown_bytes: int) -> None:
+        """Let the log grow by `budget_bytes` while a snapshot of `expected_bytes` is written.
 
         `grown_bytes` are already in the log after the last entry of the snapshot."""
         self._grown_bytes = grown_bytes
-        self._earned_bytes = FREE_SHARE * room_bytes
+        self._earned_bytes = FREE_SHARE * budget_bytes
         self._allowed_bytes = self._earned_bytes
-        self._growth_per_written_byte = EARNED_SHARE * room_bytes / max(expected_bytes, 1)
+        self._growth_per_written_byte = EARNED_SHARE * budget_bytes / max(expected_bytes, 1)
         self.is_active = not self._is_releasing
 
     def note_applied(self, size_bytes: int) -> None:
