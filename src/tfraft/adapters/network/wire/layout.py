@@ -1,8 +1,8 @@
 """Derives the binary layout of a message from its record, so that no field can be forgotten. No I/O here.
 
-The fields of nested records are included in place, with a path such as `snapshot.base.index`. A *number* is a field of
-fixed size. A *text* is a field of variable size: a string, bytes or a configuration. `messages.py` shows the resulting
-format, and `core/message_fields.py` refuses fields of other types.
+The fields of nested records are included in place, with a path such as `snapshot.base.index`. Numbers have a fixed
+size. The fields of variable size (`str`, `bytes` or a configuration) are encoded as byte strings. `messages.py` shows
+the resulting format, and `core/message_fields.py` refuses fields of other types.
 """
 
 from collections.abc import Callable
@@ -26,21 +26,21 @@ class MessageLayout:
     def __init__(self, first_byte: int, record: type[Message], make: Callable[..., Message]) -> None:
         fields = MESSAGE_FIELDS[record]
         numbers = [path for path, form in fields.items() if form in _NUMBERS]
-        texts = [path for path, form in fields.items() if form in _TEXTS]
+        strings = [path for path, form in fields.items() if form in _STRINGS]
         entries = [path for path, form in fields.items() if form is Entries]
         self._first_byte = first_byte
         self._make = make
         number_formats = "".join(_NUMBERS[fields[path]] for path in numbers)
-        length_formats = "I" * len(texts)
+        length_formats = "I" * len(strings)
         self._header = Struct(f"<B{number_formats}{length_formats}")
-        # `attrgetter` returns a tuple only for two or more paths; every message has at least two numbers or texts.
-        self._get_values = attrgetter(*numbers, *texts)
+        # `attrgetter` returns a tuple only for two or more paths; every message has at least two numbers or strings.
+        self._get_values = attrgetter(*numbers, *strings)
         self._get_entries = attrgetter(entries[0]) if entries else None
-        self._first_text = len(numbers)
-        self._text_encoders = [_TEXTS[fields[path]].encode for path in texts]
-        self._text_decoders = [(path, _TEXTS[fields[path]].decode) for path in texts]
+        self._first_string = len(numbers)
+        self._string_encoders = [_STRINGS[fields[path]].encode for path in strings]
+        self._string_decoders = [(path, _STRINGS[fields[path]].decode) for path in strings]
         self._flag_positions = [position for position, path in enumerate(numbers) if fields[path] is bool]
-        wire_order = numbers + texts + entries
+        wire_order = numbers + strings + entries
         # Rearranges values from their order in a message to the order of the record's fields.
         self._in_order = itemgetter(*[wire_order.index(path) for path in fields])
 
@@ -49,13 +49,13 @@ class MessageLayout:
         values = self._get_values(message)
         try:
             # Each encoder is called with its value. Every message passes here, and `map` avoids a loop in Python.
-            texts = list(map(call, self._text_encoders, values[self._first_text :]))
-            header = self._header.pack(self._first_byte, *values[: self._first_text], *map(len, texts))
+            strings = list(map(call, self._string_encoders, values[self._first_string :]))
+            header = self._header.pack(self._first_byte, *values[: self._first_string], *map(len, strings))
         except Exception:
             check_values(message)  # Its error names the field.
             raise
         entries = columns(self._get_entries(message)) if self._get_entries else ()
-        return b"".join((header, *texts, *entries))
+        return b"".join((header, *strings, *entries))
 
     def read(self, data: bytes) -> Message:
         """Decode `data`. Raises `MalformedMessage`."""
@@ -67,7 +67,7 @@ class MessageLayout:
             if values[position] > 1:
                 raise MalformedMessage(f"a flag must be 0 or 1, not {values[position]}")
             values[position] = values[position] == 1
-        for position, (path, read) in enumerate(self._text_decoders, self._first_text):
+        for position, (path, read) in enumerate(self._string_decoders, self._first_string):
             start = end
             end += values[position]
             if len(data) < end:
@@ -83,14 +83,14 @@ class MessageLayout:
         return self._make(*self._in_order(values))
 
 
-class _TextCodec(NamedTuple):
+class _StringCodec(NamedTuple):
     encode: Callable[[Any], bytes]
     decode: Callable[[bytes], Any]
 
 
-_TEXTS: Final[dict[type, _TextCodec]] = {
-    str: _TextCodec(str.encode, bytes.decode),
-    bytes: _TextCodec(bytes, bytes),
-    Configuration: _TextCodec(Configuration.encode, unpack_configuration),
+_STRINGS: Final[dict[type, _StringCodec]] = {
+    str: _StringCodec(str.encode, bytes.decode),
+    bytes: _StringCodec(bytes, bytes),
+    Configuration: _StringCodec(Configuration.encode, unpack_configuration),
 }
 """The types whose length is in the header, each with its encoder and decoder."""
