@@ -1,6 +1,6 @@
 """The inputs and outputs of the core that concern I/O, above all `Effects`: what the node must do after a turn.
 
-A *turn* is one batch of inputs, followed by one call of `Raft.take_effects` (see `raft.py`).
+`Raft.take_effects` returns them after each batch of inputs (see `raft.py`).
 """
 
 from typing import Any

@@ -1,6 +1,6 @@
 """Keyspace notifications: each server publishes the changes of keys to its own subscribers.
 
-The events come from the store's *change feed*, which reports each change when its log entry is applied.
+The events come from the store's change feed, which reports each change when its log entry is applied.
 
 A client may reach another server with each connection, or after a failure. So CONFIG SET stores the classes of events
 in the replicated state, where they override the setting of each server.

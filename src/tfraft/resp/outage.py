@@ -1,6 +1,6 @@
 """Disconnects the clients of a server that cannot serve them, so that they look for one that can.
 
-A server is *cut off* once it has had no leader, or has lagged behind the leader (see `node/lag.py`), for as long as a
+A server is cut off once it has had no leader, or has lagged behind the leader (see `node/lag.py`), for as long as a
 request may wait for a leader. It cannot tell whether the other servers have a leader, so it assumes that they do:
 
 * As a Sentinel, it names no master (see `commands/sentinel.py`).

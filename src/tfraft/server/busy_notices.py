@@ -1,4 +1,4 @@
-"""Sends *busy notices*, which tell the other servers that this node is executing a long command (see `node/busy.py`).
+"""Sends busy notices, which tell the other servers that this node is executing a long command (see `node/busy.py`).
 
 The node's own event loop is blocked then, so the notices come from a thread with a separate loop and connections.
 

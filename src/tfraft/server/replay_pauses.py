@@ -1,8 +1,8 @@
 """Lets a server answer operators while it replays its log.
 
-A node applies its log in *turns*, one per iteration of the event loop. A request for the node's status needs a dozen
-iterations, so with slow turns it would take many seconds. A short pause after each slow turn lets such a request finish
-at once.
+A node applies its log in turns (see `node/node.py`), one per iteration of the event loop. A request for the node's
+status needs a dozen iterations, so with slow turns it would take many seconds. A short pause after each slow turn lets
+such a request finish at once.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""Which writes *conflict*, so that their order matters: those that name the same key, in whichever database.
+"""Which writes conflict, so that their order matters: those that name the same key, in whichever database.
 
 A write without keys, such as FLUSHDB, conflicts with every other. A script counts with the keys that it declares, and a
 method of an object declares none.

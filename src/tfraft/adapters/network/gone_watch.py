@@ -1,4 +1,4 @@
-"""GoneWatch: detects that a peer is *gone*, which means that its process has ended (see `ports.notify_when_gone`).
+"""GoneWatch: detects that the process of a peer has ended (see `ports.notify_when_gone`).
 
 When a connection to the peer ends, its owner reconnects at once. If the peer's machine refuses, no process listens
 there any more. Followers can then replace a crashed leader without waiting for an election timeout.

@@ -9,8 +9,8 @@ gets a `Share`, its entry in the budget, and is read only while it has a grant: 
 2. A request frees its memory only after it has arrived completely. So if nothing is arriving or being executed, the
    oldest share gets a grant beyond the budget.
 3. A client may be slow, or stop in the middle of a request or transaction. A share that does not use its grant in time
-   is *slow*: the first two rules ignore it, until all shares together hold `MAX_BYTES`.
-4. At `MAX_BYTES`, a client that keeps others waiting and sends nothing is *stalled*. Its requests are dropped.
+   is slow: the first two rules ignore it, until all shares together hold `MAX_BYTES`.
+4. At `MAX_BYTES`, a client that keeps others waiting and sends nothing is stalled. Its requests are dropped.
 
 Time is counted in checks, one per `CHECK_INTERVAL_S`. It is not measured in seconds, so that clients do not seem slow
 when the server itself was delayed.

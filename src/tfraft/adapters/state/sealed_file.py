@@ -3,7 +3,7 @@
     file    magic (16 bytes) · length of the header (4) · header · CRC-32C of all that (4) · data · footer
     footer  length of the data (8) · CRC-32C of the data (4) · CRC-32C of these 12 bytes (4)
 
-A dot separates consecutive fields. *Magic* is a fixed text that identifies the kind of file. All numbers are
+A dot separates consecutive fields. Magic is a fixed text that identifies the kind of file. All numbers are
 little-endian. The footer comes last, so that a file can be written without knowing its size in advance. Every byte is
 covered by one of the three checksums. The decoding functions raise ValueError for invalid bytes.
 """

@@ -1,6 +1,6 @@
 """Keeps slow stale reads from starving elections and writes.
 
-A *stale read* accepts old data up to a maximum age, so any server answers it from its own state. Other requests wait
+A stale read accepts old data up to a maximum age, so any server answers it from its own state. Other requests wait
 for messages, and so leave gaps for other work. Stale reads do not: a few clients can keep a node busy in every
 iteration of its event loop. A write needs dozens of iterations on several nodes, and busy time does not count towards
 the election timeout (`core/busy.py`). So after stale reads have kept a node busy, it pauses them: further stale reads

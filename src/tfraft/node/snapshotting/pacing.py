@@ -2,7 +2,7 @@
 
 A snapshot is generated in short steps between turns, but a turn can add megabytes to the log. So the log may use its
 growth budget, the bytes by which it may grow during the snapshot, only in proportion to the part of the snapshot that
-has been written. Beyond that, a leader keeps writes in its backlog (see `admission/rule.py`), and a follower *holds*
+has been written. Beyond that, a leader keeps writes in its backlog (see `admission/rule.py`), and a follower holds
 its AppendEntries. These wait in order, before the core has seen them, which for Raft is the same as a slow network.
 Reads continue, and the snapshot gets the time that the writes would have taken.
 

@@ -1,18 +1,18 @@
 """Reports to the cluster how the blocking commands of a server have ended.
 
-Each command is identified by its *ticket* (see `blocked_clients.py`). A report confirms that the client has its reply,
+Each command is identified by its ticket (see `blocked_clients.py`). A report confirms that the client has its reply,
 puts the items back, or just removes the waiter (see `store/commands/serving.py`).
 
 Celery pops a job, then stores a copy, and loses the job if storing fails. So with `disconnect_on_outage`, the
-confirmation of a popped item is *held* until its client waits again, or for `HOLD_S`. In the following cases the item
-is put back, although the client may have processed it:
+confirmation of a popped item is held back until its client waits again, or for `HOLD_S`. In the following cases the
+item is put back, although the client may have processed it:
 
 * The server fails, stops or disconnects its clients meanwhile.
 * The server finds no leader when the time is over.
 * The server refuses a request, as at the memory limit, and the client then disconnects.
 
 Reports are sent in order with the other writes of the server. A write that is lost on its way holds up all later ones
-for longer than a shutdown may take. So a shutdown also sends *copies* of the unanswered reports, which wait for no
+for longer than a shutdown may take. So a shutdown also sends copies of the unanswered reports, which wait for no
 other write. A report may be executed any number of times, since a ticket is never used again. A confirmation may
 overtake other writes, because the command that it confirms has been executed. If one of the other reports overtakes its
 command, the original report still follows that command.

@@ -1,7 +1,7 @@
 """LATENCY: reports the durations of commands, from their arrival until their reply, and the latest spikes.
 
-A *spike* is a command that took at least latency-monitor-threshold; the slow log records it. Redis records spikes for
-several kinds of events. Here, the only event is `command`.
+As in Redis, a latency spike is a command that took at least latency-monitor-threshold; the slow log records it. Redis
+records spikes for several kinds of events. Here, the only event is `command`.
 """
 
 from itertools import accumulate

@@ -58,7 +58,7 @@ class RequestReader:
         self._strict: StrictReader | None = None
         self._incomplete = bytearray()  # The incomplete request that hiredis holds.
         self._expects_uniform = False
-        """Whether the last data were a *uniform* pipeline: short requests with equally many arguments."""
+        """Whether the last data were a uniform pipeline: short requests with equally many arguments."""
         self.failure: ProtocolError | ForeignProtocol | None = None
         self.is_between_requests = True
         """Whether no request is incomplete."""

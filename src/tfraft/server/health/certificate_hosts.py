@@ -1,4 +1,4 @@
-"""Finds servers whose certificates lack a *shared host*, such as that of a load balancer.
+"""Finds servers whose certificates lack a host name that the servers share, such as that of a load balancer.
 
 No setting names these hosts. So a host counts as shared if most servers have it in their certificates, or have had it
 since their start, and if it is not the id or the host of a member.

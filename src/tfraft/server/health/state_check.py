@@ -1,6 +1,6 @@
 """Compares the state of a server with that of its peers, and stops the server if a majority disagrees with it.
 
-States are compared by *fingerprints*: hashes of the state at certain log indexes (see `divergence.py`)."""
+States are compared by fingerprints: hashes of the state at certain log indexes (see `divergence.py`)."""
 
 import asyncio
 import logging

@@ -1,11 +1,11 @@
 """The locks and elections of the Python client (`client/locking/contender.py`).
 
-A lock is a hash with one expiring field for each *contender*, which holds it or waits for it. The name of the field is
-chosen by the client. Its value is a *token* in 20 digits, followed by data from the client. The contender with the
-lowest token owns the lock. HDEL releases it, or leaves the queue.
+A lock is a hash with one expiring field for each contender, which holds it or waits for it. The name of the field is
+chosen by the client. Its value is a fencing token in 20 digits, followed by data from the client. The contender with
+the lowest token owns the lock. HDEL releases it, or leaves the queue.
 
 Each token is higher than all earlier ones, so contenders become owners in the order in which they came, and never a
-second time. A transaction that is *fenced* by a token is executed only while that token owns the lock. Clocks decide
+second time. A transaction that is fenced by a token is executed only while that token owns the lock. Clocks decide
 when a lock ends, but only the order of the log decides whether a write comes before the end.
 """
 

@@ -1,6 +1,6 @@
 """A ZSET: members with scores, sorted by score and then by member (see `chunks.py`).
 
-A small set is *packed*: its members are stored as one MessagePack string, as in a snapshot, and each command decodes
+A small set is packed: its members are stored as one MessagePack string, as in a snapshot, and each command decodes
 it. Rate limiters have millions of such sets, and an unpacked set takes 900 bytes, and 170 more for each member.
 """
 

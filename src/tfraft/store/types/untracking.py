@@ -1,6 +1,6 @@
 """Hides the data of the store from Python's garbage collector, whose pauses would otherwise grow with them.
 
-The collector looks for reference cycles in all containers that it *tracks*, and no other thread runs meanwhile, not
+The collector looks for reference cycles in all containers that it tracks, and no other thread runs meanwhile, not
 even the thread that reports a busy server (`node/busy.py`). Values never refer back to their containers, so reference
 counts alone free them. Each container whose number or size grows with the data is therefore untracked when it is
 created or stored. The collector keeps its settings, and still finds the cycles among all other objects of the process.

@@ -1,6 +1,6 @@
 """Access control for gRPC calls: identifies the caller, and ends calls that are not permitted.
 
-The rules are in `access/guard.py`. A *claim* is what a node says about itself in each call (`wire/identity.py`).
+The rules are in `access/guard.py`. A node states its identity in a `Claim` with each call (`wire/identity.py`).
 """
 
 from collections.abc import AsyncIterator

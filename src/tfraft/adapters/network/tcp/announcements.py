@@ -1,6 +1,6 @@
 """Notifies clients of a new leader and new members, so that they need not poll.
 
-An *identification* is a server's description of itself, the leader and the members (`wire/identity.py`). A client asks
+An `Identification` is a server's description of itself, the leader and the members (`wire/identity.py`). A client asks
 for it, and includes the last one that it has received. The server holds the request until the leader or the members
 have changed. So an idle client costs nothing, and a client of a frozen leader gets the new leader at once.
 """

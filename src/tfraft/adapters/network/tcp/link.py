@@ -5,7 +5,7 @@ answer. Requests are numbered, so that many can be open at once; their answers m
 parts.
 
 TCP keepalive does not notice a proxy or a tunnel that keeps the connection open and passes nothing on. So a link that
-has sent something and received nothing sends a *ping*, and closes if even a busy server would have answered.
+has sent something and received nothing sends a ping, and closes if even a busy server would have answered.
 """
 
 import asyncio

@@ -1,8 +1,8 @@
 """Identification of nodes: what a node sends with every call, and the checks of the receiver. No I/O here.
 
-A *claim* is what a caller says about itself: its cluster, its id and its versions. Over gRPC, the claim is sent as
-metadata. A client sends no claim, or a claim with an empty `caller`. An *identification* is what a server says about
-itself when asked.
+A caller states its identity in a `Claim`: its cluster, its id and its versions. Over gRPC, the claim is sent as
+metadata. A client sends no claim, or a claim with an empty `caller`. A server that is asked describes itself in an
+`Identification`.
 
 Two nodes refuse each other if one has a cluster version in its log that the other does not support (see
 `node/service/cluster_version.py`). Releases without cluster versions compare only the version of the protocol, so a
@@ -32,8 +32,8 @@ _CALLED_KEY: Final = "tfraft-called-bin"
 _LOGGED_KEY: Final = "tfraft-cluster-version"
 _NEWEST_KEY: Final = "tfraft-newest-version"
 RIVAL_KEY: Final = "tfraft-rival-bin"
-"""Sent with `identify` by a *rival*: a node of another cluster whose configuration lists the called server, with its id
-and address. The value is the rival's own address."""
+"""Sent with `identify` by a rival (see `server/joining/other_clusters.py`): a node of another cluster whose
+configuration lists the called server, with its id and address. The value is the rival's own address."""
 _INHERITED: Final = slice(-16, None)
 """The part that related cluster ids share. Messages may show only the start of an id."""
 

@@ -1,7 +1,7 @@
 """Reading a write-ahead log from its first segment to its end, without changing it.
 
 A record proves that everything before it was synced, so anything missing before a valid record is damage. Only the last
-record can be *torn*, which means that a crash interrupted its write. `__init__.py` defines the other terms, and
+record can be torn, which means that a crash interrupted its write. `__init__.py` gives an overview of the log, and
 `segment.py` describes the format.
 """
 

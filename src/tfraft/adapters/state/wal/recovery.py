@@ -4,7 +4,7 @@ Nothing is changed before the whole log was read without finding damage. Then th
 process was killed, or a sync failed, it may be only in the page cache, and would be lost in a power failure. The record
 is written again before the sync, because after a failed sync the system treats the cached page as already written.
 
-A record is *torn* if a crash interrupted its write. `__init__.py` defines the other terms.
+A torn record is one whose write was interrupted by a crash. `__init__.py` gives an overview of the log.
 """
 
 from functools import partial

@@ -1,8 +1,8 @@
 """The breaks between slow calls, such as scripts, in which a node does its other work.
 
 A commit, a new connection or a request for the status needs many iterations of the event loop. Without breaks, it would
-wait for a slow call in each iteration. A *slice* is one uninterrupted period of running the slow calls of writes or of
-reads. After a long slice, there is a break:
+wait for a slow call in each iteration. A time slice is one uninterrupted period of running the slow calls of writes or
+of reads. After a long slice, there is a break:
 
 1. No slow call or large write begins during a short pause.
 2. For the whole break, none begins while writes are being committed. So a lease renewal waits for only one slice.

@@ -1,6 +1,6 @@
 """Predicts how long built-in commands take, since a measurement would come too late for a first burst.
 
-Most commands are *quick*: their time depends only on their own size, which the window of `tail.py` limits. The time of
+Most commands are quick: their time depends only on their own size, which the window of `tail.py` limits. The time of
 the others, such as ZUNIONSTORE, grows with the stored data. Such a call is expected to take as long as the last one of
 its `Kind`. For a new kind there is a pessimistic guess, so that few calls begin before the first measurement.
 
