@@ -6,7 +6,7 @@ from tests.support.node_lab import Lab, heartbeat
 from tfraft.core.messages import AppendEntriesReply, Busy
 from tfraft.core.requests import ClientRequest
 from tfraft.core.state import Role
-from tfraft.node.busy import LATE_S, REPEAT_S, SAMPLE_INTERVAL_S, still_arriving
+from tfraft.node.busy import LATE_S, REPEAT_S, SAMPLE_S, still_arriving
 from tfraft.node.settings import NodeSettings
 
 
@@ -39,7 +39,7 @@ def test_node_that_computes_without_a_break_sends_a_notice():
 def test_node_that_is_fully_loaded_with_short_requests_sends_no_notice():
     node = Watched()
     for _ in range(20):
-        assert node.block(SAMPLE_INTERVAL_S + LATE_S / 2) is None
+        assert node.block(SAMPLE_S + LATE_S / 2) is None
         node.lab.loop.pause(node.lab.loop.now)
 
 

@@ -25,7 +25,7 @@ from tfraft.core.raft import Raft
 from tfraft.ports import CountsSyncs, ScheduledCall, Scheduler, StateManager
 from tfraft.version import BUSY_NOTICES_SINCE
 
-SAMPLE_INTERVAL_S: Final = 0.05
+SAMPLE_S: Final = 0.05
 """The interval between two samples, each of which costs about 0.1 ms. The interval is halved for short election
 timeouts."""
 LATE_S: Final = 0.025
@@ -63,11 +63,7 @@ class BusyWatch:
         self._syncs = 0
         self._writing_until = -inf
         self._send = send
-        self._interval_s = (
-            SAMPLE_INTERVAL_S
-            if raft.state.config.election_timeout_s >= 10 * SAMPLE_INTERVAL_S
-            else SAMPLE_INTERVAL_S / 2
-        )
+        self._interval_s = SAMPLE_S if raft.state.config.election_timeout_s >= 10 * SAMPLE_S else SAMPLE_S / 2
         self._processor_time: Callable[[], float] = lambda: 0.0
         self._timer: ScheduledCall | None = None
         self._sampled_at = 0.0

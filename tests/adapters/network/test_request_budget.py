@@ -25,8 +25,8 @@ class Connection:
 
     def __init__(self, budget):
         self.budget = budget
-        self.has_step = asyncio.Event()
-        self.share = Share(self.has_step.set, self.drop)
+        self.has_grant = asyncio.Event()
+        self.share = Share(self.has_grant.set, self.drop)
         self.held_bytes = 0
         self.is_dropped = False
 
@@ -38,8 +38,8 @@ class Connection:
             self.held_bytes += READ_BYTES
             self.share.count_received(READ_BYTES)
             self.budget.update(self.share, self.held_bytes, is_executing=False)
-            self.has_step.clear()
-            await (self.has_step.wait() if self.share.is_waiting else asyncio.sleep(0))
+            self.has_grant.clear()
+            await (self.has_grant.wait() if self.share.is_waiting else asyncio.sleep(0))
 
     def execute(self):
         self.budget.update(self.share, self.held_bytes, is_executing=True)

@@ -3,7 +3,7 @@
 A stale read accepts old data up to a maximum age, so any server answers it from its own state. Other requests wait
 for messages, and so leave gaps for other work. Stale reads do not: a few clients can keep a node busy in every
 iteration of its event loop. A write needs dozens of iterations on several nodes, and busy time does not count towards
-the election timeout (`core/busy.py`). So after stale reads have kept a node busy, it pauses them: further stale reads
+the election timeout (`core/busy.py`). So after stale reads have kept a node busy, there is a pause: further stale reads
 wait, while all other work continues.
 """
 
@@ -14,7 +14,7 @@ from typing import Final
 from tfraft.core.busy import follower_is_busy
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.core.state import RaftState, Role
-from tfraft.node.busy import SAMPLE_INTERVAL_S, BusyWatch
+from tfraft.node.busy import SAMPLE_S, BusyWatch
 from tfraft.ports import OnAnswer, Scheduler
 
 SHORT_PAUSE_S: Final = 0.01
@@ -73,7 +73,7 @@ class StaleReads:
 
     def _begin_pause(self, since: float, until: float) -> None:
         """The node was busy from `since` to `until`. Begin a pause if it has admitted stale reads in that period."""
-        if self._admitted_at >= since - SAMPLE_INTERVAL_S:
+        if self._admitted_at >= since - SAMPLE_S:
             self._paused_at = until
             self._busy_s = until - since
 

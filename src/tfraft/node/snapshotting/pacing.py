@@ -58,14 +58,14 @@ class LogPace:
         """Whether the log has grown as much as the progress of the snapshot allows."""
         return bool(self._held) or self._grown_bytes >= self._earned_bytes
 
-    def begin(self, budget_bytes: float, expected_bytes: int, grown_bytes: int) -> None:
-        """Let the log grow by `budget_bytes` while a snapshot of `expected_bytes` is written.
+    def begin(self, max_bytes: float, expected_bytes: int, grown_bytes: int) -> None:
+        """Let the log grow by `max_bytes` while a snapshot of `expected_bytes` is written.
 
         `grown_bytes` are already in the log after the last entry of the snapshot."""
         self._grown_bytes = grown_bytes
-        self._earned_bytes = FREE_SHARE * budget_bytes
+        self._earned_bytes = FREE_SHARE * max_bytes
         self._allowed_bytes = self._earned_bytes
-        self._growth_per_written_byte = EARNED_SHARE * budget_bytes / max(expected_bytes, 1)
+        self._growth_per_written_byte = EARNED_SHARE * max_bytes / max(expected_bytes, 1)
         self.is_active = not self._is_releasing
 
     def note_applied(self, size_bytes: int) -> None:

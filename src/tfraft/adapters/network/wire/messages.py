@@ -1,8 +1,8 @@
 """The binary format of messages between servers, the same on every network. No I/O here.
 
-    message   version and kind (1 byte) · its numbers · the lengths of its strings (4 bytes each) · its strings · entries
+    message   version and kind (1 byte) · its numbers · lengths of its strings (4 bytes each) · its strings · entries
     number    8 bytes; a flag 1 byte, 0 or 1; a time 8 bytes, a float
-    text      UTF-8; the bytes of a snapshot as they are; a configuration as its JSON
+    string    UTF-8; the bytes of a snapshot as they are; a configuration as its JSON
     entries   see `wire/entries.py`; only AppendEntries has any, and they take all that is left
 
 Numbers and strings are in the order of the record's fields in core/messages.py: see `wire/layout.py`. All numbers are
