@@ -97,7 +97,7 @@ def test_hidden_dashboard_gets_the_messages_of_a_write_and_an_election(hidden):
                 await hide(page)
             if hidden == "for long":
                 feed._history._max_recent = 3  # The stream cannot continue, and starts again.
-            await until(lambda: asyncio.sleep(0, not feed._followers))
+            await until(lambda: asyncio.sleep(0, not feed._subscribers))
             await cluster.set("a", "1")
             leader, term = cluster.leader
             await cluster.kill_node(leader)
