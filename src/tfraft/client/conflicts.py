@@ -26,16 +26,16 @@ _is_inside_transact: Final = ContextVar("is inside transact", default=False)
 class _Conflicts:
     """The back-off state of one `transact` call, which begins now and may take `timeout_s`.
 
-    It is the call's *turn* while it holds the shared lock. The lock is released at the end of the `with` block."""
+    If the call holds the shared lock, it releases the lock at the end of the `with` block."""
 
     def __init__(self, cluster: ClusterClient, watch: Sequence[Text], timeout_s: float, lock: Any) -> None:
         self._clock = cluster.clock
         self._random = cluster.random
-        self._shared_locks = cluster.conflict_turns
+        self._shared_locks = cluster.conflict_locks
         self._lock = lock
         self._queue_key = (type(lock), *words_of(each_of(watch)))
         """Identifies the queue. Tasks and threads have separate queues, since their locks differ."""
-        self._has_turn = False
+        self._holds_lock = False
         self._has_tried = False
         self._attempted_at = self._clock()
         self._ends_at = self._attempted_at + timeout_s
@@ -51,7 +51,7 @@ class _Conflicts:
         """Join the queue of callers that watch the same keys, if necessary. Returns whether to wait for `_lock`.
 
         The queue is a shared lock. A conflict creates it, and it exists as long as it has callers."""
-        if self._has_turn or self._is_nested:  # A nested call would wait for the call around it.
+        if self._holds_lock or self._is_nested:  # A nested call would wait for the call around it.
             return False
         if not self._has_tried and self._queue_key not in self._shared_locks:
             return False
@@ -69,7 +69,7 @@ class _Conflicts:
         return self
 
     def __exit__(self, *error: object) -> None:
-        if self._has_turn:
+        if self._holds_lock:
             self._lock.release()
         # `_shared_locks` holds weak references, so the queue disappears with its last caller.
         del self._lock
@@ -87,7 +87,7 @@ class AsyncConflicts(_Conflicts):
         if self._join_queue_if_needed():
             with suppress(TimeoutError):
                 async with asyncio.timeout(self.left_s):
-                    self._has_turn = await self._lock.acquire()
+                    self._holds_lock = await self._lock.acquire()
         elif self._has_tried:
             await asyncio.sleep(self._next_pause_s())
         self._has_tried = True
@@ -103,7 +103,7 @@ class BlockingConflicts(_Conflicts):
     def wait(self) -> None:
         """Call this before each attempt."""
         if self._join_queue_if_needed():
-            self._has_turn = self._lock.acquire(timeout=min(self.left_s, threading.TIMEOUT_MAX))
+            self._holds_lock = self._lock.acquire(timeout=min(self.left_s, threading.TIMEOUT_MAX))
         elif self._has_tried:
             time.sleep(self._next_pause_s())
         self._has_tried = True
