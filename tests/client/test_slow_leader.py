@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from tests.client.test_routing import OK, SET, LateServer, with_client
-from tfraft.client.sending.attempts import MAX_OPEN_WRITES
+from tfraft.client.sending.attempts import MAX_UNANSWERED_WRITES
 from tfraft.client.sending.routing import CLEAN_UP_S
 from tfraft.errors import Unavailable
 
@@ -19,7 +19,7 @@ def test_client_sends_few_copies_of_a_registration():
             await client.execute(SET)
 
     with_client(test, a=leader)
-    assert 0 < len(leader.waiting) <= MAX_OPEN_WRITES
+    assert 0 < len(leader.waiting) <= MAX_UNANSWERED_WRITES
 
 
 def test_client_sends_few_copies_of_a_write_that_cleans_up():
@@ -28,7 +28,7 @@ def test_client_sends_few_copies_of_a_write_that_cleans_up():
     async def test(client):
         client.clean_up(b"command")
         await asyncio.sleep(CLEAN_UP_S)
-        assert 0 < len(leader.waiting) <= MAX_OPEN_WRITES
+        assert 0 < len(leader.waiting) <= MAX_UNANSWERED_WRITES
 
     with_client(test, a=leader)
 

@@ -1,7 +1,7 @@
-"""Tracks the *open* attempts of one request: the copies that were sent to servers, and are not answered yet.
+"""Tracks the unanswered attempts of one request: the copies that were sent to servers, and may still get an answer.
 
 A leader that has not answered after half of a request's timeout may be frozen, so the client asks the other servers.
-But the leader may also be busy with earlier requests. So the attempt stays open meanwhile, and the first answer counts.
+But the leader may also be busy with earlier requests. So the attempt continues meanwhile, and the first answer counts.
 
 Each attempt includes the caller's remaining timeout. An overloaded server refuses every attempt that it cannot start in
 that time (see `node/admission/backlog.py`). Once all attempts have been refused, it is certain that none was executed.
@@ -28,9 +28,9 @@ from tfraft.core.requests import (
     RegisterClient,
 )
 
-MAX_OPEN_WRITES: Final = 3
-"""Maximum number of open attempts of a write at one server. An attempt may have been lost, but each adds load."""
-STILL_OPEN: Final = Answer(AnswerStatus.TIMEOUT)
+MAX_UNANSWERED_WRITES: Final = 3
+"""Maximum number of unanswered attempts of a write at one server. One may have been lost, but each adds load."""
+NO_ANSWER_YET: Final = Answer(AnswerStatus.TIMEOUT)
 """Placeholder for the answer of an attempt that is still waiting. Compare it with `is`."""
 
 T = TypeVar("T")
@@ -116,8 +116,8 @@ class OpenAttempts:
     ) -> T:
         """Await the first attempt, pass its answer to `continue_with`, and return the result of that call.
 
-        If there is no answer after `wait_s`, `continue_with` is started in a task with `STILL_OPEN`, and the attempt
-        stays open until that task ends. Unlike `ask`, this needs no task for a prompt answer: a task for each write
+        If there is no answer after `wait_s`, `continue_with` is started in a task with `NO_ANSWER_YET`, and the attempt
+        continues until that task ends. Unlike `ask`, this needs no task for a prompt answer: a task for each write
         made a single caller 5 % slower."""
         interruption = asyncio.timeout(None)
         search: asyncio.Task[T] | None = None
@@ -126,7 +126,7 @@ class OpenAttempts:
         def start_search() -> None:
             nonlocal search
             self._servers.append(server)
-            search = self._loop.create_task(continue_with((server, STILL_OPEN)), name="request of a tf-raft client")
+            search = self._loop.create_task(continue_with((server, NO_ANSWER_YET)), name="request of a tf-raft client")
             search.add_done_callback(interrupt)
 
         def interrupt(_: object) -> None:
@@ -154,18 +154,18 @@ class OpenAttempts:
     async def ask(
         self, server: ServerId, request: NodeRequest, send: Callable[[], Awaitable[Answer]], wait_s: float
     ) -> Reply:
-        """Start an attempt at `server`, unless an answer is ready or the server has enough open attempts.
+        """Start an attempt at `server`, unless an answer is ready or the server has enough unanswered attempts.
 
-        Returns the next answer of any attempt, with its server; `STILL_OPEN` if there is none within `wait_s`."""
-        open_count = self._servers.count(server)
-        limit = MAX_UNANSWERED_READS if is_read(request) else MAX_OPEN_WRITES
-        is_at_limit = open_count >= limit
+        Returns the next answer of any attempt, with its server; `NO_ANSWER_YET` if there is none within `wait_s`."""
+        unanswered = self._servers.count(server)
+        limit = MAX_UNANSWERED_READS if is_read(request) else MAX_UNANSWERED_WRITES
+        is_at_limit = unanswered >= limit
         if not self._answers and not is_at_limit:
             self._servers.append(server)
             self._tasks.append(self._loop.create_task(self._attempt(server, send), name="request of a tf-raft client"))
         reply = await self.next_answer(wait_s)
         if reply is None:
-            return server, STILL_OPEN
+            return server, NO_ANSWER_YET
         return reply
 
     async def next_answer(self, wait_s: float | None = None) -> Reply | None:
