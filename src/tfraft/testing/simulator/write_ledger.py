@@ -1,8 +1,8 @@
 """Compares the replies to the writes of clients with the applied log.
 
-Each write has a *token*: an argument that no other write has, such as the value of a SET. Calls with the same `once`
-key have the same token. The linearizability check finds a wrong reply only if a read happens to come at the right
-moment. This check needs no read.
+Each write has a unique value: an argument that no other write has, such as the value of a SET. Calls with the same
+`once` key have the same value. The linearizability check finds a wrong reply only if a read happens to come at the
+right moment. This check needs no read.
 """
 
 from collections.abc import Iterator, Sequence
@@ -12,64 +12,64 @@ from tfraft.store import codec
 from tfraft.store.command import AS_NULL_ARRAY
 from tfraft.store.selection import IN
 from tfraft.store.transactions import EACH, EXEC, commands_in, replies_in
-from tfraft.testing.simulator.loops.processor import SLOW_TOKEN
+from tfraft.testing.simulator.loops.processor import SLOW_VALUE
 from tfraft.testing.simulator.violation import Violation
 
 
 class WriteLedger:
-    """The tokens that were written, in the order of the log, and the outcomes that their clients have received."""
+    """The values that were written, in the order of the log, and the outcomes that their clients have received."""
 
     def __init__(self) -> None:
-        self._tokens: set[bytes] = set()
+        self._values: set[bytes] = set()
         self._positions: dict[bytes, int] = {}
         self._repeated: list[bytes] = []
         self._refused: list[bytes] = []
         self._pipelines: list[Sequence[bytes]] = []
 
-    def record_sent(self, tokens: Sequence[bytes]) -> None:
+    def record_sent(self, values: Sequence[bytes]) -> None:
         """Record the writes of one pipeline, or a single write. As far as they are executed, it must be in this
         order."""
-        self._tokens.update(tokens)
-        self._pipelines.append(tokens)
+        self._values.update(values)
+        self._pipelines.append(values)
 
     def record_executed(self, command: bytes, response: bytes) -> None:
         """Record that the command of an entry was executed. Call this only for the first server that executes it."""
-        if not self._tokens:
+        if not self._values:
             return
         # The writes of several methods are merged, so slow calls are found by their replies.
-        slow_calls = [found[0] for found in SLOW_TOKEN.finditer(response)]
+        slow_calls = [found[0] for found in SLOW_VALUE.finditer(response)]
         others = [word for word in executed_arguments(command, response) if word not in slow_calls]
-        for token in slow_calls + others:
-            if token not in self._tokens:
+        for value in slow_calls + others:
+            if value not in self._values:
                 continue
-            if token in self._positions:
-                self._repeated.append(token)
-            self._positions.setdefault(token, len(self._positions))
+            if value in self._positions:
+                self._repeated.append(value)
+            self._positions.setdefault(value, len(self._positions))
 
-    def record_refused(self, token: bytes) -> None:
+    def record_refused(self, value: bytes) -> None:
         """Record that a write was refused: its client received the reply that it was not executed."""
-        self._refused.append(token)
+        self._refused.append(value)
 
-    def is_executed(self, token: bytes) -> bool:
+    def is_executed(self, value: bytes) -> bool:
         """Whether any server has executed this write."""
-        return token in self._positions
+        return value in self._positions
 
-    def check_acknowledged(self, tokens: Sequence[bytes]) -> None:
+    def check_acknowledged(self, values: Sequence[bytes]) -> None:
         """Raise Violation unless these acknowledged writes of one pipeline were executed, in this order."""
-        if missing := [token for token in tokens if token not in self._positions]:
+        if missing := [value for value in values if value not in self._positions]:
             raise Violation("acknowledged requests were executed", f"the log has no write with {missing}")
-        executed = sorted(tokens, key=lambda token: self._positions[token])
-        if list(tokens) != executed:
-            raise Violation("a pipeline is executed in order", f"{tokens} were written in the order {executed}")
+        executed = sorted(values, key=lambda value: self._positions[value])
+        if list(values) != executed:
+            raise Violation("a pipeline is executed in order", f"{values} were written in the order {executed}")
 
     def check(self) -> None:
         """Raise Violation if a write was executed twice, out of order, or although it was refused."""
         if self._repeated:
             raise Violation("a write is executed once", f"{self._repeated} were written twice")
-        if executed := [token for token in self._refused if token in self._positions]:
+        if executed := [value for value in self._refused if value in self._positions]:
             raise Violation("refused requests are never executed", f"{executed} were written")
-        for tokens in self._pipelines:
-            self.check_acknowledged([token for token in tokens if token in self._positions])
+        for values in self._pipelines:
+            self.check_acknowledged([value for value in values if value in self._positions])
 
 
 def executed_arguments(command: bytes, reply: bytes = b"") -> Iterator[bytes]:

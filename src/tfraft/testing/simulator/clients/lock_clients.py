@@ -62,18 +62,18 @@ class LockClient(LeaseHolder):
         cut_off_s = uniform(self._draw, 0.0, 3 * TTL_S) if self._draw() < CUT_OFF_PROBABILITY else 0.0
         if cut_off_s:
             self._cut_off(cut_off_s)
-        token = b"%d %b" % (lease.token, self._new_token())
-        self._world.writes.record_sent([token])
+        value = b"%d %b" % (lease.token, self._unique_value())
+        self._world.writes.record_sent([value])
         transaction = self._client.transaction(lease=lease)
         sent_at = self._world.loop.now
-        transaction.getset("fenced", token)
+        transaction.getset("fenced", value)
         result = await self._settle("a fenced write", transaction.execute(), TIMEOUT_S, cut_off_s)
-        self._record_write(token, result)
+        self._record_write(value, result)
         if isinstance(result, LeaseLost):
             self._check_loss(TTL_S, sent_at)
             raise result
         if isinstance(result, list):
-            check_fencing(result[0], token)
+            check_fencing(result[0], value)
             self.done["fenced write"] += 1
 
 

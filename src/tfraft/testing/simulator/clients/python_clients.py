@@ -1,8 +1,8 @@
 """The real `AsyncClient` on simulated connections, and the checks that apply to each of its calls.
 
 The client gets announcements of new leaders, as it would from a real cluster. Subclasses decide which calls to make,
-and use only public methods: see `python_programs.py`, `python_workers.py` and `lock_clients.py`. A *token* is a value
-that identifies one write (see `write_ledger.py`).
+and use only public methods: see `python_programs.py`, `python_workers.py` and `lock_clients.py`. A unique value
+identifies each write (see `write_ledger.py`).
 """
 
 import asyncio
@@ -132,7 +132,7 @@ class PythonClient(ABC):
         self._client = AsyncClient(self._cluster, CallSettings())
         self._sessions: set[int] = set()
         self._former_sessions: frozenset[int] = frozenset()
-        self._tokens = 0
+        self._value_count = 0
         self._cut_off_until = -inf
         self._replaced_at = -inf
         """When the client last switched to a recovered cluster."""
@@ -218,9 +218,9 @@ class PythonClient(ABC):
 
     # --- Checked calls ---
 
-    def _new_token(self, size_bytes: int = 0) -> bytes:
-        self._tokens += 1
-        return f"{self._name}:{self._tokens}".encode().ljust(size_bytes, b".")
+    def _unique_value(self, size_bytes: int = 0) -> bytes:
+        self._value_count += 1
+        return f"{self._name}:{self._value_count}".encode().ljust(size_bytes, b".")
 
     async def _attempt(self, what: object, call: Awaitable[T], wait_s: float = 0.0) -> T | TfRaftError:
         """Await a call, and return its result or its error.
@@ -296,12 +296,12 @@ class PythonClient(ABC):
             return timeout_s < TIMEOUT_S or took_s >= 0.9 * timeout_s
         return took_s >= 0.99 * timeout_s
 
-    def _record_write(self, token: bytes, result: object) -> None:
+    def _record_write(self, value: bytes, result: object) -> None:
         """Compare the final result of a write with the log."""
         if not isinstance(result, TfRaftError) or isinstance(result, ResultUnknown):
-            self._world.writes.check_acknowledged([token])
+            self._world.writes.check_acknowledged([value])
         elif not isinstance(result, OutcomeUnknown):
-            self._world.writes.record_refused(token)
+            self._world.writes.record_refused(value)
 
 
 def _repeats_earlier_refusals(commands: Sequence[QueuedResult[Any]], earlier_outcomes: list[Any]) -> bool:

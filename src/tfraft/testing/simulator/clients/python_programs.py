@@ -3,7 +3,8 @@
 Any number of programs share one client. Some are cancelled, and some have a short timeout and are retried. Now and
 then, the client switches to a recovered cluster.
 
-Commands on the keys of the Redis clients are in the history. All other writes have a token (see `write_ledger.py`).
+Commands on the keys of the Redis clients are in the history. All other writes have a unique value (see
+`write_ledger.py`).
 """
 
 import asyncio
@@ -55,10 +56,10 @@ _ERRORS: Final = ("BUSY x", "OOM x", "ERR x", "NOSCRIPT No matching script.", "B
 
 @record
 class _Step:
-    """A command with its token, if it has one, and its number in the history, if it is there."""
+    """A command with its unique value, if it has one, and its number in the history, if it is there."""
 
     words: Words
-    token: bytes = b""
+    value: bytes = b""
     operation: int | None = None
 
 
@@ -105,29 +106,29 @@ class PythonPrograms(PythonClient):
 
     # --- Commands ---
 
-    def _in_history(self, words: Words, token: bytes = b"") -> _Step:
-        return _Step(words, token, self._world.history.invoke(self._new_token().decode(), words))
+    def _in_history(self, words: Words, value: bytes = b"") -> _Step:
+        return _Step(words, value, self._world.history.invoke(self._unique_value().decode(), words))
 
     def _short_step(self) -> _Step:
         key = pick(self._draw, KEYS)
         kind = self._draw()
         if kind < 0.35:
-            token = self._new_token()
-            return self._in_history((b"SET", key, token), token)
+            value = self._unique_value()
+            return self._in_history((b"SET", key, value), value)
         if kind < 0.7:
             return self._in_history((b"INCR", COUNTER))
         return self._in_history((b"GET", pick(self._draw, (key, COUNTER))))
 
     def _long_step(self) -> _Step:
         """A write with a long reply, or a script that fails after its write."""
-        token = self._new_token(LONG_BYTES)
+        value = self._unique_value(LONG_BYTES)
         kind = self._draw()
         if kind < 0.6 or not has_lua():
-            return _Step((b"GETSET", _LONG_KEY, token), token)
+            return _Step((b"GETSET", _LONG_KEY, value), value)
         if kind < 0.75:
-            return _Step((b"EVAL", _SWAP, b"1", _LONG_KEY, token), token)
+            return _Step((b"EVAL", _SWAP, b"1", _LONG_KEY, value), value)
         error = f"{pick(self._draw, _ERRORS)} {_SCRIPT_ERROR_MARK}".encode()
-        return _Step((b"EVAL", _WRITE_AND_FAIL, b"1", _LONG_KEY, token, error), token)
+        return _Step((b"EVAL", _WRITE_AND_FAIL, b"1", _LONG_KEY, value, error), value)
 
     def _any_step(self) -> _Step:
         return self._short_step() if self._draw() < 0.6 else self._long_step()
@@ -145,12 +146,12 @@ class PythonPrograms(PythonClient):
         return _Step(words, operation=self._in_history((b"INCRBY", MOVED, amount)).operation)
 
     def _record_sent(self, steps: Sequence[_Step]) -> None:
-        self._world.writes.record_sent([step.token for step in steps if step.token])
+        self._world.writes.record_sent([step.value for step in steps if step.value])
 
     def _record(self, step: _Step, result: Any) -> None:
         """Record the final result of a command."""
-        if step.token:
-            self._record_write(step.token, _as_reply(result))
+        if step.value:
+            self._record_write(step.value, _as_reply(result))
         if step.operation is None or isinstance(result, OutcomeUnknown):
             return
         if isinstance(result, TfRaftError):
@@ -222,15 +223,15 @@ class PythonPrograms(PythonClient):
             self._maybe_cancel(self._start(self._increment(client)))
 
     async def _increment(self, client: AsyncClient) -> None:
-        """Read a number, and write the next one. Each number is a token, so a lost update shows as a repeated write."""
-        token = self._new_token()
+        """Read a number, and write the next one. Each number is unique, so a lost update shows as a repeated write."""
+        value = self._unique_value()
 
         async def change(transaction: AsyncTransaction) -> None:
             previous = await client.get(_WATCHED_KEY) or b"0"
             count = b"increment %d" % (int(previous.split()[-1]) + 1)
             self._world.writes.record_sent([count])
             transaction.set(_WATCHED_KEY, count)
-            transaction.set(b"last increment", token)
+            transaction.set(b"last increment", value)
 
         async def repeat_in_one_block() -> None:
             async with client.transaction(watch=[_WATCHED_KEY]) as transaction:
@@ -240,10 +241,10 @@ class PythonPrograms(PythonClient):
                 except WatchedKeyChanged:
                     await change(transaction)
 
-        self._world.writes.record_sent([token])
+        self._world.writes.record_sent([value])
         call = client.transact(change, [_WATCHED_KEY]) if self._draw() < 0.5 else repeat_in_one_block()
         result = await self._settle("a transaction", call, client.settings.timeout_s, wait_s=TIMEOUT_S)
-        self._record_write(token, result)
+        self._record_write(value, result)
         if not isinstance(result, TfRaftError):
             self.done["transaction"] += 1
 
@@ -256,7 +257,7 @@ class PythonPrograms(PythonClient):
     async def _repeat_with_key(self, client: AsyncClient, step: _Step) -> None:
         """Send a write with a `once` key, alone or twice concurrently, and then once more. All replies must be
         equal."""
-        key = self._new_token()
+        key = self._unique_value()
         in_transaction = self._draw() < 0.3
 
         async def send(client: AsyncClient) -> Any:
@@ -276,12 +277,12 @@ class PythonPrograms(PythonClient):
             raise Violation("a `once` key has one result", f"{step.words} has returned {answered}")
         uncertain = [result for result in results if isinstance(result, OutcomeUnknown | ResultUnknown)]
         if answered:
-            self._record_write(step.token, answered[0])
+            self._record_write(step.value, answered[0])
             self.done["once"] += 1
         elif uncertain:
-            self._record_write(step.token, uncertain[0])
+            self._record_write(step.value, uncertain[0])
         else:
-            self._record_write(step.token, results[0])
+            self._record_write(step.value, results[0])
         await self._attempt("DEL", self._client.delete(PREFIX + key))  # That keeps the snapshots small.
 
 

@@ -40,7 +40,7 @@ class PythonWorkers(PythonClient):
         for _ in range(WORKERS):
             self._start(self._work())
         while await self._continues_after(ADDS_EVERY_S):
-            jobs = [self._new_token() for _ in range(pick(self._draw, (1, 2, 4)))]
+            jobs = [self._unique_value() for _ in range(pick(self._draw, (1, 2, 4)))]
             self._sent += jobs
             self._world.writes.record_sent(jobs)
             self._record_write(jobs[0], await self._settle("RPUSH", self._client.rpush(QUEUE, *jobs), TIMEOUT_S))

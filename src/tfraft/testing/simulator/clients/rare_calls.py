@@ -49,17 +49,17 @@ class RareCalls(PythonClient):
         _check_missing(await self._settle("a script that reads", call, TIMEOUT_S, wait_s=THINK_TIME_S))
 
     async def _write(self) -> None:
-        token = self._new_token()
-        self._world.writes.record_sent([token])
-        self._record_write(token, await self._settle("SET", self._client.set(self._name, token), TIMEOUT_S))
+        value = self._unique_value()
+        self._world.writes.record_sent([value])
+        self._record_write(value, await self._settle("SET", self._client.set(self._name, value), TIMEOUT_S))
 
     async def _close_during_a_write(self) -> None:
-        token = self._new_token()
-        self._world.writes.record_sent([token])
+        value = self._unique_value()
+        self._world.writes.record_sent([value])
         async with self._cluster:
-            write = self._start(self._attempt("the last SET", self._client.set(self._name, token)))
+            write = self._start(self._attempt("the last SET", self._client.set(self._name, value)))
             await asyncio.sleep(exponential(self._draw, CLOSES_AFTER_S))
-        self._record_write(token, await write)
+        self._record_write(value, await write)
         with suppress(ClientClosed):
             await self._cluster.execute(_GET)
             raise Violation("a closed client sends nothing", f"{self._name} has got a reply")

@@ -76,4 +76,4 @@ class RarePrograms(PythonClient):
             raise Violation("closing a client ends its waits with an error", f"BLPOP returns {result!r}")
 
     def _new_key(self) -> bytes:
-        return b"key of " + self._new_token()
+        return b"key of " + self._unique_value()

@@ -1,8 +1,8 @@
 """Checks the replies to a `RedisProgram` against the writes that were executed.
 
-A program has one key in each database, which no other client uses. Each write sets that key to a new token (a unique
-value), and may return the previous token. So the replies show the order and the database of the writes.
-`write_ledger.py` checks that each was executed at most once.
+A program has one key in each database, which no other client uses. Each write sets that key to a new unique value, and
+may return the previous value. So the replies show the order and the database of the writes. `write_ledger.py` checks
+that each was executed at most once.
 """
 
 from collections import defaultdict
@@ -29,7 +29,7 @@ class RedisAction:
 
     requests: list[Words]
     database: int = 0
-    token: bytes = b""
+    value: bytes = b""
     """The value that it writes, if any."""
     number: int = 0
     """The sequence number of the action, if it is a SESSION RUN."""
@@ -46,9 +46,9 @@ class Outcomes:
         self._writes = writes
         self._has_small_sessions = has_small_sessions
         self._latest: dict[int, bytes] = {}
-        """The last token in each database that was acknowledged at its first attempt."""
+        """The last value in each database that was acknowledged at its first attempt."""
         self._uncertain: defaultdict[int, set[bytes]] = defaultdict(set)
-        """For each database, the tokens of writes with unknown outcomes. These may be executed at any time."""
+        """For each database, the values of writes with unknown outcomes. These may be executed at any time."""
         self._closed: set[int] = set()
         self.sessions: list[int] = []
         """The sessions that are believed to be open."""
@@ -70,10 +70,10 @@ class Outcomes:
         for action in actions:
             end += len(action.requests)
             reply = received[end - 1] if end <= len(received) else None
-            if not action.token:
+            if not action.value:
                 self._check_other(action, reply)
             elif self._check_write(action, reply):
-                acknowledged.append(action.token)
+                acknowledged.append(action.value)
         self._writes.check_acknowledged(acknowledged)
         return len(acknowledged)
 
@@ -112,21 +112,21 @@ class Outcomes:
         if action.requests[0] == (b"MULTI",):
             reply = self._reply_within_transaction(action, reply)
         if reply is None or reply.startswith(b"-UNKNOWN "):
-            self._uncertain[action.database].add(action.token)
+            self._uncertain[action.database].add(action.value)
             self._repeat_later(action)
         elif self._is_refusal(action, reply):
             if reply.startswith(b"-SESSIONEXPIRED "):
                 self._forget_session()
             if action.attempts == 1:  # A refusal says nothing about earlier attempts.
-                self._writes.record_refused(action.token)
+                self._writes.record_refused(action.value)
             elif reply.startswith((b"-CLUSTERDOWN ", b"-BUSY ", b"-OOM ")):
                 self._repeat_later(action)
         elif action.attempts > 1:
-            self._writes.check_acknowledged([action.token])
+            self._writes.check_acknowledged([action.value])
         else:
             if reply not in (replies.OK, OWN_ERROR):
                 self._check_value(action, reply)
-            self._latest[action.database] = action.token
+            self._latest[action.database] = action.value
             self._must_abort = self._is_watching
             return True
         return False

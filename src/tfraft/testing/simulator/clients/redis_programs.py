@@ -23,8 +23,8 @@ FEATURE_PROBABILITIES: Final = {"script": 0.15, "quit": 0.06, "split": 0.3, "slo
 SESSION_PROBABILITIES: Final = (0.0, 0.3, 0.5, 0.9)
 """For each pipeline, one of these is the probability that a write is sent with SESSION RUN."""
 DATABASES: Final = (0, 0, 1, 9)
-TOKEN_BYTES: Final = (0, 0, 100, 260)
-"""Possible minimum lengths of a token. With small limits, a reply with the longest token fills a session."""
+VALUE_BYTES: Final = (0, 0, 100, 260)
+"""Possible minimum lengths of a unique value. With small limits, a reply with the longest one fills a session."""
 READ_PAUSES_S: Final = (0.02, 0.2, 2.5)
 """How long a slow client stops reading. The longest pause makes the server continue with its requests anyway."""
 EARLY_CLOSE_S: Final = 0.01
@@ -132,12 +132,12 @@ class RedisProgram(RedisClient):
     def _write(self, *, in_transaction: bool = False, session_probability: float | None = None) -> list[RedisAction]:
         """The actions for a write: the write itself, preceded by the choice of a session if it needs one."""
         self._last_number += 1
-        token = self._value(self._last_number).ljust(pick(self._draw, TOKEN_BYTES), b"_")
-        words: Words = (b"SET", self._key, token, *pick(self._draw, ((), (b"GET",), (b"GET",))))
+        value = self._value(self._last_number).ljust(pick(self._draw, VALUE_BYTES), b"_")
+        words: Words = (b"SET", self._key, value, *pick(self._draw, ((), (b"GET",), (b"GET",))))
         if self._draw_feature("script") and self.plan.script_clients and has_lua():
-            words = (b"EVAL", pick(self._draw, _SCRIPTS), b"1", self._key, token)
+            words = (b"EVAL", pick(self._draw, _SCRIPTS), b"1", self._key, value)
         requests = [(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words]
-        write = RedisAction(requests, self._database, token)
+        write = RedisAction(requests, self._database, value)
         if session_probability is None:
             session_probability = self._session_probability
         if self._draw() >= session_probability:
@@ -154,12 +154,12 @@ class RedisProgram(RedisClient):
         if self._draw_feature("quit"):
             actions.append(RedisAction([(b"QUIT",)]))
             behind_quit = self._write()
-            self.writes.record_refused(behind_quit[-1].token)
+            self.writes.record_refused(behind_quit[-1].value)
         # A write with an unknown outcome keeps its order only among writes in the node's own session. These have the
         # number 0, so each run of them forms one group, and each SESSION RUN is a group of its own.
-        writes = (action for action in actions + behind_quit if action.token)
+        writes = (action for action in actions + behind_quit if action.value)
         for _, group in groupby(writes, lambda action: action.number):
-            self.writes.record_sent([action.token for action in group])
+            self.writes.record_sent([action.value for action in group])
 
         def on_replies(received: list[bytes]) -> None:
             self._check(received)

@@ -22,7 +22,7 @@ from tfraft.testing.simulator.loops.processor import (
     large_command,
     slow_call,
     slow_command,
-    slow_token,
+    slow_value,
 )
 from tfraft.testing.simulator.plan import OVERLOAD_FROM_S, OVERLOAD_UNTIL_S, Overload, Plan, SlowWork
 from tfraft.testing.simulator.random_streams import pick
@@ -55,17 +55,17 @@ def _overload_of(plan: Plan) -> Overload:
 
 
 def _slow_call_of(plan: Plan, name: bytes) -> tuple[bytes, Words]:
-    """The token and the command of a slow call with this unique name."""
+    """The unique value and the command of a slow call with this unique name."""
     load = _overload_of(plan)
     if load.work is SlowWork.BYTES:
         assert plan.bytes_per_s is not None, "only a link with a bandwidth takes time"
         return name, large_command(name, int(load.call_s * plan.bytes_per_s))
-    token = slow_token(name, load.call_s)
+    value = slow_value(name, load.call_s)
     if load.work is SlowWork.CODE:
-        return token, slow_call(token, is_script=load.has_scripts)
+        return value, slow_call(value, is_script=load.has_scripts)
     if load.work is SlowWork.BULK:
-        return token, large_command(token, int(load.call_s * APPLIED_BYTES_PER_S))
-    return token, slow_command(token, writes=load.work is SlowWork.WRITE)
+        return value, large_command(value, int(load.call_s * APPLIED_BYTES_PER_S))
+    return value, slow_command(value, writes=load.work is SlowWork.WRITE)
 
 
 class Bystander(LeaseHolder):
@@ -79,13 +79,13 @@ class Bystander(LeaseHolder):
         if load.work in (SlowWork.WRITE, SlowWork.READ):
             filling = filling_command(load.guess_factor * load.call_s)
             await self._settle("SADD", self._client.execute(*filling), TIMEOUT_S)
-            cheap = slow_command(self._new_token(), writes=load.work is SlowWork.WRITE)
+            cheap = slow_command(self._unique_value(), writes=load.work is SlowWork.WRITE)
             await self._settle("a cheap call", self._client.execute(*cheap), TIMEOUT_S)
         while await self._continues_after(THINK_TIME_S):
-            token = self._new_token()
-            self._world.writes.record_sent([token])
-            call = self._client.set(self._name, token)
-            self._record_write(token, await self._settle("SET", call, TIMEOUT_S))
+            value = self._unique_value()
+            self._world.writes.record_sent([value])
+            call = self._client.set(self._name, value)
+            self._record_write(value, await self._settle("SET", call, TIMEOUT_S))
 
     async def _hold_lock(self) -> None:
         ttl_s = max(pick(self._draw, TTLS_S), TTL_PER_WAIT * self._world.plan.link_turn_s)
@@ -109,13 +109,13 @@ class SlowCaller(Bystander):
 
     async def _make_calls(self, load: Overload) -> None:
         while not self._is_stopped and self._world.loop.now < OVERLOAD_UNTIL_S:
-            token, words = _slow_call_of(self._world.plan, self._new_token())
-            self._world.writes.record_sent([token])
+            value, words = _slow_call_of(self._world.plan, self._unique_value())
+            self._world.writes.record_sent([value])
             call = self._client.execute(*words)
-            result = await self._attempt(token, call, TIMEOUT_S)
+            result = await self._attempt(value, call, TIMEOUT_S)
             if load.work is not SlowWork.READ:
-                self._record_write(token, result)
-            self._world.overload.check_ended(token, result)
+                self._record_write(value, result)
+            self._world.overload.check_ended(value, result)
             if not load.repeats:
                 return
             if isinstance(result, TfRaftError):
@@ -131,12 +131,12 @@ class NextConnection(RedisClient):
         self._connect()
 
     def overwrite(self, earlier: list[bytes], load: Overload) -> None:
-        """Send a write after which none with the `earlier` tokens may run."""
+        """Send a write after which none with the `earlier` values may run."""
         if self._protocol is not None and self._step is None:
-            token = self._value()
-            self.writes.record_sent([*earlier, token])
+            value = self._value()
+            self.writes.record_sent([*earlier, value])
             self._send(
-                [(b"SET", WRITTEN_KEYS[load.work], token)], lambda _: None, wait_s=2 * len(earlier) * load.call_s
+                [(b"SET", WRITTEN_KEYS[load.work], value)], lambda _: None, wait_s=2 * len(earlier) * load.call_s
             )
 
 
@@ -170,8 +170,8 @@ class SlowPipeline(RedisClient):
 
     def _send_calls(self, load: Overload) -> None:
         calls = dict(_slow_call_of(self.plan, self._value(position)) for position in range(load.pipeline_length))
-        tokens = list(calls)
-        self.writes.record_sent(tokens)
+        values = list(calls)
+        self.writes.record_sent(values)
         requests = list(calls.values())
         if self.plan.has_rare_cases and load.work is SlowWork.READ:
             self.gap_s = READ_GAP_S
@@ -180,55 +180,55 @@ class SlowPipeline(RedisClient):
 
         def on_replies(received: list[bytes]) -> None:
             to_calls = [reply for words, reply in zip(requests, received, strict=True) if words is not _WATCH]
-            answered = zip(tokens, to_calls, strict=True)
-            executed = [token for token, reply in answered if self._has_run(token, reply)]
+            answered = zip(values, to_calls, strict=True)
+            executed = [value for value, reply in answered if self._has_run(value, reply)]
             if load.work is not SlowWork.READ:
                 self.writes.check_acknowledged(executed)
 
-        self._send(requests, on_replies, wait_s=len(tokens) * load.call_s)
+        self._send(requests, on_replies, wait_s=len(values) * load.call_s)
         if load.leaves_after_s is not None:
-            self._loop.call_at(self._last_sent_at + load.leaves_after_s, self._leave, tokens)
-        elif len(tokens) % 2:  # Half of the others close their sending side, which must not cost them any call.
+            self._loop.call_at(self._last_sent_at + load.leaves_after_s, self._leave, values)
+        elif len(values) % 2:  # Half of the others close their sending side, which must not cost them any call.
             closes_at = self._last_sent_at + HALF_CLOSES_AFTER_S
-            self._loop.call_at(closes_at, self._at_server, self._connection, partial(self._end_input, tokens))
+            self._loop.call_at(closes_at, self._at_server, self._connection, partial(self._end_input, values))
 
-    def _end_input(self, tokens: list[bytes], transport: SimulatedTransport) -> None:
+    def _end_input(self, values: list[bytes], transport: SimulatedTransport) -> None:
         if transport.receive_eof():
-            self._overwrite(tokens)
+            self._overwrite(values)
 
-    def _overwrite(self, tokens: list[bytes]) -> None:
+    def _overwrite(self, values: list[bytes]) -> None:
         if self._successor is not None:
-            self._successor.overwrite(tokens, _overload_of(self.plan))
+            self._successor.overwrite(values, _overload_of(self.plan))
 
-    def _leave(self, tokens: list[bytes]) -> None:
+    def _leave(self, values: list[bytes]) -> None:
         if self._step is None:
             return
         self._give_up(self._step)
-        self._overwrite(tokens)
+        self._overwrite(values)
         host = self._host
         is_at_leader = host is not None and host.running and host.raft.role is Role.LEADER
         # Reads that a follower has forwarded run to their end (docs/reference/redis.md).
         if is_at_leader or _overload_of(self.plan).work is not SlowWork.READ:
-            self.overload.record_left(tokens)
+            self.overload.record_left(values)
         if host is not None and is_at_leader and _overload_of(self.plan).work is SlowWork.BULK:
-            self._expect_no_further_entry(host, tokens)
+            self._expect_no_further_entry(host, values)
 
-    def _expect_no_further_entry(self, leader: SimulatedHost, tokens: list[bytes]) -> None:
+    def _expect_no_further_entry(self, leader: SimulatedHost, values: list[bytes]) -> None:
         """A leader that is applying a call must then drop all that are not in its log, as the successor waits."""
         if self._successor is None or leader.processor.busy_until <= self._loop.now + max(NETWORK_DELAY_S):
             return
         raft = leader.raft
         tail = b"".join(raft.log.read(raft.last_applied + 1, raft.log.last_index).data)
         self.overload.record_dropped(
-            [token for token in tokens if token not in tail and not self.writes.is_executed(token)]
+            [value for value in values if value not in tail and not self.writes.is_executed(value)]
         )
 
-    def _has_run(self, token: bytes, received: bytes) -> bool:
+    def _has_run(self, value: bytes, received: bytes) -> bool:
         reply = replies.parse(received)
         if not isinstance(reply, replies.ErrorReply):
             return True
         if self.overload.is_strict or reply.code not in EXPECTED_ERRORS:
-            raise Violation(IN_TIME, f"{token!r} in a pipeline was told {received!r}")
+            raise Violation(IN_TIME, f"{value!r} in a pipeline was told {received!r}")
         if reply.code != "UNKNOWN":
-            self.writes.record_refused(token)
+            self.writes.record_refused(value)
         return False
