@@ -49,7 +49,7 @@ _LONG_KEY = b"long value"
 _WATCHED_KEY = b"incremented"
 _SWAP: Final = b"return redis.call('SET', KEYS[1], ARGV[1], 'GET')"
 _WRITE_AND_FAIL: Final = b"redis.call('SET', KEYS[1], ARGV[1]) return redis.error_reply(ARGV[2])"
-_SCRIPT_ERROR_MARK: Final = "(own)"
+_SCRIPT_ERROR_SUFFIX: Final = "(own)"
 _ERRORS: Final = ("BUSY x", "OOM x", "ERR x", "NOSCRIPT No matching script.", "BUSY the script was not executed")
 """Errors of scripts that have written, which look like refusals."""
 
@@ -127,7 +127,7 @@ class PythonPrograms(PythonClient):
             return _Step((b"GETSET", _LONG_KEY, value), value)
         if kind < 0.75:
             return _Step((b"EVAL", _SWAP, b"1", _LONG_KEY, value), value)
-        error = f"{pick(self._draw, _ERRORS)} {_SCRIPT_ERROR_MARK}".encode()
+        error = f"{pick(self._draw, _ERRORS)} {_SCRIPT_ERROR_SUFFIX}".encode()
         return _Step((b"EVAL", _WRITE_AND_FAIL, b"1", _LONG_KEY, value, error), value)
 
     def _any_step(self) -> _Step:
@@ -288,4 +288,4 @@ class PythonPrograms(PythonClient):
 
 def _as_reply(result: Any) -> Any:
     """`result`, but as text if it is an error that a script has returned after its write."""
-    return str(result) if isinstance(result, CommandError) and _SCRIPT_ERROR_MARK in str(result) else result
+    return str(result) if isinstance(result, CommandError) and _SCRIPT_ERROR_SUFFIX in str(result) else result

@@ -30,7 +30,7 @@ from tfraft.testing.simulator.violation import Violation
 DIRECTORY: Final = Path("/server")
 SEGMENT_BYTES: Final = 4096
 """Small, so that a log has many segments within a minute."""
-MARK: Final = b"the mark"
+LOG_ID: Final = b"the mark"
 
 
 @dataclass(slots=True)
@@ -66,7 +66,7 @@ class Device:
 
 def log_on(server: ServerId, files: VirtualFiles, worker: TaskRunner) -> WalStateManager:
     """The real log of a server."""
-    return WalStateManager(server, DIRECTORY, segment_size_bytes=SEGMENT_BYTES, mark=MARK, files=files, worker=worker)
+    return WalStateManager(server, DIRECTORY, segment_size_bytes=SEGMENT_BYTES, mark=LOG_ID, files=files, worker=worker)
 
 
 class RealState:
