@@ -12,13 +12,13 @@ def execute(state: State, words: Words) -> Reply:
     """Apply the command to `state`, and return its reply."""
     model = COMMANDS[words[0]]
     if model.whole:
-        inside = sorted((place[1], value) for place, value in state.items() if place[0] == words[1])
+        inside = sorted((register[1], value) for register, value in state.items() if register[0] == words[1])
         return tuple(word for part, value in inside for word in ((part,) if words[0] == b"SMEMBERS" else (part, value)))
-    place = words[1 : 1 + model.place]
-    value, reply = model.run(state.get(place), words[1 + model.place :])
-    state.pop(place, None)
+    register = words[1 : 1 + model.name_words]
+    value, reply = model.run(state.get(register), words[1 + model.name_words :])
+    state.pop(register, None)
     if value is not None:
-        state[place] = value
+        state[register] = value
     return reply
 
 

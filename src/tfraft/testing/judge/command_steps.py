@@ -1,6 +1,6 @@
-"""Divides operations into steps that access one place each.
+"""Divides operations into steps that access one register each.
 
-A *place* holds one value: it is a string, one field of a hash, or one member of a set (see `models.py`).
+A register is a string, one field of a hash, or one member of a set (see `models.py`).
 """
 
 from collections import Counter, defaultdict
@@ -11,15 +11,15 @@ from tfraft.record import record
 from tfraft.testing.judge.history import NOT_RECORDED, Operation, Reply, Words
 from tfraft.testing.judge.models import COMMANDS, CommandModel
 
-Place = tuple[bytes, ...]
+Register = tuple[bytes, ...]
 """A key, a hash and a field, or a set and a member."""
 
 
 @record
 class CommandStep:
-    """A command at one place, and its reply."""
+    """A command at one register, and its reply."""
 
-    place: Place
+    register: Register
     model: CommandModel
     args: Words
     reply: Reply
@@ -37,7 +37,7 @@ class CommandSteps:
             for words, model, reply in commands_of(operation):
                 if model.whole:
                     self._members[words[1]].update(dict.fromkeys(members_in_reply(words, reply)))
-                elif model.place == 2:
+                elif model.name_words == 2:
                     self._members[words[1]][words[2]] = None
                 else:
                     strings.add(words[1])
@@ -53,7 +53,7 @@ class CommandSteps:
                 for member in self._members[words[1]]:
                     yield CommandStep((words[1], member), model, (), members.get(member, reply_if_missing))
             else:
-                end = 1 + model.place
+                end = 1 + model.name_words
                 yield CommandStep(words[1:end], model, words[end:], reply)
 
 
@@ -62,7 +62,7 @@ def commands_of(operation: Operation) -> Iterator[tuple[Words, CommandModel, Rep
     replies = operation.replies or (NOT_RECORDED,) * len(operation.commands)
     for words, reply in zip(operation.commands, replies, strict=True):
         model = COMMANDS.get(words[0])
-        if model is None or len(words) != 1 + model.place + model.args:
+        if model is None or len(words) != 1 + model.name_words + model.args:
             raise SettingError(f"{b' '.join(words)[:80]!r} cannot be checked: {known_commands()}")
         yield words, model, reply
 

@@ -81,7 +81,7 @@ def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
     values: list[Value] = []
     for other in reversed(history):
         for step in steps.of(other):
-            if step.place == own_step.place:
+            if step.register == own_step.register:
                 values += values_of(step)
     values.append(None)
     replies = dict.fromkeys(
@@ -95,7 +95,7 @@ def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
 
 
 def values_of(step: CommandStep) -> Iterator[Value]:
-    """Possible values of the step's place: the value that it writes, and the value in its reply."""
+    """Possible values of the step's register: the value that it writes, and the value in its reply."""
     yield step.model.value_after(None, step.args)
     if isinstance(step.reply, bytes):
         yield step.reply

@@ -1,8 +1,8 @@
 """The effect of each command when commands are executed one at a time.
 
-Each command accesses one place: a string, a field of a hash, or a member of a set. A place holds a value or None; a
-member that is in its set has an empty value. A command is a function from the value of the place and the arguments to
-the new value and the reply.
+Each command accesses one register: a string, a field of a hash, or a member of a set. A register holds a value or None;
+a member that is in its set has an empty value. A command is a function from the value of the register and the arguments
+to the new value and the reply.
 """
 
 from collections.abc import Callable
@@ -13,16 +13,16 @@ from tfraft.testing.judge.history import NOT_RECORDED, Reply, Words
 
 Value = bytes | None
 Outcome = tuple[Value, Reply]
-"""The new value of a place, and the reply."""
+"""The new value of a register, and the reply."""
 
 
 @record
 class CommandModel:
     """The behaviour of a command.
 
-    * `place`: the number of words after the name that identify the place, for example a key and a field.
-    * `run`: the function, called with the value of the place and the remaining arguments, of which there are `args`.
-    * `whole`: reads all places in a hash or set at the same moment.
+    * `name_words`: the number of words after the command that name the register, for example a key and a field.
+    * `run`: the function, called with the value of the register and the remaining arguments, of which there are `args`.
+    * `whole`: reads all registers in a hash or set at the same moment.
     * `reads`: never changes anything.
     * `overwrites`: the new value does not depend on the old one, and the reply at most on whether there was one.
     * `stores`: may set the value to the last argument, after comparing it with the others.
@@ -33,7 +33,7 @@ class CommandModel:
     """
 
     run: Callable[[Value, Words], Outcome]
-    place: int = 1
+    name_words: int = 1
     args: int = 0
     whole: bool = False
     reads: bool = False
@@ -45,12 +45,12 @@ class CommandModel:
     unless: Reply = NOT_RECORDED
 
     def value_after(self, value: Value, args: Words) -> Value:
-        """The new value of a place that had `value`."""
+        """The new value of a register that had `value`."""
         new_value, _ = self.run(value, args)
         return new_value
 
     def reply_to(self, value: Value, args: Words) -> Reply:
-        """The reply if the place has `value`."""
+        """The reply if the register has `value`."""
         _, reply = self.run(value, args)
         return reply
 
@@ -123,19 +123,19 @@ COMMANDS: Final = {
     b"DECR": CommandModel(_increase(-1), counts=True),
     b"INCRBY": CommandModel(_increase(1), args=1, counts=True),
     b"DECRBY": CommandModel(_increase(-1), args=1, counts=True),
-    b"HGET": CommandModel(_get, place=2, reads=True),
-    b"HEXISTS": CommandModel(_exists, place=2, reads=True),
-    b"HSET": CommandModel(_put, place=2, args=1, overwrites=True, stores=True),
-    b"HSETNX": CommandModel(_put_new, place=2, args=1, stores=True, unless=0),
-    b"HDEL": CommandModel(_remove, place=2, overwrites=True, unless=0),
-    b"HINCRBY": CommandModel(_increase(1), place=2, args=1, counts=True),
+    b"HGET": CommandModel(_get, name_words=2, reads=True),
+    b"HEXISTS": CommandModel(_exists, name_words=2, reads=True),
+    b"HSET": CommandModel(_put, name_words=2, args=1, overwrites=True, stores=True),
+    b"HSETNX": CommandModel(_put_new, name_words=2, args=1, stores=True, unless=0),
+    b"HDEL": CommandModel(_remove, name_words=2, overwrites=True, unless=0),
+    b"HINCRBY": CommandModel(_increase(1), name_words=2, args=1, counts=True),
     b"HGETALL": CommandModel(_get, whole=True, reads=True),
-    b"SISMEMBER": CommandModel(_exists, place=2, reads=True),
-    b"SHAS": CommandModel(_exists, place=2, reads=True),
-    b"SADD": CommandModel(_add, place=2, overwrites=True, unless=0),
-    b"SSET": CommandModel(_add, place=2, overwrites=True, unless=0),
-    b"SREM": CommandModel(_remove, place=2, overwrites=True, unless=0),
-    b"SDEL": CommandModel(_remove, place=2, overwrites=True, unless=0),
+    b"SISMEMBER": CommandModel(_exists, name_words=2, reads=True),
+    b"SHAS": CommandModel(_exists, name_words=2, reads=True),
+    b"SADD": CommandModel(_add, name_words=2, overwrites=True, unless=0),
+    b"SSET": CommandModel(_add, name_words=2, overwrites=True, unless=0),
+    b"SREM": CommandModel(_remove, name_words=2, overwrites=True, unless=0),
+    b"SDEL": CommandModel(_remove, name_words=2, overwrites=True, unless=0),
     b"SMEMBERS": CommandModel(_exists, whole=True, reads=True),
 }
 """All supported commands. CAS is not a command of the store: clients implement it with WATCH, GET, MULTI and SET."""

@@ -1,4 +1,4 @@
-"""Determines which values of a place (see `models.py`) appear in replies. Clients cannot tell other values apart.
+"""Determines which values of a register (see `models.py`) appear in replies. Clients cannot tell other values apart.
 
 Treating all unseen values as equal keeps the search small: a history with a hundred lost writes that no client has seen
 has no more possibilities than a history with one such write.
@@ -12,7 +12,7 @@ from tfraft.testing.judge.models import Value
 
 
 class SeenValues:
-    """The values of a place that appear in replies, given all steps at this place."""
+    """The values of a register that appear in replies, given all steps at this register."""
 
     def __init__(self, steps: Iterable[CommandStep]) -> None:
         replies = {step.reply for step in steps if isinstance(step.reply, bytes)}
