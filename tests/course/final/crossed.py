@@ -24,7 +24,7 @@ from tests.course.final.mutants import Opened
 from tests.course.final.nodes import edited, failures_in
 from tfraft.course.final.failures import NodeRun, failures_of
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenarios.moves import STALL_TIMEOUT_MS
+from tfraft.course.final.scenarios.directed_network import STALL_TIMEOUT_MS
 from tfraft.course.final.scenarios.scenes import SCENES
 
 CODE = Path(__file__).with_name("node_with_switches.py").read_text(encoding="utf-8")

@@ -5,7 +5,7 @@ import pytest
 from tests.course.final.mutants import Opened
 from tests.course.final.nodes import ANSWER, ASKS_BEFORE_IT_SAVES, SAFETY_MISTAKES, edited
 from tfraft.course.final.failures import NodeRun
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS
 from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.final.symptoms import TWO_LEADERS, VOTE_IS_LOST
 

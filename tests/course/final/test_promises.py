@@ -5,7 +5,7 @@ import pytest
 from tests.course.final.nodes import ANSWER, INSPECT, edited
 from tfraft.course.final import symptoms
 from tfraft.course.final.program import FileProgram
-from tfraft.course.final.scenarios.moves import DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import DirectedNetwork
 from tfraft.course.final.scenarios.scenes import SCENES
 from tfraft.course.final.verdict import check_node
 from tfraft.course.syllabus import NODE, check_step

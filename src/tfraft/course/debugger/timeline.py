@@ -16,7 +16,7 @@ from tfraft.course.debugger.tape import DebuggedProgram, Tape, TapedCall
 from tfraft.course.final.failures import NodeRun, RunFailure, failures_of, failures_so_far
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.program import ShownLog
-from tfraft.course.final.scenarios.moves import DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import DirectedNetwork
 from tfraft.course.final.symptoms import Milestone, Stalled, Symptom
 from tfraft.course.student import Mistake
 from tfraft.errors import SettingError
@@ -101,7 +101,7 @@ class RunTimeline:
         failures.sort(key=lambda failure: (failure.finding.symptom is not symptom, failure.is_of_later_milestone))
         self.failure: RunFailure | None = next(iter(failures), None)
         self.world = self.failure.world if self.failure else world
-        # The observer has also recorded the continuations after crashes (see final/scenarios/moves.py). Keep only the
+        # The observer has also recorded the continuations after crashes (see directed_network.py). Keep only the
         # events that lead to the failure.
         ids_in_story = {id(event) for event in self.world.events}
         self.events = [event for event in self.events if id(event.what) in ids_in_story]

@@ -13,7 +13,7 @@ promises    whether each server keeps its term, its vote and its saved entries
 witnesses   whether enough servers took part in an answer
 client_call a request of a client, and its answer
 network     servers, clocks, disks and clients in simulated time
-scenarios/  the scenes by milestone, their runs, and the moves of which the runs are made
+scenarios/  the scenes by milestone, their runs, and the actions of which the runs are made
 milestones  what students write for each milestone, and its hints
 search/     injects one fault at each kind of event, to find mistakes that no scene tests
 order       whether the answers of the clients are linearizable

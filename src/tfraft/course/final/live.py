@@ -16,7 +16,7 @@ from tfraft.course.cluster import StudentCluster, explain_broken_code
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.picture import WORDS, MessageLabels, show
 from tfraft.course.final.program import CLIENTS, FileProgram, NodeProgram, NodeTurn
-from tfraft.course.final.scenarios.moves import RETRY_MS
+from tfraft.course.final.scenarios.directed_network import RETRY_MS
 from tfraft.course.observers import StepMaker
 from tfraft.course.server import LEADER, Entry
 from tfraft.course.student import Broken, Mistake

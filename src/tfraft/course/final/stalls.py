@@ -14,8 +14,8 @@ from itertools import pairwise, takewhile
 from typing import Final
 
 from tfraft.course.final.network import Handled, NodeNetwork
+from tfraft.course.final.scenarios.directed_network import RETRY_MS
 from tfraft.course.final.scenarios.long_logs import MIN_ENTRY_BYTES
-from tfraft.course.final.scenarios.moves import RETRY_MS
 from tfraft.course.final.symptoms import (
     FLOOD,
     FOLLOWER_TIMES_OUT,

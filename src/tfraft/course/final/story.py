@@ -5,7 +5,7 @@ from typing import Final
 
 from tfraft.course.final.network import Handled, Packet
 from tfraft.course.final.picture import MessageLabels, message_text, show
-from tfraft.course.final.scenarios.moves import DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import DirectedNetwork
 from tfraft.course.final.symptoms import Finding
 from tfraft.course.observers import CourseHeader, StepMaker
 from tfraft.course.server import OwnMessage, Server

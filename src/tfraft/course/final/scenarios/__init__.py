@@ -1,8 +1,9 @@
-"""The scenes of the final step, their runs, and the moves of which the runs are made.
+"""The scenes of the final step, their runs, and the actions of which the runs are made.
 
-A *move* is a building block, such as "elect s1". A *play* is a function that scripts one run with moves.
+A *play* is a function that scripts one run with actions such as "elect s1".
 
-moves           what scenes are made of, the audit at the end of each run, and its continuations after crashes
+directed_network
+                what scenes are made of, the audit at the end of each run, and its continuations after crashes
 plays           the runs of the scenes about elections, the log and crashes
 replication     the run for a node that copies entries, but does not commit them yet
 past_plays      the runs in which a server has state left from an earlier term or role
@@ -12,7 +13,7 @@ busy_plays      long random runs with a busy leader and a slow follower
 long_delays     runs in which faults, messages and retries take up to minutes
 old_messages    a few messages of each kind, for those runs
 scenes          the scenes by milestone, and random runs
-long_logs       moves that write until a node takes a snapshot
+long_logs       actions that write until a node takes a snapshot
 snapshot_scenes the scenes about snapshots
 cost            messages and bytes per write, and the scenes about waste
 """

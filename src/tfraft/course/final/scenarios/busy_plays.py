@@ -8,8 +8,8 @@ from typing import Final
 
 from tfraft.course.final.client_call import ClientCall
 from tfraft.course.final.network import MAX_MESSAGES, TICK_MS, Packet
+from tfraft.course.final.scenarios.directed_network import RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.long_logs import WRITES_PER_KEY, fill, next_write, read_all, write
-from tfraft.course.final.scenarios.moves import RETRY_MS, DirectedNetwork
 
 _KEYS: Final = 24
 _MIN_WRITES: Final = 40

@@ -1,10 +1,10 @@
 """The runs of the scenes about reads and repeated requests. `plays.py` has those of the earlier milestones.
 
-`moves.py` explains the methods of `world`.
+`directed_network.py` explains the methods of `world`.
 """
 
 from tfraft.course.final.network import TICK_MS
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 
 
 def read_at_old_leader(world: DirectedNetwork) -> None:

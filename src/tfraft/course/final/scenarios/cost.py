@@ -6,7 +6,7 @@ from typing import Final
 
 from tfraft.course.check import WriteCost
 from tfraft.course.final.program import NodeProgram
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.scenes import NodeScene
 from tfraft.course.final.symptoms import SLOW_REPAIR, WASTE, Milestone, Stalled
 from tfraft.course.final.values import size_of

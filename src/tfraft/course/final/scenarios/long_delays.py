@@ -21,8 +21,8 @@ from typing import Final
 from tfraft.course.final.client_call import ClientCall
 from tfraft.course.final.network import MAX_MESSAGES_OF_A_TICK, TICK_MS, Packet
 from tfraft.course.final.scenarios.busy_plays import mix_in, next_append
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS, LONGEST_TIMEOUT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.long_logs import write
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, LONGEST_TIMEOUT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.old_messages import OldMessages
 from tfraft.course.final.values import size_of
 from tfraft.course.liveness import join_names

@@ -1,4 +1,4 @@
-"""Moves that write until a node takes a snapshot, whatever its threshold is.
+"""Actions that write until a node takes a snapshot, whatever its threshold is.
 
 The check cannot read what a node saves, but it knows the size. A write that does not make the saved state grow has
 caused a snapshot. A state that is too small for the last N entries has none of the entries before them.
@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from tfraft.course.final.client_call import ClientCall
-from tfraft.course.final.scenarios.moves import RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import RETRY_MS, DirectedNetwork
 from tfraft.course.final.symptoms import NO_ANSWER, UNBOUNDED
 from tfraft.course.final.values import size_of
 

@@ -1,12 +1,12 @@
 """The runs in which a server has state left from an earlier term: a role, a vote, entries or variables.
 
-`moves.py` explains the methods of `world`.
+`directed_network.py` explains the methods of `world`.
 """
 
 from collections.abc import Callable
 
 from tfraft.course.final.network import TICK_MS
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.server import CANDIDATE
 
 

@@ -14,7 +14,7 @@ from typing import Final, Literal
 
 from tfraft.course.final.client_call import ClientCall
 from tfraft.course.final.network import SHORT_MS, TICK_MS, Packet
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 
 _GROWTH: Final = (12, 48, 100, 100)
 """The numbers of entries by which a log grows. Together they exceed a batch of 256, or two of 128. A leader

@@ -8,7 +8,7 @@ from textwrap import shorten
 
 from tfraft.course.final.network import TICK_MS, Handled
 from tfraft.course.final.program import ShownLog
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.symptoms import (
     DELETES_MATCHING,
     FOLLOWER_APPENDS,

@@ -7,6 +7,7 @@ from typing import Final
 from tfraft.course.final.client_call import ClientCall
 from tfraft.course.final.network import TICK_MS, Packet
 from tfraft.course.final.scenarios.busy_plays import leave_behind, next_append, slow_follower
+from tfraft.course.final.scenarios.directed_network import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.long_delays import FAULTS, Affected, LongFault, long_delays
 from tfraft.course.final.scenarios.long_logs import (
     MIN_ENTRY_BYTES,
@@ -18,7 +19,6 @@ from tfraft.course.final.scenarios.long_logs import (
     until_snapshot,
     write,
 )
-from tfraft.course.final.scenarios.moves import ATTEMPT_MS, RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.scenes import NodeScene, random_play
 from tfraft.course.final.symptoms import AFTER_A_LONG_DELAY, GROWING_SNAPSHOT, UNBOUNDED, Milestone
 from tfraft.course.final.values import size_of

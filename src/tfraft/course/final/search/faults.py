@@ -12,8 +12,8 @@ from typing import Final
 from tfraft.course.final.client_call import ClientCall
 from tfraft.course.final.network import Handled
 from tfraft.course.final.program import Packet
+from tfraft.course.final.scenarios.directed_network import DirectedNetwork
 from tfraft.course.final.scenarios.long_logs import write
-from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.scenarios.old_messages import rough_size
 from tfraft.course.final.scenarios.scenes import Play
 from tfraft.course.final.search.kinds import EventSorter, SearchEventKind

@@ -1,6 +1,6 @@
 """The histories of the search: short runs of three servers, with several leaders and logs of several lengths.
 
-The search injects its faults into these runs. `scenarios/moves.py` explains the methods of `world`.
+The search injects its faults into these runs. `scenarios/directed_network.py` explains the methods of `world`.
 """
 
 import random
@@ -10,8 +10,8 @@ from itertools import product
 from typing import Any, Final
 
 from tfraft.course.final.network import TICK_MS
+from tfraft.course.final.scenarios.directed_network import RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.long_logs import approach_snapshot, fill
-from tfraft.course.final.scenarios.moves import RETRY_MS, DirectedNetwork
 from tfraft.course.final.scenarios.scenes import Play
 from tfraft.course.server import CANDIDATE
 from tfraft.record import record

@@ -7,8 +7,8 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from tfraft.course.final.network import Handled
+from tfraft.course.final.scenarios.directed_network import DirectedNetwork
 from tfraft.course.final.scenarios.long_logs import MIN_ENTRY_BYTES
-from tfraft.course.final.scenarios.moves import DirectedNetwork
 from tfraft.course.final.values import size_of
 from tfraft.course.server import CANDIDATE, LEADER
 

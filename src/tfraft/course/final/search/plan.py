@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from tfraft.course.final.network import Handled
-from tfraft.course.final.scenarios.moves import DirectedNetwork
+from tfraft.course.final.scenarios.directed_network import DirectedNetwork
 from tfraft.course.final.scenarios.scenes import NodeScene, Play
 from tfraft.course.final.search.faults import faults_for, with_copies, with_fault
 from tfraft.course.final.search.histories import HISTORIES, HISTORIES_WITH_SNAPSHOTS

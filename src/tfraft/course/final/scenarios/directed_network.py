@@ -1,8 +1,8 @@
-"""The moves of which scenes are made, such as an election, and the audit with which each run ends.
+"""The actions of which scenes are made, such as an election, and the audit with which each run ends.
 
-A move is only an attempt: with a correct node, a server that lacks a committed entry is not elected, and the scene goes
-on. The audit makes damage visible to clients that is still hidden in one server's state. For damage on the disks, the
-run is continued from checkpoints: all servers crash there, and majorities restart in runs of their own.
+An action is only an attempt: with a correct node, a server that lacks a committed entry is not elected, and the scene
+goes on. The audit makes damage visible to clients that is still hidden in one server's state. For damage on the disks,
+the run is continued from checkpoints: all servers crash there, and majorities restart in runs of their own.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -56,7 +56,7 @@ class Checkpoint:
 
 
 class DirectedNetwork(NodeNetwork):
-    """A cluster with the moves of which scenes are made. Moves that require progress wait for `stall_timeout_ms`."""
+    """A cluster with the actions of which scenes are made. Those that require progress wait for `stall_timeout_ms`."""
 
     def __init__(
         self, program: NodeProgram, size: int, seed: int = 0, stall_timeout_ms: int = STALL_TIMEOUT_MS
