@@ -1,7 +1,7 @@
 """Writes with an idempotency key (`once=`), which are executed only once, even if a restarted program sends them again.
 
 The key is stored in the replicated store, with commands that every version supports. The write becomes a transaction
-that also stores a *marker*, the string `tf-raft:once:KEY`, and that is executed only if there is no marker yet. The
+that also stores a marker, the string `tf-raft:once:KEY`, and that is executed only if there is no marker yet. The
 marker contains the write's session and sequence number, so a later call can get the response from the session table
 (§6.3), as if that call repeated the write. When the response has arrived, a second write stores the response in the
 marker, which outlives the session. That write has no effect if another call has replaced the marker meanwhile.

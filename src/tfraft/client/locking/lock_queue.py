@@ -2,7 +2,7 @@
 
 Even thousands of contenders must not delay the client's other calls.
 
-Only the first few can become the owner soon, so only they are *active*: they renew themselves, and each has a query at
+Only the first few can become the owner soon, so only they are active: they renew themselves, and each has a query at
 the leader (see `contender.py`). All others are renewed in batches, one write at a time. Contenders also join only a few
 at a time, and those that end at the same moment leave with one write.
 """

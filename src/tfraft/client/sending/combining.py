@@ -1,7 +1,7 @@
 """Combines concurrent writes into one request, which costs the client and the servers far less than separate requests.
 
 A call is sent at once if no other call is in progress. Otherwise the calls of one iteration of the event loop form a
-*batch*. Only calls with the same timeout share a batch, so that they end at the same time. Batches are sent in order.
+batch. Only calls with the same timeout share a batch, so that they end at the same time. Batches are sent in order.
 
 A call that is refused in a batch is sent again alone, and so gets the result that it would have had without the batch.
 That costs it its place in the leader's backlog, so calls are not combined again until one is answered promptly.

@@ -97,7 +97,7 @@ class ClientSession:
 
 
 class SessionLanes:
-    """The sessions for new writes, one for each *lane*. Most clients only ever use one (see `session_writes.py`).
+    """The sessions for new writes, one for each lane. Most clients only ever use one (see `session_writes.py`).
 
     `register` opens a session, or returns None if the cluster was replaced meanwhile."""
 
