@@ -1,5 +1,7 @@
 """A record of what happens in a cluster, step by step, in one format for files and live events.
 
+A *trace step* is one event, such as a received message, and one line of the trace. Here it is just called a step.
+
 step            the format: the header and the steps, as JSON
 reported_state  the state and log of a node, and what has changed since the last step
 entries, messages

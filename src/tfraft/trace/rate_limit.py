@@ -1,4 +1,4 @@
-"""The rate limit for *routine* steps of a trace: the frequent ones, such as heartbeats, saves and commits.
+"""The rate limit for routine steps of a trace: the frequent ones, such as heartbeats, saves and commits.
 
 It counts the steps that it omits.
 """

@@ -1,6 +1,6 @@
 """The format of traces: a header and then steps, each a JSON object on a single line.
 
-A *trace* records what happens in a cluster. A *step* is one event in it, such as a received message or a timeout.
+A trace records what happens in a cluster. Each of its steps is one event, such as a received message or a timeout.
 docs/reference/trace-format.md describes the fields.
 """
 

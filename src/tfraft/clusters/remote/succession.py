@@ -1,7 +1,7 @@
 """Decides when a client follows a cluster that `restore` or `recover` has made from the client's current cluster.
 
 Such a cluster has a related id (see `adapters/network/wire/identity.py`). Its servers name that id when they refuse the
-client. The related cluster may be the *successor* of the client's cluster, or only a *copy* that runs beside it. So the
+client. The related cluster may be the successor of the client's cluster, or only a copy that runs beside it. So the
 client probes all addresses that it knows. It moves only when its own cluster has been silent for some time.
 
 A server that accepts a connection and then hangs counts as alive, since it may be frozen or busy. A machine that cannot

@@ -1,8 +1,8 @@
 """Keeps the latest steps of a cluster, and the state of each node before them, so that a reader can join at any time.
 
-A step is one action of a node (see `trace/step.py`). Most steps are *routine*: heartbeats, retries to a node that is
-down, PreVotes of an isolated node, entries of a busy client. Elections and faults must be kept longer than these, so
-space is freed in stages, starting with the oldest steps:
+Most steps of a trace (see `trace/step.py`) are routine: heartbeats, retries to a node that is down, PreVotes of an
+isolated node, entries of a busy client. Elections and faults must be kept longer than these, so space is freed in
+stages, starting with the oldest steps:
 
 1. Heartbeats are dropped once they are not among the recent steps.
 2. Routine steps are merged. A merged step covers at most a twentieth of its age, so older steps are coarser.
