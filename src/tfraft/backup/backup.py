@@ -5,8 +5,8 @@
 The backup contains every write that was acknowledged before the call. Each concurrent write is included entirely or not
 at all.
 
-A *place* is the destination, a file or a URL (`adapters/state/backup_places.py`). The server streams the snapshot in
-*parts*: first its description, then its bytes (`backup_stream.py`).
+The destination is a file or a URL (`adapters/state/backup_places.py`). The server streams the snapshot in parts: first
+its description, then its bytes (`backup_stream.py`).
 """
 
 import asyncio

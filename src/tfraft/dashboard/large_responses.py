@@ -1,7 +1,7 @@
 """Bounds the memory for HTTP responses that may be large, such as the replies to commands.
 
-The size of a reply is known only once its command was executed. So only a few such requests run at once, and each keeps
-its *slot* until the operating system has taken its response. The others wait before anything is executed.
+The size of a reply is known only once its command was executed. So only a few such requests run at once, and each holds
+a semaphore until the operating system has taken its response. The others wait before anything is executed.
 """
 
 import asyncio

@@ -1,6 +1,6 @@
 """Predicts what deploying a changed class of a replicated object would do to the stored data.
 
-The class is tried on a copy of the data (see `object_copy.py`). A *schema* is the version number of a class.
+The class is tried on a copy of the data (see `object_copy.py`). The `schema` of a class is its version number.
 
 1. If the class has a higher schema, its migration runs on the copy, with the limits of a server.
 2. The class is compared with the data, by the same rule as on a server (see `objects/deploys/comparison.py`).

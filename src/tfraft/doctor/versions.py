@@ -1,7 +1,7 @@
 """Rules for upgrades.
 
-The *cluster version* decides which features all servers use. It can be raised, but never lowered. Each release of
-tf-raft supports the cluster versions up to some number.
+The cluster version decides which features all servers use. It can be raised, but never lowered. Each release of tf-raft
+supports the cluster versions up to some number.
 """
 
 from collections.abc import Iterator

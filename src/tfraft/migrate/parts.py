@@ -1,7 +1,7 @@
-"""Divides keys into *parts*, which are small enough to be sent at once.
+"""Divides keys into parts, which are small enough to be sent at once.
 
-Each part has the commands that write it to a target, and the commands that read it back for verification. A *deadline*
-is the time at which a key or a hash field expires, in milliseconds since 1970.
+Each part has the commands that write it to a target, and the commands that read it back for verification. The deadlines
+at which keys and hash fields expire are in milliseconds since 1970.
 """
 
 import time

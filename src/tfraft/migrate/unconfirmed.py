@@ -1,4 +1,4 @@
-"""Finds the *unconfirmed* items in a backup, so that an export includes them.
+"""Finds the unconfirmed items in a backup, so that an export includes them.
 
 A blocking command such as BLPOP has popped such an item, but its client has not confirmed the delivery yet. The cluster
 puts the item back if no confirmation follows (see `store/state/deliveries.py`). Items taken by BLMOVE and XREADGROUP

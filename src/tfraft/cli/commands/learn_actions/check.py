@@ -1,7 +1,7 @@
 """The action `check` of `learn`, and its options.
 
-A *step* is a lesson of the course. It is checked with *scenes*, which are scripted situations, and with random
-clusters. `what` is the action on the command line, such as "check" or "debug".
+A step of the course is checked with its scenes (see `course/__init__.py`), and with random clusters. `what` is the
+action on the command line, such as "check" or "debug".
 """
 
 from collections.abc import Sequence

@@ -1,6 +1,6 @@
 """The actions of `learn` that examine one run of a student's node: `debug`, and `check` with `--scene` or `--verbose`.
 
-A *scene* is a scripted situation. *Moves* are the actions that a student has taken in the debugger, saved to a file.
+`course/__init__.py` defines scene. The file of `--moves` has what a student has done in the debugger.
 """
 
 import asyncio

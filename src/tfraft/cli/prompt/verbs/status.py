@@ -52,10 +52,10 @@ async def status(context: Context, args: list[str]) -> None:
 
 
 async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int]:
-    """The health of the cluster, and the *goal index*: the leader's last index when this function was called.
+    """The health of the cluster, and the leader's last index when this function was called.
 
     While clients write, every follower lacks the newest entries most of the time. So a follower counts as behind only
-    if it has not reached the goal index an election timeout later."""
+    if it has not reached that index an election timeout later."""
     first = await health.request_health(cluster)
     # A node that has just failed seems to be merely out of our reach, until the others notice.
     first = await health.query_while(cluster, first, lambda current: bool(current.out_of_reach), _NOTICED_WITHIN_S)
