@@ -32,10 +32,10 @@ node        a server that runs the real store with the student's functions
 cluster     a running cluster of such servers, for the prompt and the dashboard
 files/      what students start with, and a solution for each step
 
-Terms: A *step* is one lesson of the course. A *starter* is the file that a student begins a step with. A *run* is one
-execution of a cluster, and a *scene* is a scripted situation with one or more runs. A *rule* is a statement that the
-check enforces, and a *guarantee* is a property of Raft that depends on rules. A *mistake* is a broken rule. Its *harm*
-is what then happens to the cluster: two leaders, a lost write, or no progress.
+A student begins each step of the course with a starter file. A *scene* is a scripted situation, for which the check
+runs a cluster once or several times. The check enforces the rules of the step, on which the guarantees of Raft depend.
+It reports a broken rule as a mistake, with the harm that it does to the cluster: two leaders, a lost write, or no
+progress.
 
 The checks imitate raft.tla: a cluster is a list of servers and the messages in flight, and any message may arrive next,
 twice, or never. There is no clock, so a failing plan is short, and the same on every machine. Nothing here needs a

@@ -10,7 +10,8 @@ requests    the requests of the page and the terminal
 worker      answers these requests in a separate process, because a student's code may end it
 process     starts and restarts that process
 
-A *move* is something that the student does in the debugger, such as dropping a message or crashing a server.
+A *debugger move*, or move for short, is something that the student does in the debugger, such as dropping a message or
+crashing a server.
 
 The state of a node depends only on its events. So the debugger never copies the memory of a server: to get back to an
 event, it plays the scene again, and stops there.

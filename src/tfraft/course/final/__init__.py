@@ -31,8 +31,8 @@ The cluster cannot read the student's messages, so it cannot compare them with r
 situation in which a mistake does harm, with the same means for every design: it cuts links, stops clocks, crashes
 servers and repeats old messages.
 
-Terms: A *milestone* is a part of the node, such as elections. A *symptom* is a kind of failure, and a *finding* is a
-symptom that was seen in a run. A *moment* is a position in a run, counted in events. A *turn* is one call of the
-student's code. A node *shows* its log or its vote if it reports them to the check, which is optional. The *audit* ends
-a run: it heals the cluster, and reads and writes at each server.
+Students write the node in milestones, such as elections. A *symptom* is a kind of failure, and a finding reports that a
+run had it. A *moment* is a position in a run, counted in events. As in our core, a turn is one call with its effects,
+here of the student's code. A node may show its log and its vote to the check, but need not. Each run ends with the
+*audit*, which heals the cluster, and reads and writes at each server.
 """

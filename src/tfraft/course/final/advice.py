@@ -1,6 +1,6 @@
 """Explains the failure of a whole node: its facts, where to look for the cause, and its story.
 
-`__init__.py` defines symptom, finding and milestone. The texts of the advice are in `symptoms.py`.
+`__init__.py` defines symptom. The texts of the advice are in `symptoms.py`.
 """
 
 from collections.abc import Sequence
