@@ -1,6 +1,6 @@
 """The contract of the port SnapshotStore: the tests that every adapter for snapshots must pass.
 
-The *base* of a snapshot is the index and term of its last entry, with the configuration at that index.
+The base of a snapshot is the index and term of its last entry, with the configuration at that index.
 """
 
 import asyncio

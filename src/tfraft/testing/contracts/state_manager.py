@@ -1,7 +1,7 @@
 """The contract of the port StateManager: the tests that every adapter for term, vote and log must pass.
 
-A *save* writes term, vote and new entries. The *base* of a log is the index and term before its first entry, with the
-configuration at that index. A *trim* removes the entries up to a new base.
+A save writes term, vote and new entries. The base of a log is the index and term before its first entry, with the
+configuration at that index. A trim removes the entries up to a new base.
 """
 
 import asyncio

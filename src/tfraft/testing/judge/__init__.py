@@ -18,5 +18,8 @@
     operation_text, timeline
                         shows operations as text and as a drawing
 
+The state consists of registers: strings, fields of hashes, and members of sets. The *freedom* of a search state says
+which pending operations may still take effect, and which no longer need to (see `search_states.py`).
+
 Use `linearizability.judge`, or the command `tf-raft check`.
 """

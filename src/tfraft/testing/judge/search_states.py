@@ -1,6 +1,6 @@
 """The states of a search: the value of each register, and what the pending operations can and must still do.
 
-The search is fast because there are few different states. The *freedom* of a search state has two bits for each pending
+The search is fast because there are few different states. The freedom of a search state has two bits for each pending
 operation: whether it may still take effect, and whether it no longer needs to. If the registers have the same values in
 two search states, the one with more freedom includes all possibilities of the other. Freedom can increase without any
 choice:

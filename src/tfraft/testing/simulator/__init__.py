@@ -27,10 +27,11 @@
 Terms that the whole package uses:
 
     plan                all parameters of a run; its *mix* is the set of optional features
-    host, life          a simulated machine; the time from one start of its node to the next crash or stop
+    host                a simulated machine; its *life* lasts from one start of its node to the next crash or stop
     event, turn         a callback of a node; the event in which it acts on its input and sends its messages
     history             the operations of all clients with their replies, for the linearizability check
     draw                a function that returns the next number of a random stream
+    unique value        an argument that only one write has, by which the checks find that write in the log
 
-Use `seeds.run_plan(mixed(draw_plan(seed)), Trace())`, or the command `tf-raft simulate`.
+Use `seeds.run_plan(apply_mix(draw_plan(seed)), Trace())`, or the command `tf-raft simulate`.
 """

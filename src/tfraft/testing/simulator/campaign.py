@@ -1,6 +1,6 @@
 """A campaign: runs many seeds, in one or several processes, and adds up the results.
 
-A large campaign must also reach every *rare state* (see `coverage.py`).
+A large campaign must also reach every rare state (see `coverage.py`).
 """
 
 import gc

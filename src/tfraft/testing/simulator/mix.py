@@ -1,4 +1,4 @@
-"""The *mix* of a seed: the optional features that its run has, in addition to its basic plan (`plan.py`).
+"""The mix of a seed: the optional features that its run has, in addition to its basic plan (`plan.py`).
 
 As with faults, each seed has only some of the features. One feature may hide the effects of another, and all at once
 would be slow.

@@ -1,7 +1,7 @@
 """Independent random streams: a decision depends only on the seed, its kind, the entity, and its number.
 
-The *kind* is what is decided, such as "loss", and the *entity* is the link, server or client concerned. Disabling a
-fault or removing a client therefore does not affect any other decision. With a single stream, all later decisions would
+`kind` says what is decided, such as "loss", and `entity` names the link, server or client concerned. Disabling a fault
+or removing a client therefore does not affect any other decision. With a single stream, all later decisions would
 change. The names of the streams are part of every seed: a renamed stream changes all runs.
 """
 

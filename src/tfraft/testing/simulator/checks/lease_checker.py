@@ -1,7 +1,7 @@
 """Checks that no two clients have a valid lease on a lock at once.
 
-There is one exception: the leader's clock has run so far ahead that the whole time to live has passed in *log time*
-(that clock, as recorded in entries), although the holder's own clock allows it to trust its lease.
+There is one exception: the leader's clock has run so far ahead that the whole time to live has passed in log time (that
+clock, as recorded in entries), although the holder's own clock allows it to trust its lease.
 """
 
 from bisect import bisect_left

@@ -1,6 +1,6 @@
 """The Redis port of a simulated node: the real server, without a socket.
 
-The server includes its *gateway*, which combines writes and forwards requests to the leader. So the real code handles
+The server includes its gateway, which combines writes and forwards requests to the leader. So the real code handles
 these, and WATCH as well.
 """
 

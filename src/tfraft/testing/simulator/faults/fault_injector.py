@@ -1,6 +1,6 @@
 """The fault injector, or nemesis: injects faults, often when they do the most harm, and repairs each after a while.
 
-Faults come at random times, from a fixed schedule, or after a *trigger*: an event such as an election.
+Faults come at random times, from a fixed schedule, or are triggered by an event such as an election.
 """
 
 from collections.abc import Callable, Iterable, Mapping

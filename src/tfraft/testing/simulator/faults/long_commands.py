@@ -1,7 +1,7 @@
 """Simulates long commands, during which a node computes and does not run its event loop.
 
-Meanwhile, a thread of the node (`BusyWatch`) sends *notices*, which inform its peers that it is busy and not dead. If
-the plan has no other reason for an election, the leader must not change.
+Meanwhile, a thread of the node (`BusyWatch`) sends busy notices, which inform its peers that it is busy and not dead.
+If the plan has no other reason for an election, the leader must not change.
 """
 
 from collections.abc import Callable, Mapping

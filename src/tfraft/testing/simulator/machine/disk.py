@@ -2,8 +2,8 @@
 
 The disk outlives the node. The checks compare it with what the server claims to have saved.
 
-A *save* writes term, vote and new entries. The *base* of a log is the index and term before its first entry, and a
-*trim* removes the entries up to a new base.
+A save writes term, vote and new entries. The base of a log is the index and term before its first entry, and a trim
+removes the entries up to a new base.
 """
 
 from array import array

@@ -1,6 +1,6 @@
 """The connections between simulated nodes.
 
-They carry Raft messages and *questions*: the requests that one node sends to another, for example for its version.
+They carry Raft messages and the questions that one node asks another, for example for its version.
 """
 
 import asyncio
