@@ -12,7 +12,7 @@ from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.server.config.settings import SETTINGS
 from tfraft.store.command import Command, Group
 from tfraft.store.registry import COMMANDS
-from tfraft.testing.museum.bug_search import load_results
+from tfraft.testing.museum.bug_search import load_known
 from tfraft.testing.museum.registry import CHAPTERS
 
 HEADINGS: Final[dict[Group, str]] = {
@@ -93,7 +93,7 @@ def bugs() -> Iterator[str]:
             "|---|---|---|---|---|",
         )
         for name, exhibit in chapter.exhibits.items():
-            found = load_results()[name]
+            found = load_known()[name]
             recipe = recipe_text(by_recipe[name]) if name in by_recipe else ""
             yield row(f"`{name}` ({exhibit.section})", recipe, seeds_text(found), found.rule, exhibit.source)
         yield ""

@@ -4,7 +4,7 @@ from inspect import getattr_static
 
 import pytest
 
-from tfraft.testing.museum.bug_search import load_results, search_by_script, search_by_seeds
+from tfraft.testing.museum.bug_search import load_known, search_by_script, search_by_seeds
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.script import BugScript
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
@@ -20,7 +20,7 @@ SEEDS = 60
 
 def fastest(count: int) -> list[str]:
     """The bugs that took the fewest events in the last search."""
-    by_events = {name: one.events for name, one in load_results().items() if one.seeds}
+    by_events = {name: one.events for name, one in load_known().items() if one.seeds}
     return sorted(sorted(by_events, key=lambda name: by_events[name])[:count])
 
 
@@ -50,7 +50,7 @@ def test_random_seeds_find_the_bugs_that_take_few_events(name: str) -> None:
 
 def test_museum_is_large_and_random_seeds_find_most_bugs() -> None:
     assert len(EXHIBITS) >= 110
-    seeds = sorted(load_results()[name].seeds or 10_000 for name in EXHIBITS)
+    seeds = sorted(load_known()[name].seeds or 10_000 for name in EXHIBITS)
     assert seeds[len(seeds) // 2] <= 5
 
 
@@ -80,4 +80,4 @@ def test_each_bug_has_a_lesson_a_section_and_a_source() -> None:
 
 
 def test_each_bug_has_a_stored_result() -> None:
-    assert load_results().keys() == EXHIBITS.keys()
+    assert load_known().keys() == EXHIBITS.keys()

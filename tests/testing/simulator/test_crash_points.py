@@ -5,12 +5,12 @@ import pytest
 from tfraft.adapters.state.wal.segment import CorruptLog
 from tfraft.errors import TfRaftError
 from tfraft.testing.simulator.crash_points import RUN, STATES, CrashedServer, changes_of_the_run, check_point
-from tfraft.testing.simulator.machine.vfs import POWER_CUTS, CrashMode, VirtualFiles
+from tfraft.testing.simulator.machine.vfs import CrashMode, VirtualFiles
 
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("mode", [CrashMode.KILL, *POWER_CUTS])
+@pytest.mark.parametrize("mode", CrashMode)
 def test_crash_during_a_disk_operation_loses_no_acknowledged_data(mode: CrashMode) -> None:
     """§3.8: term, vote and log are the acknowledged ones, possibly with the complete operation in progress."""
     first = 1 + list(CrashMode).index(mode)

@@ -194,9 +194,8 @@ class _StalledRun:
         ]
         if not without_timers:
             return None
-        server_calls = max(
-            without_timers, key=lambda calls: calls[-1].moment
-        )  # Not a server that the scene has cut off.
+        # Not a server that the scene has cut off.
+        server_calls = max(without_timers, key=lambda calls: calls[-1].moment)
         name = server_calls[0].server
         with_timer = [position for position, call in enumerate(server_calls) if call.timers]
         if not with_timer:

@@ -84,9 +84,8 @@ def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
             if step.register == own_step.register:
                 values += values_of(step)
     values.append(None)
-    replies = dict.fromkeys(
-        own_step.model.reply_to(value, own_step.args) for value in values
-    )  # In order, without duplicates.
+    # In order, without duplicates.
+    replies = dict.fromkeys(own_step.model.reply_to(value, own_step.args) for value in values)
     for reply in islice(replies, TRIES):
         changed = replace(operation, replies=(reply,))
         changed_history = [changed if other is operation else other for other in history]

@@ -73,7 +73,7 @@ class Known:
 
 
 @cache
-def load_results() -> dict[str, Known]:
+def load_known() -> dict[str, Known]:
     """The stored results by name of the exhibit."""
     return msgspec.json.decode(_FILE.read_bytes(), type=dict[str, Known])
 
@@ -92,7 +92,7 @@ def write(found: dict[str, Known]) -> None:
     """Store the results."""
     in_order = {name: found[name] for name in EXHIBITS if name in found}
     _FILE.write_bytes(msgspec.json.format(msgspec.json.encode(in_order), indent=1) + b"\n")
-    load_results.cache_clear()
+    load_known.cache_clear()
 
 
 @record

@@ -12,7 +12,6 @@ from copy import deepcopy
 from enum import StrEnum
 from itertools import count
 from pathlib import Path
-from typing import Final
 
 from tfraft.adapters.state.log_files import PLENTY_BYTES, LogFiles
 from tfraft.adapters.state.own_directory import OwnDirectory
@@ -31,9 +30,6 @@ class CrashMode(StrEnum):
     TORN = "the power goes: the first writes are there, up to a byte in the middle of a sector"
     SECTORS = "the power goes: any sectors are there, in any order, and any new names"
     ZERO_TAIL = "the power goes: a file has its new size, and zeros in place of what was appended"
-
-
-POWER_CUTS: Final = tuple(mode for mode in CrashMode if mode is not CrashMode.KILL)
 
 
 class PowerCut(OSError):
