@@ -245,9 +245,8 @@ class Membership(CheckedWorld):
                 call, REMOVED_LEADER_ENDS, f"{facts}committed, and steps_down() returns {call.result}", call.decided()
             )
             stays = f"{name} still leads a cluster that it is no member of, and cannot be shut down"
-            raise harm(
-                REMOVED_LEADER_ENDS, "the cluster has no leader until the next election" if call.answer else stays
-            )
+            result = "the cluster has no leader until the next election" if call.answer else stays
+            raise harm(REMOVED_LEADER_ENDS, result)
         if call.answer:
             server.role = FOLLOWER
             self.report_action("StepDown", server, f"{name} steps down: it is removed", "§4.2.2")

@@ -338,9 +338,8 @@ def _real_collection(value: Any) -> Any:
 
 
 def _call_validator(function: Callable[..., Any], *arguments: Any) -> Any:
-    return (
-        function(*arguments, _VALIDATION_INFO) if _required_count(function) > len(arguments) else function(*arguments)
-    )
+    takes_info = _required_count(function) > len(arguments)
+    return function(*arguments, _VALIDATION_INFO) if takes_info else function(*arguments)
 
 
 @lru_cache(1024)
@@ -361,9 +360,8 @@ def _unconstrained(annotation: Any, outer: tuple[Any, ...] = ()) -> Any:
 
 def _without_time_limit(annotation: Any) -> Any:
     is_of_pydantic = getattr(annotation, "__module__", None) == "pydantic.types"
-    return (
-        _UNCONSTRAINED_TIME_TYPES.get(getattr(annotation, "__name__", ""), annotation) if is_of_pydantic else annotation
-    )
+    name = getattr(annotation, "__name__", "")
+    return _UNCONSTRAINED_TIME_TYPES.get(name, annotation) if is_of_pydantic else annotation
 
 
 # --- Core schemas ---

@@ -194,9 +194,8 @@ def _confirmation(client: ClientState, kind: SubscriptionKind, word: bytes, name
 
 def _publish(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> DelayedReply:
     """Send a message to all subscribers, and return the number of deliveries."""
-    return _ask_all_servers(
-        client, [b"PUBLISH", kind.value, *args[1:]], lambda peer_replies: replies.integer(add_counts(peer_replies)[0])
-    )
+    words = [b"PUBLISH", kind.value, *args[1:]]
+    return _ask_all_servers(client, words, lambda peer_replies: replies.integer(add_counts(peer_replies)[0]))
 
 
 def _channels(client: ClientState, args: list[bytes], kind: SubscriptionKind) -> DelayedReply:

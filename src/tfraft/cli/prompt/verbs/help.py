@@ -93,9 +93,8 @@ async def help_(context: Context, args: list[str]) -> None:
     elif sections:
         why.explain(context, sections)
     else:
-        raise CommandError(
-            unknown_command(escaped(words), {name.upper(): f"HELP {name}" for name in (*TOPICS, *known)})
-        )
+        suggestions = {name.upper(): f"HELP {name}" for name in (*TOPICS, *known)}
+        raise CommandError(unknown_command(escaped(words), suggestions))
 
 
 def _topic_named(words: str) -> str:

@@ -287,9 +287,8 @@ def _summary(group: ConsumerGroup, in_resp2: bool) -> bytes:
     """The number of pending entries, the first and the last ID, and the number for each consumer."""
     count = len(group.pending)
     if not count:
-        return replies.array(
-            [replies.integer(0), replies.NIL, replies.NIL, replies.NULL_ARRAY if in_resp2 else replies.NIL]
-        )
+        no_consumers = replies.NULL_ARRAY if in_resp2 else replies.NIL
+        return replies.array([replies.integer(0), replies.NIL, replies.NIL, no_consumers])
     counts = [(consumer, group.count_pending(consumer)) for consumer in sorted(group.consumers)]
     return replies.array(
         [

@@ -64,9 +64,8 @@ class StreamConnection:
                 self.hosts[self.source].resets_at.append(self.loop.now)
             self.loop.call_later(exponential(self.draw, NOTICE_S), call, _BROKEN)
         else:
-            self.loop.call_later(
-                quality.latency_s + exponential(self.draw, quality.jitter_s) + link.extra_delay_s, arrive
-            )
+            delay_s = quality.latency_s + exponential(self.draw, quality.jitter_s) + link.extra_delay_s
+            self.loop.call_later(delay_s, arrive)
 
     def _deliver(self, request: NodeRequest, call: _Call) -> None:
         host = self.hosts.get(self.target)

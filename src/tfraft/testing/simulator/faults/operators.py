@@ -133,9 +133,8 @@ class MembershipOperator(PeriodicOperator):
         if self._second() < SECOND_PROBABILITY:
             self._loop.call_later(self._second() * SECOND_WITHIN_S, self._send_change, self._draw_request(leader))
         if self._repeat() < REPEAT_PROBABILITY:
-            self._loop.call_later(
-                exponential(self._repeat, self._plan.config.election_timeout_s), self._send_change, request
-            )
+            delay_s = exponential(self._repeat, self._plan.config.election_timeout_s)
+            self._loop.call_later(delay_s, self._send_change, request)
 
     def _draw_request(self, leader: SimulatedHost) -> MembershipChange:
         raft = leader.raft
