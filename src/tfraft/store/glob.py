@@ -11,36 +11,36 @@ from tfraft.store.types.values import MAX_KEY_BYTES
 class Glob:
     """A pattern, split at its stars. In each part, every element matches exactly one byte.
 
-    `head` must match at the start, and `tail`, which has `tail_length` bytes, at the end. Without a star, there is no
-    tail, and `head` must match the whole key. The parts in `middle` must match between them, in this order. Each part
-    matches as early as possible, which leaves the most bytes for the later parts, so no backtracking is needed: the
+    `prefix` must match at the start, and `suffix`, of `suffix_length` bytes, at the end. Without a star, there is no
+    suffix, and `prefix` must match the whole key. The parts in `middle` must match between them, in this order. Each
+    one matches as early as possible, which leaves the most bytes for the later parts, so no backtracking is needed: the
     time is at most proportional to the length of the key times the length of the pattern.
 
     The empty key matches the empty pattern and a single star, but, as in Redis, no other pattern, not even two
     stars."""
 
-    head: re.Pattern[bytes]
+    prefix: re.Pattern[bytes]
     middle: tuple[re.Pattern[bytes], ...]
-    tail: re.Pattern[bytes] | None
-    tail_length: int
+    suffix: re.Pattern[bytes] | None
+    suffix_length: int
     matches_empty_key: bool
 
     def matches(self, key: bytes) -> bool:
         """Whether the pattern matches the whole key."""
         if not key:
             return self.matches_empty_key
-        if self.tail is None:
-            return self.head.fullmatch(key) is not None
-        previous_match = self.head.match(key)
+        if self.suffix is None:
+            return self.prefix.fullmatch(key) is not None
+        previous_match = self.prefix.match(key)
         for piece in self.middle:
             if previous_match is None:
                 return False
             previous_match = piece.search(key, previous_match.end())
-        tail_start = len(key) - self.tail_length
+        suffix_start = len(key) - self.suffix_length
         return (
             previous_match is not None
-            and previous_match.end() <= tail_start
-            and self.tail.match(key, tail_start) is not None
+            and previous_match.end() <= suffix_start
+            and self.suffix.match(key, suffix_start) is not None
         )
 
 
@@ -49,18 +49,18 @@ def compile_glob(pattern: bytes) -> Glob:
 
     `*` matches any bytes, `?` one byte, `[a-z]` one of these bytes, and `[^a-z]` one of the others. A backslash escapes
     the next byte. Every pattern is valid: a missing closing bracket is assumed at the end."""
-    head, *others = _pieces(pattern)
-    tail = None
-    tail_length = 0
+    prefix, *others = _pieces(pattern)
+    suffix = None
+    suffix_length = 0
     if others:
         last_piece = others.pop()
-        tail = _compile(last_piece)
-        tail_length = len(last_piece)
+        suffix = _compile(last_piece)
+        suffix_length = len(last_piece)
     return Glob(
-        head=_compile(head),
+        prefix=_compile(prefix),
         middle=tuple(_compile(piece) for piece in others if piece),
-        tail=tail,
-        tail_length=tail_length,
+        suffix=suffix,
+        suffix_length=suffix_length,
         matches_empty_key=pattern in (b"", b"*"),
     )
 

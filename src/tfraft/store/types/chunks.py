@@ -157,10 +157,10 @@ class Chunks(Generic[T]):
             removed: list[list[T]] = [chunk[first_offset : last_offset + 1]]
             del chunk[first_offset : last_offset + 1]
         else:
-            head = self._writable_chunk(first)
-            tail = self._writable_chunk(last)
-            removed = [head[first_offset:], *self._chunks[first + 1 : last], tail[: last_offset + 1]]
-            del head[first_offset:], tail[: last_offset + 1]
+            front = self._writable_chunk(first)
+            back = self._writable_chunk(last)
+            removed = [front[first_offset:], *self._chunks[first + 1 : last], back[: last_offset + 1]]
+            del front[first_offset:], back[: last_offset + 1]
             del self._chunks[first + 1 : last]
         # The chunks at both ends may have become empty.
         self._chunks[first : first + 2] = [chunk for chunk in self._chunks[first : first + 2] if chunk]
