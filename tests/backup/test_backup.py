@@ -68,20 +68,17 @@ def contents(directory: Path) -> dict[str, bytes | None]:
 # --- backup ---
 
 
-def test_backup_contains_all_answered_writes_and_describes_its_cluster(place: LocalFile) -> None:
-    async def story() -> None:
-        async with Hosted("n1", "n2", "n3") as hosted:
-            leader = await hosted.leader()
-            backup = await backup_with(hosted, place, greeting="hello")
-            assert backup.cluster_id == CLUSTER
-            assert backup.server_id in hosted.nodes
-            assert backup.server_id != leader, "a leader has enough to do"
-            base = backup.snapshot.base
-            assert base.index == hosted.nodes[leader].status().commit_index
-            assert base.configuration.ids == ("n1", "n2", "n3")
-            assert check(place) == backup
-
-    run(story())
+async def test_backup_contains_all_answered_writes_and_describes_its_cluster(place: LocalFile) -> None:
+    async with Hosted("n1", "n2", "n3") as hosted:
+        leader = await hosted.leader()
+        backup = await backup_with(hosted, place, greeting="hello")
+        assert backup.cluster_id == CLUSTER
+        assert backup.server_id in hosted.nodes
+        assert backup.server_id != leader, "a leader has enough to do"
+        base = backup.snapshot.base
+        assert base.index == hosted.nodes[leader].status().commit_index
+        assert base.configuration.ids == ("n1", "n2", "n3")
+        assert check(place) == backup
 
 
 def test_backup_can_be_streamed_to_another_file(place: LocalFile) -> None:
@@ -107,17 +104,14 @@ def test_backup_is_written_to_any_fsspec_url() -> None:
     assert check(place) == backup
 
 
-def test_backup_skips_a_server_that_cannot_provide_one(place: LocalFile, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def story() -> None:
-        async with Hosted("n1", "n2", "n3") as hosted:
-            leader = await hosted.leader()
-            for name, node in hosted.nodes.items():
-                if name != leader:
-                    monkeypatch.setattr(node, "_compaction", None)
-            backup = await take_backup(hosted.addresses, place)
-            assert backup.server_id == leader
-
-    run(story())
+async def test_backup_skips_a_server_that_cannot_provide_one(place: LocalFile, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with Hosted("n1", "n2", "n3") as hosted:
+        leader = await hosted.leader()
+        for name, node in hosted.nodes.items():
+            if name != leader:
+                monkeypatch.setattr(node, "_compaction", None)
+        backup = await take_backup(hosted.addresses, place)
+        assert backup.server_id == leader
 
 
 def test_failed_backup_names_the_reason_of_each_server_and_leaves_no_file(place: LocalFile, tmp_path: Path) -> None:
@@ -204,18 +198,15 @@ class BlockedFile(LocalFile):
         return self.go_on.wait(DEADLINE_S)
 
 
-def test_backup_is_requested_from_the_leader_last() -> None:
-    async def story() -> None:
-        async with Hosted("n1", "n2", "n3") as hosted:
-            leader = await hosted.leader()
-            survey = Survey(hosted.addresses)
-            try:
-                order = followers_first(await survey.query())
-            finally:
-                await survey.close()
-            assert (sorted(order), order[-1]) == (["n1", "n2", "n3"], leader)
-
-    run(story())
+async def test_backup_is_requested_from_the_leader_last() -> None:
+    async with Hosted("n1", "n2", "n3") as hosted:
+        leader = await hosted.leader()
+        survey = Survey(hosted.addresses)
+        try:
+            order = followers_first(await survey.query())
+        finally:
+            await survey.close()
+        assert (sorted(order), order[-1]) == (["n1", "n2", "n3"], leader)
 
 
 # --- restore ---
@@ -225,76 +216,69 @@ def restored(place: BackupPlace, directory: Path, address: str = "127.0.0.1:7001
     return asyncio.run(restore(place, directory, "m1", address))
 
 
-def test_restored_server_has_the_data_and_is_the_only_member(place: LocalFile, tmp_path: Path) -> None:
+async def test_restored_server_has_the_data_and_is_the_only_member(place: LocalFile, tmp_path: Path) -> None:
     """The new cluster has an id of its own, so that members of the old one cannot replicate to it."""
+    old, directory = place, tmp_path / "m1"
+    async with Hosted("n1", "n2") as hosted:
+        backup = await backup_with(hosted, old, greeting="hello")
+        address = hosted.address("m1")
+        made = await restore(old, directory, "m1", address)
+        assert made == Restored(backup, made.cluster_id, "m1", address)
+        assert made.cluster_id != CLUSTER
+        home = ServerDirectory.open(directory, "m1")
+        assert home.file == ServerFile(made.cluster_id, "m1", started=True)
+        home.close()
 
-    async def story() -> None:
-        old, directory = place, tmp_path / "m1"
-        async with Hosted("n1", "n2") as hosted:
-            backup = await backup_with(hosted, old, greeting="hello")
-            address = hosted.address("m1")
-            made = await restore(old, directory, "m1", address)
-            assert made == Restored(backup, made.cluster_id, "m1", address)
-            assert made.cluster_id != CLUSTER
-            home = ServerDirectory.open(directory, "m1")
-            assert home.file == ServerFile(made.cluster_id, "m1", started=True)
-            home.close()
-
-            state, snapshots = create_storage(StateKind.WAL, "m1", directory, made.cluster_id, MemoryDisk())
-            node = await start_hosted_node(
-                HostSettings("m1", made.cluster_id, address, config=IN_PROCESS),
-                state,
-                snapshots,
-                None,
-                hosted.events.append,
-            )
-            async with node, RemoteCluster([address]) as cluster:
-                assert await cluster.get("greeting") == b"hello"
-                await cluster.set("greeting", "again")
-                assert node.raft.state.configuration == Configuration.of({"m1": address})
-                # Servers of the old cluster are refused, whatever cluster they believe they belong to.
-                stranger = connector(CLUSTER, "n1")("m1", address)
-                answer = await stranger.request(RegisterClient(), 5.0)
-                await stranger.close()
-                assert (answer.status, "is a server of cluster" in answer.reason) == (AnswerStatus.REFUSED, True)
-            async with RemoteCluster(hosted.addresses[:1]) as cluster:
-                assert await cluster.get("greeting") == b"hello"
-
-    run(story())
+        state, snapshots = create_storage(StateKind.WAL, "m1", directory, made.cluster_id, MemoryDisk())
+        node = await start_hosted_node(
+            HostSettings("m1", made.cluster_id, address, config=IN_PROCESS),
+            state,
+            snapshots,
+            None,
+            hosted.events.append,
+        )
+        async with node, RemoteCluster([address]) as cluster:
+            assert await cluster.get("greeting") == b"hello"
+            await cluster.set("greeting", "again")
+            assert node.raft.state.configuration == Configuration.of({"m1": address})
+            # Servers of the old cluster are refused, whatever cluster they believe they belong to.
+            stranger = connector(CLUSTER, "n1")("m1", address)
+            answer = await stranger.request(RegisterClient(), 5.0)
+            await stranger.close()
+            assert (answer.status, "is a server of cluster" in answer.reason) == (AnswerStatus.REFUSED, True)
+        async with RemoteCluster(hosted.addresses[:1]) as cluster:
+            assert await cluster.get("greeting") == b"hello"
 
 
-def test_request_answered_before_the_backup_is_not_executed_again_after_the_restore(
+async def test_request_answered_before_the_backup_is_not_executed_again_after_the_restore(
     place: LocalFile, tmp_path: Path
 ) -> None:
     """Client sessions are part of the state; without them, a retried write would be applied twice (§6.3)."""
     append = codec.encode([b"SSET", b"s", b"x"])
 
-    async def story() -> None:
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            connect = connector(CLUSTER, "")
-            peer = connect("n1", hosted.address("n1"))
-            client_id = int((await peer.request(RegisterClient(), 5.0)).response)
-            request = ClientRequest(append, client_id, 1)
-            first = await peer.request(request, 5.0)
-            assert first.response == b":1\r\n"
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        connect = connector(CLUSTER, "")
+        peer = connect("n1", hosted.address("n1"))
+        client_id = int((await peer.request(RegisterClient(), 5.0)).response)
+        request = ClientRequest(append, client_id, 1)
+        first = await peer.request(request, 5.0)
+        assert first.response == b":1\r\n"
+        await peer.close()
+        await take_backup(hosted.addresses, place)
+        address = hosted.address("m1")
+        made = await restore(place, tmp_path / "m1", "m1", address)
+        state, snapshots = create_storage(StateKind.WAL, "m1", tmp_path / "m1", made.cluster_id, MemoryDisk())
+        where = HostSettings("m1", made.cluster_id, address, config=IN_PROCESS)
+        async with await start_hosted_node(where, state, snapshots, None, hosted.events.append):
+            async with RemoteCluster([address]) as cluster:
+                await cluster.sdel("s", "x")
+            peer = connector(made.cluster_id, "")("m1", address)
+            again = await peer.request(request, 5.0)
+            assert (again.status, again.response) == (first.status, first.response)
             await peer.close()
-            await take_backup(hosted.addresses, place)
-            address = hosted.address("m1")
-            made = await restore(place, tmp_path / "m1", "m1", address)
-            state, snapshots = create_storage(StateKind.WAL, "m1", tmp_path / "m1", made.cluster_id, MemoryDisk())
-            where = HostSettings("m1", made.cluster_id, address, config=IN_PROCESS)
-            async with await start_hosted_node(where, state, snapshots, None, hosted.events.append):
-                async with RemoteCluster([address]) as cluster:
-                    await cluster.sdel("s", "x")
-                peer = connector(made.cluster_id, "")("m1", address)
-                again = await peer.request(request, 5.0)
-                assert (again.status, again.response) == (first.status, first.response)
-                await peer.close()
-                async with RemoteCluster([address]) as cluster:
-                    assert not await cluster.shas("s", "x")
-
-    run(story())
+            async with RemoteCluster([address]) as cluster:
+                assert not await cluster.shas("s", "x")
 
 
 def test_each_restore_of_a_backup_creates_a_cluster_with_its_own_id(place: LocalFile, tmp_path: Path) -> None:

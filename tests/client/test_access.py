@@ -36,33 +36,27 @@ def served(tmp_path, monkeypatch):
     return serve
 
 
-def test_reader_can_observe_and_wait_for_streams_but_not_hold_a_lock(served):
-    async def main():
-        async with served() as (connect, _), await connect("will") as writer, await connect("rita") as reader:
-            async with await writer.election("a").campaign("will"):
-                assert (await reader.election("a").leader()).value == b"will"
-            with pytest.raises(Refused, match="requires the role write"):
-                await reader.lock("a").acquire()
-            reading = asyncio.create_task(reader.execute("XREAD", "BLOCK", 0, "STREAMS", "s", 0))
-            await writer.execute("XADD", "s", "1-1", "f", "v")
-            assert await reading == {b"s": [[b"1-1", [b"f", b"v"]]]}
-
-    run(main())
+async def test_reader_can_observe_and_wait_for_streams_but_not_hold_a_lock(served):
+    async with served() as (connect, _), await connect("will") as writer, await connect("rita") as reader:
+        async with await writer.election("a").campaign("will"):
+            assert (await reader.election("a").leader()).value == b"will"
+        with pytest.raises(Refused, match="requires the role write"):
+            await reader.lock("a").acquire()
+        reading = asyncio.create_task(reader.execute("XREAD", "BLOCK", 0, "STREAMS", "s", 0))
+        await writer.execute("XADD", "s", "1-1", "f", "v")
+        assert await reading == {b"s": [[b"1-1", [b"f", b"v"]]]}
 
 
-def test_client_continues_with_the_new_role_of_its_user(served, tmp_path):
-    async def main():
-        async with served() as (connect, guard), await connect("rita") as client:
-            users_file(tmp_path / "users.toml", {"rita": Rank.WRITE})
-            guard.users.refresh()
+async def test_client_continues_with_the_new_role_of_its_user(served, tmp_path):
+    async with served() as (connect, guard), await connect("rita") as client:
+        users_file(tmp_path / "users.toml", {"rita": Rank.WRITE})
+        guard.users.refresh()
 
-            async def can_write():
-                with suppress(Refused):
-                    return await client.set("k", 1)
+        async def can_write():
+            with suppress(Refused):
+                return await client.set("k", 1)
 
-            await until(can_write)
-
-    run(main())
+        await until(can_write)
 
 
 @pytest.mark.ci

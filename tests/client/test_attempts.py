@@ -98,10 +98,8 @@ class BusyServer(SlowConnection):
         return Answer(AnswerStatus.NOT_LEADER, leader_hint="a") if timeout_s > 0.4 else UNKNOWN
 
 
-def test_a_busy_follower_does_not_make_the_outcome_of_a_refused_write_unknown():
-    async def story():
-        async with ClusterClient(BusyServer, {"a": "a", "b": "b", "c": "c"}) as client:
-            client.believe("a")
-            assert await client.ask(ClientRequest(b"set", client_id=1), 10) == OVERLOADED
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_a_busy_follower_does_not_make_the_outcome_of_a_refused_write_unknown():
+    async with ClusterClient(BusyServer, {"a": "a", "b": "b", "c": "c"}) as client:
+        client.believe("a")
+        assert await client.ask(ClientRequest(b"set", client_id=1), 10) == OVERLOADED

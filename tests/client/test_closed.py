@@ -87,14 +87,11 @@ def test_closed_client_still_queues_commands(is_blocking):
 
 
 @pytest.mark.parametrize("call", AWAITED.values(), ids=AWAITED)
-def test_awaited_call_after_close_can_be_cancelled(call):
-    async def main():
-        client = await closed_client()
-        with pytest.raises(TimeoutError):
-            async with asyncio.timeout(0):
-                await call(client)
-
-    run(main())
+async def test_awaited_call_after_close_can_be_cancelled(call):
+    client = await closed_client()
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0):
+            await call(client)
 
 
 def test_loop_of_the_cron_example_ends_with_its_client():
@@ -110,13 +107,10 @@ def test_loop_of_the_cron_example_ends_with_its_client():
     run(main())
 
 
-def test_get_of_an_ended_watch_keeps_returning_none():
-    async def main():
-        async with cluster() as (_, client):
-            watcher = client.watch("*")
-        assert [await watcher.get(), await watcher.get()] == [None, None]
-
-    run(main())
+async def test_get_of_an_ended_watch_keeps_returning_none():
+    async with cluster() as (_, client):
+        watcher = client.watch("*")
+    assert [await watcher.get(), await watcher.get()] == [None, None]
 
 
 def test_get_of_an_ended_blocking_watch_keeps_returning_none():

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from tests.support.cluster_lab import run, until
+from tests.support.cluster_lab import until
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import eventually
@@ -25,7 +25,7 @@ def collect(clients):
         eventually(has_warned, "the warning")
 
 
-def test_a_dropped_blocking_client_ends_its_thread():
+async def test_a_dropped_blocking_client_ends_its_thread():
     def use(address):
         before = set(threading.enumerate())
         clients = [connect(address, timeout_s=DEADLINE_S)]
@@ -35,36 +35,27 @@ def test_a_dropped_blocking_client_ends_its_thread():
         thread.join(DEADLINE_S)
         assert not thread.is_alive()
 
-    async def main():
-        async with Hosted("n1") as hosted:
-            await asyncio.to_thread(use, hosted.addresses[0])
-
-    run(main())
+    async with Hosted("n1") as hosted:
+        await asyncio.to_thread(use, hosted.addresses[0])
 
 
-def test_a_dropped_client_for_asyncio_ends_its_tasks():
-    async def main():
-        async with Hosted("n1") as hosted:
-            before = asyncio.all_tasks()
-            clients = [await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S)]
-            await clients[0].set("k", 1)
-            assert asyncio.all_tasks() - before
-            collect(clients)
-            await until(lambda: asyncio.sleep(0, asyncio.all_tasks() <= before))
-
-    run(main())
+async def test_a_dropped_client_for_asyncio_ends_its_tasks():
+    async with Hosted("n1") as hosted:
+        before = asyncio.all_tasks()
+        clients = [await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S)]
+        await clients[0].set("k", 1)
+        assert asyncio.all_tasks() - before
+        collect(clients)
+        await until(lambda: asyncio.sleep(0, asyncio.all_tasks() <= before))
 
 
-def test_a_lease_keeps_the_connection_of_a_dropped_client():
-    async def main():
-        async with Hosted("n1") as hosted:
-            client = await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S)
-            lease, close = await client.with_timeout(DEADLINE_S).lock("a", 3600).acquire(), client._close
-            del client
-            gc.collect()
-            async with await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S) as other:
-                assert (await other.lock("a").owner()).token == lease.token
-            assert not lease.lost()
-            await close()
-
-    run(main())
+async def test_a_lease_keeps_the_connection_of_a_dropped_client():
+    async with Hosted("n1") as hosted:
+        client = await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S)
+        lease, close = await client.with_timeout(DEADLINE_S).lock("a", 3600).acquire(), client._close
+        del client
+        gc.collect()
+        async with await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S) as other:
+            assert (await other.lock("a").owner()).token == lease.token
+        assert not lease.lost()
+        await close()

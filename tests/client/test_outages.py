@@ -6,7 +6,6 @@ import socket
 import pytest
 
 from tests.client.lab import NOT_LEADER, ReadableLeader, blocking_client, with_client
-from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S
 from tfraft import AsyncClient, OutcomeUnknown, Unavailable, aconnect
@@ -59,19 +58,16 @@ def test_blocking_pop_loses_no_job_in_a_long_outage(failure, patience_s, late_s)
     with_client(test, leader)
 
 
-def test_write_is_executed_once_if_its_connection_and_session_have_ended_while_the_event_loop_did_not_run():
-    async def main():
-        async with Hosted("n1", settings=NodeSettings(max_sessions=1)) as hosted:
-            await hosted.leader()
-            client, other = [await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S) for _ in range(2)]
-            async with client, other:
-                await client.incr("n")
-                await other.incr("n")
-                client.cluster._peer("n1")._link._transport.get_extra_info("socket").shutdown(socket.SHUT_RDWR)
-                client.cluster.clock = lambda clock=client.cluster.clock: clock() + 60
-                assert await client.incr("n") == 3
-
-    run(main())
+async def test_write_is_executed_once_if_its_connection_and_session_have_ended_while_the_event_loop_did_not_run():
+    async with Hosted("n1", settings=NodeSettings(max_sessions=1)) as hosted:
+        await hosted.leader()
+        client, other = [await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S) for _ in range(2)]
+        async with client, other:
+            await client.incr("n")
+            await other.incr("n")
+            client.cluster._peer("n1")._link._transport.get_extra_info("socket").shutdown(socket.SHUT_RDWR)
+            client.cluster.clock = lambda clock=client.cluster.clock: clock() + 60
+            assert await client.incr("n") == 3
 
 
 def test_pop_whose_thread_is_interrupted_before_it_takes_the_reply_loses_no_job(monkeypatch):

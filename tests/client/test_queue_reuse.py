@@ -9,7 +9,6 @@ import pytest
 import redis.asyncio
 
 from tests.client.lab import ReadableLeader, blocking_client, with_client
-from tests.support.cluster_lab import run
 from tests.support.systems import TAKES_SECONDS
 from tfraft import AsyncClient, CommandError, MemoryCluster, OutcomeUnknown, WatchedKeyChanged
 from tfraft.client.sending.routing import ClusterClient
@@ -106,18 +105,15 @@ async def seen_by(user, steps):
 
 
 @pytest.mark.parametrize("kind", ["pipeline", "transaction", "watch"])
-def test_random_calls_of_one_queue_have_the_results_of_redis_py(kind):
-    async def main():
-        async with MemoryCluster(1, redis_port=0) as cluster:
-            host, _, port = cluster.members[0].redis.rpartition(":")
-            async with redis.asyncio.Redis(host=host, port=int(port)) as theirs:
-                for random in map(Random, range(40)):
-                    blocks = [draw_steps(random, has_blocks=False) for _ in range(2)]
-                    steps = blocks if kind == "watch" else [*blocks, *draw_steps(random, has_blocks=True), "execute"]
-                    expected = await seen_by(Theirs(theirs, kind), steps)
-                    assert await seen_by(Ours(cluster.as_client(), kind), steps) == expected, steps
-
-    run(main())
+async def test_random_calls_of_one_queue_have_the_results_of_redis_py(kind):
+    async with MemoryCluster(1, redis_port=0) as cluster:
+        host, _, port = cluster.members[0].redis.rpartition(":")
+        async with redis.asyncio.Redis(host=host, port=int(port)) as theirs:
+            for random in map(Random, range(40)):
+                blocks = [draw_steps(random, has_blocks=False) for _ in range(2)]
+                steps = blocks if kind == "watch" else [*blocks, *draw_steps(random, has_blocks=True), "execute"]
+                expected = await seen_by(Theirs(theirs, kind), steps)
+                assert await seen_by(Ours(cluster.as_client(), kind), steps) == expected, steps
 
 
 @pytest.fixture

@@ -10,7 +10,6 @@ import pytest
 import redis.asyncio
 from redis.commands import core
 
-from tests.support.cluster_lab import run
 from tests.support.project import ROOT
 from tfraft import AsyncClient, Client, MemoryCluster
 from tfraft.client.pipeline import AsyncPipeline, BlockingPipeline
@@ -356,24 +355,18 @@ async def results_of(cluster, decode_responses, calls):
 @pytest.mark.filterwarnings("ignore:Call to deprecated:DeprecationWarning")
 @pytest.mark.filterwarnings("ignore:Call to .*experimental:UserWarning")
 @pytest.mark.parametrize("decode_responses", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_results_equal_those_of_redis_py(decode_responses):
-    async def main():
-        async with MemoryCluster(1, redis_port=0) as cluster:
-            async for name, args, (here, there) in results_of(cluster, decode_responses, CALLS):
-                if name != "randomkey":
-                    assert here == there, (name, args)
-
-    run(main())
+async def test_results_equal_those_of_redis_py(decode_responses):
+    async with MemoryCluster(1, redis_port=0) as cluster:
+        async for name, args, (here, there) in results_of(cluster, decode_responses, CALLS):
+            if name != "randomkey":
+                assert here == there, (name, args)
 
 
-def test_results_that_differ_from_redis_py_stay_as_documented():
-    async def main():
-        async with MemoryCluster(1, redis_port=0) as cluster:
-            calls = [(name, args, {}) for name, args, *_ in OTHER_RESULTS]
-            found = [(name, args, *results) async for name, args, results in results_of(cluster, False, calls)]
-            assert found == OTHER_RESULTS
-
-    run(main())
+async def test_results_that_differ_from_redis_py_stay_as_documented():
+    async with MemoryCluster(1, redis_port=0) as cluster:
+        calls = [(name, args, {}) for name, args, *_ in OTHER_RESULTS]
+        found = [(name, args, *results) async for name, args, results in results_of(cluster, False, calls)]
+        assert found == OTHER_RESULTS
 
 
 def test_manual_lists_each_method_with_other_results():
@@ -417,12 +410,9 @@ async def use(client, transaction):
 
 
 @pytest.mark.parametrize("transaction", [False, True])
-def test_iterators_bitfields_and_pipelines_behave_as_in_redis_py(transaction):
-    async def main():
-        async with MemoryCluster(1, redis_port=0) as cluster:
-            host, _, port = cluster.members[0].redis.rpartition(":")
-            async with redis.asyncio.Redis(host=host, port=int(port)) as there:
-                expected = await use(there, transaction)
-            assert await use(AsyncClient(cluster.client, CallSettings()), transaction) == expected
-
-    run(main())
+async def test_iterators_bitfields_and_pipelines_behave_as_in_redis_py(transaction):
+    async with MemoryCluster(1, redis_port=0) as cluster:
+        host, _, port = cluster.members[0].redis.rpartition(":")
+        async with redis.asyncio.Redis(host=host, port=int(port)) as there:
+            expected = await use(there, transaction)
+        assert await use(AsyncClient(cluster.client, CallSettings()), transaction) == expected

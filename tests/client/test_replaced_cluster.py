@@ -9,7 +9,6 @@ from contextlib import asynccontextmanager
 import pytest
 
 from tests.client.lab import ADD, NEW, NOT_LEADER, Leader, with_client
-from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft import LeaseLost, OutcomeUnknown, WatchedKeyChanged
@@ -77,49 +76,40 @@ async def connected():
 
 
 @pytest.mark.parametrize(("words", "once"), [(["INCR", "n"], None), (["INCR", "n"], "key"), (["GET", "n"], None)])
-def test_watched_keys_count_as_changed(words, once):
-    async def main():
-        async with connected() as client:
-            transaction = await client.transaction(watch=["n"], once=once).__aenter__()
-            transaction.execute(*words)
-            client.cluster.follow("new")
-            with pytest.raises(WatchedKeyChanged):
-                await transaction.execute()
-            assert await client.get("n") is None
-
-    run(main())
+async def test_watched_keys_count_as_changed(words, once):
+    async with connected() as client:
+        transaction = await client.transaction(watch=["n"], once=once).__aenter__()
+        transaction.execute(*words)
+        client.cluster.follow("new")
+        with pytest.raises(WatchedKeyChanged):
+            await transaction.execute()
+        assert await client.get("n") is None
 
 
-def test_lease_is_lost_but_its_lock_stays_taken_until_it_is_released():
-    async def main():
-        async with connected() as client:
-            lock = client.lock("a", ttl_s=3600)
-            lease = await lock.acquire()
-            waiting = asyncio.create_task(lock.acquire())
-            await eventually(lambda: len(client.cluster.on_replaced) == 2)
-            client.cluster.follow("new")
-            await client.cluster.finish_background()
-            assert (bool(lease.lost()), (await lock.owner()).token) == (True, lease.token)
-            await lease.release()
-            assert (await waiting).token > lease.token
-
-    run(main())
+async def test_lease_is_lost_but_its_lock_stays_taken_until_it_is_released():
+    async with connected() as client:
+        lock = client.lock("a", ttl_s=3600)
+        lease = await lock.acquire()
+        waiting = asyncio.create_task(lock.acquire())
+        await eventually(lambda: len(client.cluster.on_replaced) == 2)
+        client.cluster.follow("new")
+        await client.cluster.finish_background()
+        assert (bool(lease.lost()), (await lock.owner()).token) == (True, lease.token)
+        await lease.release()
+        assert (await waiting).token > lease.token
 
 
 @pytest.mark.parametrize("once", [None, "key"])
-def test_fenced_write_that_waits_is_not_sent(once):
-    async def main():
-        async with connected() as client, client.lock("a", ttl_s=3600) as lease:
-            members = {"n1": client.cluster.addresses[0]}
-            client.cluster.set_members({})
-            transaction = client.transaction(lease=lease, once=once)
-            transaction.incr("n")
-            writing = asyncio.create_task(transaction.execute())
-            await asyncio.sleep(0)
-            client.cluster.follow("new")
-            client.cluster.set_members(members)
-            with pytest.raises(LeaseLost, match="with its cluster"):
-                await writing
-            assert await client.get("n") is None
-
-    run(main())
+async def test_fenced_write_that_waits_is_not_sent(once):
+    async with connected() as client, client.lock("a", ttl_s=3600) as lease:
+        members = {"n1": client.cluster.addresses[0]}
+        client.cluster.set_members({})
+        transaction = client.transaction(lease=lease, once=once)
+        transaction.incr("n")
+        writing = asyncio.create_task(transaction.execute())
+        await asyncio.sleep(0)
+        client.cluster.follow("new")
+        client.cluster.set_members(members)
+        with pytest.raises(LeaseLost, match="with its cluster"):
+            await writing
+        assert await client.get("n") is None

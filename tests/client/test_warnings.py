@@ -15,17 +15,14 @@ def warnings_in(caplog):
     return [record.getMessage() for record in caplog.records if record.name.startswith("tfraft.client")]
 
 
-def test_only_a_lost_lease_is_logged(caplog):
-    async def main():
-        async with cluster() as (_, client):
-            await client.lock("ends with its client", LONG_S).acquire()
-            async with client.lock("released", LONG_S), client.lock("a", LONG_S) as lease:
-                await client.delete(KEY)
-                await lease.lost()
-        expected = f"the lease of '{KEY}' (token {lease.token}) is lost: another client may hold the lock"
-        assert warnings_in(caplog) == [expected]
-
-    run(main())
+async def test_only_a_lost_lease_is_logged(caplog):
+    async with cluster() as (_, client):
+        await client.lock("ends with its client", LONG_S).acquire()
+        async with client.lock("released", LONG_S), client.lock("a", LONG_S) as lease:
+            await client.delete(KEY)
+            await lease.lost()
+    expected = f"the lease of '{KEY}' (token {lease.token}) is lost: another client may hold the lock"
+    assert warnings_in(caplog) == [expected]
 
 
 def test_watch_logs_the_beginning_and_the_end_of_an_outage(caplog, monkeypatch):

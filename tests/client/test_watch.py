@@ -168,7 +168,7 @@ def test_server_without_watches_is_named_as_the_cause():
 
 @pytest.mark.process
 @pytest.mark.parametrize("closed", ["watcher", "client"])
-def test_is_closed_distinguishes_a_closed_blocking_watch_from_a_timeout(closed):
+async def test_is_closed_distinguishes_a_closed_blocking_watch_from_a_timeout(closed):
     def use(address):
         with tfraft.connect(address) as client:
             changes = client.watch("a")
@@ -176,16 +176,13 @@ def test_is_closed_distinguishes_a_closed_blocking_watch_from_a_timeout(closed):
             (changes if closed == "watcher" else client).close()
             assert (changes.get(0.01), changes.is_closed) == (None, True)
 
-    async def whole():
-        async with make("tcp", 1) as cluster:
-            await asyncio.to_thread(use, cluster.members[0].address)
-
-    run(whole())
+    async with make("tcp", 1) as cluster:
+        await asyncio.to_thread(use, cluster.members[0].address)
 
 
 @pytest.mark.process
 @pytest.mark.parametrize("closed", ["watcher", "client"])
-def test_blocking_watch_ends_when_another_thread_closes_it(closed):
+async def test_blocking_watch_ends_when_another_thread_closes_it(closed):
     def use(address):
         with tfraft.connect(address) as client:
             changes = client.watch("a")
@@ -196,8 +193,5 @@ def test_blocking_watch_ends_when_another_thread_closes_it(closed):
             assert list(changes) == []
             closer.join()
 
-    async def whole():
-        async with make("tcp", 1) as cluster:
-            await asyncio.to_thread(use, cluster.members[0].address)
-
-    run(whole())
+    async with make("tcp", 1) as cluster:
+        await asyncio.to_thread(use, cluster.members[0].address)

@@ -220,7 +220,7 @@ def test_worker_that_is_cancelled_at_any_moment_loses_no_job(cancelling):
     run(main(), limit_s=10 * DEADLINE_S)
 
 
-def test_end_of_asyncio_run_releases_the_lock_of_a_task():
+async def test_end_of_asyncio_run_releases_the_lock_of_a_task():
     async def hold(site, is_held):
         async with lock(site):
             is_held.set()
@@ -231,12 +231,9 @@ def test_end_of_asyncio_run_releases_the_lock_of_a_task():
         site.task = asyncio.create_task(hold(site, is_held))
         await is_held.wait()
 
-    async def main():
-        async with Hosted("n1") as hosted, await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S) as observer:
-            await asyncio.to_thread(asyncio.run, leave_running(SimpleNamespace(address=hosted.address("n1"))))
-            assert await observer.holders() == {}
-
-    run(main())
+    async with Hosted("n1") as hosted, await aconnect(hosted.addresses[0], timeout_s=DEADLINE_S) as observer:
+        await asyncio.to_thread(asyncio.run, leave_running(SimpleNamespace(address=hosted.address("n1"))))
+        assert await observer.holders() == {}
 
 
 NODE_IN_A_TASK = """

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from tests.support.cluster_lab import QuickCluster, caught_up, leader_of, others, run
+from tests.support.cluster_lab import QuickCluster, caught_up, leader_of, others
 from tfraft import Consistency, aconnect, connect
 from tfraft.clusters.local.client_port import ClientPort
 from tfraft.clusters.remote.cluster import RemoteCluster
@@ -40,105 +40,78 @@ CHANGES = {
 
 @pytest.mark.ci
 @pytest.mark.parametrize("change", CHANGES)
-def test_old_and_new_clients_work_after_a_change_of_the_cluster(change):
-    async def main():
-        async with connected() as (cluster, address, old), old.watch("n") as changes, old.lock("l", ttl_s=60):
-            leader, _ = leader_of(cluster)
-            await CHANGES[change](cluster, leader)
-            assert await old.incr("n") == 1
-            async with await aconnect(address) as new:
-                assert await new.incr("n") == 2
-            assert [(await anext(changes)).value for _ in range(2)] == [b"1", b"2"]
-
-    run(main())
+async def test_old_and_new_clients_work_after_a_change_of_the_cluster(change):
+    async with connected() as (cluster, address, old), old.watch("n") as changes, old.lock("l", ttl_s=60):
+        leader, _ = leader_of(cluster)
+        await CHANGES[change](cluster, leader)
+        assert await old.incr("n") == 1
+        async with await aconnect(address) as new:
+            assert await new.incr("n") == 2
+        assert [(await anext(changes)).value for _ in range(2)] == [b"1", b"2"]
 
 
-def test_stale_read_needs_no_leader():
-    async def main():
-        async with connected(2) as (cluster, _, client):
-            await client.set("a", 1)
-            await caught_up(cluster)
-            await cluster.kill_node(leader_of(cluster)[0])
-            assert await client.reading(Consistency.STALE, max_staleness_s=600).get("a") == b"1"
-
-    run(main())
+async def test_stale_read_needs_no_leader():
+    async with connected(2) as (cluster, _, client):
+        await client.set("a", 1)
+        await caught_up(cluster)
+        await cluster.kill_node(leader_of(cluster)[0])
+        assert await client.reading(Consistency.STALE, max_staleness_s=600).get("a") == b"1"
 
 
-def test_write_without_a_leader_is_known_not_to_be_executed(monkeypatch):
+async def test_write_without_a_leader_is_known_not_to_be_executed(monkeypatch):
     # An attempt that is on its way when the timeout ends has an unknown outcome, so the client must pause until then.
     monkeypatch.setattr("tfraft.client.sending.leader_search.FIRST_PAUSE_S", 0.2)
     monkeypatch.setattr("tfraft.client.sending.router.MAX_PAUSE_S", 0.2)
 
-    async def main():
-        async with connected(1) as (cluster, _, client):
+    async with connected(1) as (cluster, _, client):
+        await client.set("a", 1)
+        await cluster.kill_node("n1")
+        with pytest.raises(Unavailable, match="there is no leader"):
+            await client.with_timeout(0.1).set("a", 2)
+
+
+async def test_second_cluster_gets_another_port():
+    async with connected(1) as (_, first, _), connected(1) as (_, second, _):
+        assert first != second
+
+
+async def test_chosen_port_must_be_free(free_port):
+    async with QuickCluster(1) as cluster, ClientPort(cluster, free_port):
+        with pytest.raises(SettingError, match="cannot listen"):
+            await ClientPort(cluster, free_port).__aenter__()
+
+
+async def test_client_of_an_earlier_cluster_at_the_same_port_is_refused(free_port):
+    async with QuickCluster(1) as cluster, ClientPort(cluster, free_port) as port:
+        client = await aconnect(port.address)
+    async with client, QuickCluster(1) as cluster, ClientPort(cluster, free_port):
+        with pytest.raises(TfRaftError, match=r"cluster \w+, not of"):
             await client.set("a", 1)
-            await cluster.kill_node("n1")
-            with pytest.raises(Unavailable, match="there is no leader"):
-                await client.with_timeout(0.1).set("a", 2)
-
-    run(main())
-
-
-def test_second_cluster_gets_another_port():
-    async def main():
-        async with connected(1) as (_, first, _), connected(1) as (_, second, _):
-            assert first != second
-
-    run(main())
-
-
-def test_chosen_port_must_be_free(free_port):
-    async def main():
-        async with QuickCluster(1) as cluster, ClientPort(cluster, free_port):
-            with pytest.raises(SettingError, match="cannot listen"):
-                await ClientPort(cluster, free_port).__aenter__()
-
-    run(main())
-
-
-def test_client_of_an_earlier_cluster_at_the_same_port_is_refused(free_port):
-    async def main():
-        async with QuickCluster(1) as cluster, ClientPort(cluster, free_port) as port:
-            client = await aconnect(port.address)
-        async with client, QuickCluster(1) as cluster, ClientPort(cluster, free_port):
-            with pytest.raises(TfRaftError, match=r"cluster \w+, not of"):
-                await client.set("a", 1)
-
-    run(main())
 
 
 @pytest.mark.ci
-def test_client_continues_after_a_restart_with_the_same_data(free_port, tmp_path):
-    async def main():
-        async with QuickCluster(1, data=tmp_path) as cluster, ClientPort(cluster, free_port) as port:
-            client = await aconnect(port.address)
-            await client.incr("n")
-        async with QuickCluster(data=tmp_path) as cluster, ClientPort(cluster, free_port), client:
-            assert await client.incr("n") == 2
-
-    run(main())
+async def test_client_continues_after_a_restart_with_the_same_data(free_port, tmp_path):
+    async with QuickCluster(1, data=tmp_path) as cluster, ClientPort(cluster, free_port) as port:
+        client = await aconnect(port.address)
+        await client.incr("n")
+    async with QuickCluster(data=tmp_path) as cluster, ClientPort(cluster, free_port), client:
+        assert await client.incr("n") == 2
 
 
 @pytest.mark.parametrize(("sent", "line"), [(b"PING\r\n", b'"redis"'), (b"GET / HTTP/1.1\r\n\r\n", b'"dashboard"')])
-def test_other_clients_are_referred_to_their_line_of_the_banner(sent, line):
-    async def main():
-        async with connected(1) as (_, address, _):
-            reader, writer = await asyncio.open_connection(*address.split(":"))
-            writer.write(sent)
-            assert line in await reader.read()
-            writer.close()
-
-    run(main())
+async def test_other_clients_are_referred_to_their_line_of_the_banner(sent, line):
+    async with connected(1) as (_, address, _):
+        reader, writer = await asyncio.open_connection(*address.split(":"))
+        writer.write(sent)
+        assert line in await reader.read()
+        writer.close()
 
 
 @pytest.mark.ci
-def test_commands_for_operators_are_referred_to_the_prompt():
-    async def main():
-        async with connected(1) as (_, address, _):
-            with pytest.raises(Unavailable, match="type commands at the prompt"):
-                await RemoteCluster([address]).__aenter__()
-
-    run(main())
+async def test_commands_for_operators_are_referred_to_the_prompt():
+    async with connected(1) as (_, address, _):
+        with pytest.raises(Unavailable, match="type commands at the prompt"):
+            await RemoteCluster([address]).__aenter__()
 
 
 @pytest.mark.process

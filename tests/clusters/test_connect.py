@@ -367,17 +367,14 @@ def test_blocking_client_supports_iteration_and_indexing_like_redis_py() -> None
     with_blocking_client(use)
 
 
-def test_responses_are_strings_with_decode_responses() -> None:
-    async def main() -> None:
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            async with await aconnect(hosted.addresses[0], decode_responses=True) as client:
-                await client.hset("h", mapping={"ü": 1})
-                async with client.with_timeout(9.0).transaction() as transaction:
-                    transaction.hgetall("h")
-                assert [*transaction.results, await client.execute("HKEYS", "h")] == [{"ü": "1"}, ["ü"]]
-
-    run(main())
+async def test_responses_are_strings_with_decode_responses() -> None:
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        async with await aconnect(hosted.addresses[0], decode_responses=True) as client:
+            await client.hset("h", mapping={"ü": 1})
+            async with client.with_timeout(9.0).transaction() as transaction:
+                transaction.hgetall("h")
+            assert [*transaction.results, await client.execute("HKEYS", "h")] == [{"ü": "1"}, ["ü"]]
 
 
 def test_closing_a_client_ends_calls_of_other_threads_and_its_own_thread() -> None:

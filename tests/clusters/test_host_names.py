@@ -9,7 +9,6 @@ from asyncio import subprocess
 
 import pytest
 
-from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 
 CLIENT = """
@@ -74,17 +73,14 @@ main()
     ],
     ids=["connect", "peer over gRPC", "peer over TCP", "admin", "peer that has moved", "status --connect"],
 )
-def test_clients_and_peers_use_the_resolver_of_the_system(program, args, printed):
+async def test_clients_and_peers_use_the_resolver_of_the_system(program, args, printed):
     environment = {name: value for name, value in os.environ.items() if not name.startswith("GRPC_")}
 
-    async def main():
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            address = hosted.address("n1").replace("127.0.0.1", "127.1")
-            process = await subprocess.create_subprocess_exec(
-                sys.executable, "-c", program, address, *args, env=environment, stdout=subprocess.PIPE
-            )
-            output, _ = await process.communicate()
-        assert printed in output.decode().replace(" ", "")
-
-    run(main())
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        address = hosted.address("n1").replace("127.0.0.1", "127.1")
+        process = await subprocess.create_subprocess_exec(
+            sys.executable, "-c", program, address, *args, env=environment, stdout=subprocess.PIPE
+        )
+        output, _ = await process.communicate()
+    assert printed in output.decode().replace(" ", "")

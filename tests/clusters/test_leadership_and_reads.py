@@ -5,8 +5,8 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_after, leader_of, make, others, run
-from tests.support.recorder import eventually, run_virtually
+from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_after, leader_of, make, others
+from tests.support.recorder import eventually
 from tfraft.core.requests import AnswerStatus, Consistency, TransferLeadership
 from tfraft.errors import CommandError, Refused
 
@@ -43,152 +43,115 @@ async def longest_write_s(cluster: AnyCluster, change: Callable[[], Awaitable[ob
 
 
 @BOTH_KINDS
-def test_leadership_is_transferred_to_the_named_node(kind: str) -> None:
+async def test_leadership_is_transferred_to_the_named_node(kind: str) -> None:
     """§3.10."""
-
-    async def main() -> None:
-        async with make(kind, calm=True) as cluster:
-            await cluster.set("k", "v")
-            _, term = leader_of(cluster)
-            target = others(cluster)[0]
-            answer = await cluster.ask(TransferLeadership(target))
-            assert answer.status is AnswerStatus.OK
-            assert await leader_after(cluster, term) == target
-            assert await cluster.get("k") == b"v"
-
-    run(main())
+    async with make(kind, calm=True) as cluster:
+        await cluster.set("k", "v")
+        _, term = leader_of(cluster)
+        target = others(cluster)[0]
+        answer = await cluster.ask(TransferLeadership(target))
+        assert answer.status is AnswerStatus.OK
+        assert await leader_after(cluster, term) == target
+        assert await cluster.get("k") == b"v"
 
 
 @pytest.mark.parametrize(("target", "why"), [("n9", "n9 is not a voter"), ("n4", "n4 is not a voter")])
-def test_leadership_is_not_transferred_to_a_node_without_a_vote(target: str, why: str) -> None:
-    async def main() -> None:
-        async with make("memory") as cluster:
-            await cluster.add("n4", learner=True)
-            leader = leader_of(cluster)
-            answer = await cluster.ask(TransferLeadership(target))
-            assert (answer.status, answer.reason) == (AnswerStatus.REFUSED, why)
-            assert leader_of(cluster) == leader
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_leadership_is_not_transferred_to_a_node_without_a_vote(target: str, why: str) -> None:
+    async with make("memory") as cluster:
+        await cluster.add("n4", learner=True)
+        leader = leader_of(cluster)
+        answer = await cluster.ask(TransferLeadership(target))
+        assert (answer.status, answer.reason) == (AnswerStatus.REFUSED, why)
+        assert leader_of(cluster) == leader
 
 
 @BOTH_KINDS
-def test_no_request_fails_during_a_leadership_transfer(
+async def test_no_request_fails_during_a_leadership_transfer(
     kind: str, record_property: Callable[[str, object], None]
 ) -> None:
     """§3.10: proposals wait until the successor leads, or are sent to it again."""
-
-    async def main() -> None:
-        async with make(kind, calm=True) as cluster:
-            longest_s = await longest_write_s(cluster, lambda: cluster.ask(TransferLeadership()))
-            record_property("longest write in ms", round(longest_s * 1000))
-
-    run(main())
+    async with make(kind, calm=True) as cluster:
+        longest_s = await longest_write_s(cluster, lambda: cluster.ask(TransferLeadership()))
+        record_property("longest write in ms", round(longest_s * 1000))
 
 
 @BOTH_KINDS
-def test_no_request_fails_while_the_leader_is_stopped(
+async def test_no_request_fails_while_the_leader_is_stopped(
     kind: str, record_property: Callable[[str, object], None]
 ) -> None:
     """§3.10: it transfers leadership first; a write whose answer is lost is retried in its session (§6.3)."""
-
-    async def main() -> None:
-        async with make(kind) as cluster:
-            longest_s = await longest_write_s(cluster, lambda: cluster.stop_node(leader_of(cluster)[0]))
-            record_property("longest write in ms", round(longest_s * 1000))
-
-    run(main())
+    async with make(kind) as cluster:
+        longest_s = await longest_write_s(cluster, lambda: cluster.stop_node(leader_of(cluster)[0]))
+        record_property("longest write in ms", round(longest_s * 1000))
 
 
 @BOTH_KINDS
-def test_no_request_fails_while_the_leader_is_removed(
+async def test_no_request_fails_while_the_leader_is_removed(
     kind: str, record_property: Callable[[str, object], None]
 ) -> None:
     """§4.2.2: it leads until its removal is committed, then lets another server start an election immediately."""
-
-    async def main() -> None:
-        async with make(kind, 5) as cluster:
-            longest_s = await longest_write_s(cluster, lambda: cluster.remove(leader_of(cluster)[0]))
-            record_property("longest write in ms", round(longest_s * 1000))
-
-    run(main())
+    async with make(kind, 5) as cluster:
+        longest_s = await longest_write_s(cluster, lambda: cluster.remove(leader_of(cluster)[0]))
+        record_property("longest write in ms", round(longest_s * 1000))
 
 
 @BOTH_KINDS
-def test_no_request_fails_or_is_executed_twice_while_the_leader_is_killed(kind: str) -> None:
+async def test_no_request_fails_or_is_executed_twice_while_the_leader_is_killed(kind: str) -> None:
     """§6.3: `longest_write_s` checks that no write is executed twice."""
-
-    async def main() -> None:
-        async with make(kind) as cluster:
-            await longest_write_s(cluster, lambda: cluster.kill_node(leader_of(cluster)[0]))
-
-    run(main())
+    async with make(kind) as cluster:
+        await longest_write_s(cluster, lambda: cluster.kill_node(leader_of(cluster)[0]))
 
 
 @BOTH_KINDS
-def test_reads_are_answered_at_each_consistency_level(kind: str) -> None:
+async def test_reads_are_answered_at_each_consistency_level(kind: str) -> None:
     """§6.4: by the leader, by its lease, or by any node."""
-
-    async def main() -> None:
-        async with make(kind, lease_reads=True) as cluster:
-            await cluster.set("k", "v")
-            await caught_up(cluster)
-            for consistency in Consistency:
-                for _ in range(3):
-                    reply = await cluster.execute([b"GET", b"k"], 10.0, consistency, 60.0)
-                    assert reply == b"$1\r\nv\r\n", consistency
-
-    run(main())
+    async with make(kind, lease_reads=True) as cluster:
+        await cluster.set("k", "v")
+        await caught_up(cluster)
+        for consistency in Consistency:
+            for _ in range(3):
+                reply = await cluster.execute([b"GET", b"k"], 10.0, consistency, 60.0)
+                assert reply == b"$1\r\nv\r\n", consistency
 
 
-def test_follower_read_includes_all_earlier_writes() -> None:
+@pytest.mark.virtual_time
+async def test_follower_read_includes_all_earlier_writes() -> None:
     """§6.4: a client reads its own writes at any node, without having to wait."""
-
-    async def main() -> None:
-        async with make("memory") as cluster:
-            for number in range(30):
-                await cluster.set("k", str(number))
-                reply = await cluster.execute([b"GET", b"k"], consistency=Consistency.FOLLOWER)
-                assert reply.split(b"\r\n")[1] == b"%d" % number
-
-    run_virtually(main())
+    async with make("memory") as cluster:
+        for number in range(30):
+            await cluster.set("k", str(number))
+            reply = await cluster.execute([b"GET", b"k"], consistency=Consistency.FOLLOWER)
+            assert reply.split(b"\r\n")[1] == b"%d" % number
 
 
-def test_consistency_level_does_not_affect_writes() -> None:
-    async def main() -> None:
-        async with make("memory") as cluster:
-            assert await cluster.execute([b"SET", b"k", b"v"], 10.0, Consistency.STALE, 5.0) == b"+OK\r\n"
-            with pytest.raises(CommandError):
-                await cluster.execute([b"GET"], 10.0, Consistency.STALE, 5.0)
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_consistency_level_does_not_affect_writes() -> None:
+    async with make("memory") as cluster:
+        assert await cluster.execute([b"SET", b"k", b"v"], 10.0, Consistency.STALE, 5.0) == b"+OK\r\n"
+        with pytest.raises(CommandError):
+            await cluster.execute([b"GET"], 10.0, Consistency.STALE, 5.0)
 
 
-def test_stale_read_is_answered_without_a_quorum_if_the_state_is_fresh_enough() -> None:
+@pytest.mark.virtual_time
+async def test_stale_read_is_answered_without_a_quorum_if_the_state_is_fresh_enough() -> None:
     """This is the purpose of stale reads. A state older than the limit is never returned."""
-
-    async def main() -> None:
-        async with make("memory") as cluster:
-            await cluster.set("k", "v")
-            await caught_up(cluster)
-            await cluster.partition([["n1"], ["n2"], ["n3"]])
-            assert await cluster.execute([b"GET", b"k"], 5.0, Consistency.STALE, 3600.0) == b"$1\r\nv\r\n"
-
-    run_virtually(main())
+    async with make("memory") as cluster:
+        await cluster.set("k", "v")
+        await caught_up(cluster)
+        await cluster.partition([["n1"], ["n2"], ["n3"]])
+        assert await cluster.execute([b"GET", b"k"], 5.0, Consistency.STALE, 3600.0) == b"$1\r\nv\r\n"
 
 
-def test_requests_beyond_the_queue_limit_are_refused() -> None:
+@pytest.mark.virtual_time
+async def test_requests_beyond_the_queue_limit_are_refused() -> None:
     """They are refused immediately, as the waiting time of all others would grow without limit."""
-
-    async def main() -> None:
-        async with make("memory", max_waiting=5) as cluster:
-            await cluster.set("k", "v")
-            client = cluster.as_client()  # SETs would be combined into a few requests.
-            outcomes = await asyncio.gather(*(client.getset("k", n) for n in range(200)), return_exceptions=True)
-            refused = [outcome for outcome in outcomes if isinstance(outcome, BaseException)]
-            assert refused
-            assert {type(outcome).__name__ for outcome in refused} == {"Overloaded"}
-            assert all(isinstance(outcome, Refused) for outcome in refused)
-            await cluster.set("k", "again")
-
-    run_virtually(main())
+    async with make("memory", max_waiting=5) as cluster:
+        await cluster.set("k", "v")
+        client = cluster.as_client()  # SETs would be combined into a few requests.
+        outcomes = await asyncio.gather(*(client.getset("k", n) for n in range(200)), return_exceptions=True)
+        refused = [outcome for outcome in outcomes if isinstance(outcome, BaseException)]
+        assert refused
+        assert {type(outcome).__name__ for outcome in refused} == {"Overloaded"}
+        assert all(isinstance(outcome, Refused) for outcome in refused)
+        await cluster.set("k", "again")

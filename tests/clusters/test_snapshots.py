@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, others, run, until
+from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, others, until
 from tfraft.core.requests import AnswerStatus
 from tfraft.node.reporting.status import Event, EventKind
 from tfraft.node.settings import NodeSettings
@@ -39,53 +39,45 @@ async def compacted(cluster: AnyCluster, server_id: str) -> None:
 
 
 @BOTH_KINDS
-def test_node_that_lags_far_behind_receives_a_snapshot_and_the_entries_after_it(kind: str) -> None:
+async def test_node_that_lags_far_behind_receives_a_snapshot_and_the_entries_after_it(kind: str) -> None:
     """§5.1: the leader has discarded the older entries."""
+    events: list[Event] = []
+    cluster = compacting(kind)
+    cluster.observe(events.append)
+    async with cluster:
+        behind = others(cluster)[0]
+        await cluster.kill_node(behind)
+        await write(cluster, 0)
+        await compacted(cluster, leader_of(cluster)[0])
+        await cluster.start_node(behind)
+        await cluster.set("after", "wards")
+        await caught_up(cluster, behind)
+        status = await cluster.status(behind)
+        assert status is not None
+        assert status.first_index > 10
 
-    async def main() -> None:
-        events: list[Event] = []
-        cluster = compacting(kind)
-        cluster.observe(events.append)
-        async with cluster:
-            behind = others(cluster)[0]
-            await cluster.kill_node(behind)
-            await write(cluster, 0)
-            await compacted(cluster, leader_of(cluster)[0])
-            await cluster.start_node(behind)
-            await cluster.set("after", "wards")
-            await caught_up(cluster, behind)
-            status = await cluster.status(behind)
-            assert status is not None
-            assert status.first_index > 10
+        async def told() -> bool:
+            snapshots = [one for one in events if (one.server_id, one.kind) == (behind, EventKind.SNAPSHOT)]
+            return any("installed the leader's snapshot" in one.text for one in snapshots)
 
-            async def told() -> bool:
-                snapshots = [one for one in events if (one.server_id, one.kind) == (behind, EventKind.SNAPSHOT)]
-                return any("installed the leader's snapshot" in one.text for one in snapshots)
-
-            await until(told)
-            # Two of three nodes are a quorum, so this node must have all data now.
-            await cluster.kill_node(next(one for one in others(cluster) if one != behind))
-            assert await has_all(cluster, 60)
-            assert await cluster.get("after") == b"wards"
-
-    run(main())
+        await until(told)
+        # Two of three nodes are a quorum, so this node must have all data now.
+        await cluster.kill_node(next(one for one in others(cluster) if one != behind))
+        assert await has_all(cluster, 60)
+        assert await cluster.get("after") == b"wards"
 
 
 @BOTH_KINDS
-def test_new_node_receives_a_snapshot_first(kind: str) -> None:
+async def test_new_node_receives_a_snapshot_first(kind: str) -> None:
     """§4.2.1, §5.1: a new node has no data at all."""
-
-    async def main() -> None:
-        async with compacting(kind) as cluster:
-            await write(cluster, 0)
-            await compacted(cluster, leader_of(cluster)[0])
-            server_id, answer = await cluster.add()
-            assert answer.status is AnswerStatus.OK
-            status = await cluster.status(server_id)
-            assert status is not None
-            assert status.snapshot_index > 10
-
-    run(main())
+    async with compacting(kind) as cluster:
+        await write(cluster, 0)
+        await compacted(cluster, leader_of(cluster)[0])
+        server_id, answer = await cluster.add()
+        assert answer.status is AnswerStatus.OK
+        status = await cluster.status(server_id)
+        assert status is not None
+        assert status.snapshot_index > 10
 
 
 @pytest.mark.ci
@@ -98,27 +90,23 @@ def test_new_node_receives_a_snapshot_first(kind: str) -> None:
         pytest.param("tcp", "json", marks=pytest.mark.process),
     ],
 )
-def test_killed_nodes_recover_from_snapshot_and_log(kind: str, state: str, tmp_path: Path) -> None:
+async def test_killed_nodes_recover_from_snapshot_and_log(kind: str, state: str, tmp_path: Path) -> None:
     """§5.1: the snapshot contains the compacted entries and the sessions, in which clients continue (§6.3)."""
-
-    async def main() -> None:
-        async with compacting(kind, tmp_path, state) as cluster:
-            await write(cluster, 0)
-            for server_id in ("n1", "n2", "n3"):
-                await compacted(cluster, server_id)
-            for server_id in ("n1", "n2", "n3"):
-                await cluster.kill_node(server_id)
-            for server_id in ("n1", "n2", "n3"):
-                await cluster.start_node(server_id)
-            sessions = dict(cluster.client._lanes._sessions)
-            assert await has_all(cluster, 60)
-            await write(cluster, 60, 10)
-            assert cluster.client._lanes._sessions == sessions
-        async with make(kind, data=tmp_path) as cluster:
-            assert await has_all(cluster, 70)
-            for server_id in ("n1", "n2", "n3"):
-                status = await cluster.status(server_id)
-                assert status is not None
-                assert status.snapshot_index > 10
-
-    run(main())
+    async with compacting(kind, tmp_path, state) as cluster:
+        await write(cluster, 0)
+        for server_id in ("n1", "n2", "n3"):
+            await compacted(cluster, server_id)
+        for server_id in ("n1", "n2", "n3"):
+            await cluster.kill_node(server_id)
+        for server_id in ("n1", "n2", "n3"):
+            await cluster.start_node(server_id)
+        sessions = dict(cluster.client._lanes._sessions)
+        assert await has_all(cluster, 60)
+        await write(cluster, 60, 10)
+        assert cluster.client._lanes._sessions == sessions
+    async with make(kind, data=tmp_path) as cluster:
+        assert await has_all(cluster, 70)
+        for server_id in ("n1", "n2", "n3"):
+            status = await cluster.status(server_id)
+            assert status is not None
+            assert status.snapshot_index > 10

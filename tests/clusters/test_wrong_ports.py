@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 import pytest
 import redis.asyncio
 
-from tests.support.cluster_lab import QuickCluster, run
+from tests.support.cluster_lab import QuickCluster
 from tests.support.hosted import Hosted
 from tests.support.people import users
 from tests.support.redis_py import needs_new_redis_py
@@ -32,26 +32,20 @@ async def ports():
 
 
 @pytest.mark.ci
-def test_client_at_the_redis_port_or_the_dashboard_port_gets_an_explanation():
-    async def main():
-        async with ports() as (for_redis, for_browsers):
-            for address, told in (for_redis, REDIS), (for_browsers, WEB):
-                with pytest.raises(Unavailable, match=f"^{address}: {told}$"):
-                    await aconnect(address)
-
-    run(main())
+async def test_client_at_the_redis_port_or_the_dashboard_port_gets_an_explanation():
+    async with ports() as (for_redis, for_browsers):
+        for address, told in (for_redis, REDIS), (for_browsers, WEB):
+            with pytest.raises(Unavailable, match=f"^{address}: {told}$"):
+                await aconnect(address)
 
 
 @needs_new_redis_py
-def test_redis_client_at_the_dashboard_port_gets_an_explanation():
-    async def main():
-        async with ports() as (_, for_browsers):
-            host, _, port = for_browsers.rpartition(":")
-            async with redis.asyncio.Redis(host=host, port=int(port)) as client:
-                with pytest.raises(redis.ResponseError, match="this port is for browsers"):
-                    await client.ping()
-
-    run(main())
+async def test_redis_client_at_the_dashboard_port_gets_an_explanation():
+    async with ports() as (_, for_browsers):
+        host, _, port = for_browsers.rpartition(":")
+        async with redis.asyncio.Redis(host=host, port=int(port)) as client:
+            with pytest.raises(redis.ResponseError, match="this port is for browsers"):
+                await client.ping()
 
 
 async def answer_of(address, said):
@@ -65,36 +59,26 @@ async def answer_of(address, said):
 
 
 @pytest.mark.parametrize("is_guarded", [False, True], ids=["open", "guarded"])
-def test_redis_client_at_the_raft_port_is_referred_to_the_redis_port(is_guarded, tmp_path):
+async def test_redis_client_at_the_raft_port_is_referred_to_the_redis_port(is_guarded, tmp_path):
     guard = Guard(users=users(tmp_path)) if is_guarded else Guard()
     where = "the port of --resp-listen" if is_guarded else "10.0.0.1:6379"
 
-    async def main():
-        server = TcpServer(guard=guard)
-        server.show(lambda: LeaderInfo(redis="10.0.0.1:6379"))
-        await server.start(None)
-        answer = await answer_of(server.address, b"*1\r\n$4\r\nPING\r\n")
-        await server.stop()
-        assert answer == f"-ERR this port is for servers and clients of tf-raft: Redis clients must use {where}\r\n"
-
-    run(main())
+    server = TcpServer(guard=guard)
+    server.show(lambda: LeaderInfo(redis="10.0.0.1:6379"))
+    await server.start(None)
+    answer = await answer_of(server.address, b"*1\r\n$4\r\nPING\r\n")
+    await server.stop()
+    assert answer == f"-ERR this port is for servers and clients of tf-raft: Redis clients must use {where}\r\n"
 
 
-def test_browser_at_the_raft_port_is_referred_to_the_dashboard_port():
-    async def main():
-        async with Hosted("n1") as hosted:
-            answer = await answer_of(hosted.address("n1"), b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
-            assert answer.startswith("HTTP/1.1 400 ")
-            assert answer.endswith("the dashboard has its own port (--http-listen)\n")
-
-    run(main())
+async def test_browser_at_the_raft_port_is_referred_to_the_dashboard_port():
+    async with Hosted("n1") as hosted:
+        answer = await answer_of(hosted.address("n1"), b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+        assert answer.startswith("HTTP/1.1 400 ")
+        assert answer.endswith("the dashboard has its own port (--http-listen)\n")
 
 
-def test_right_port_is_not_reported_as_the_wrong_one():
+async def test_right_port_is_not_reported_as_the_wrong_one():
     """For example when a server is too busy to send its status in time."""
-
-    async def main():
-        async with Hosted("n1") as hosted:
-            assert await identify_service(hosted.address("n1"), NO_CREDENTIALS) == ""
-
-    run(main())
+    async with Hosted("n1") as hosted:
+        assert await identify_service(hosted.address("n1"), NO_CREDENTIALS) == ""

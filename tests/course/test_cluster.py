@@ -37,85 +37,73 @@ async def execute(cluster, *words):
     return await cluster.execute([word.encode() for word in words], timeout_s=30)
 
 
-def test_acknowledged_command_survives_the_loss_of_the_leader(tmp_path):
-    async def story():
-        async with cluster_of(tmp_path) as cluster:
-            assert await execute(cluster, "SET", "greeting", "hello wörld") == b"+OK\r\n"
-            await cluster.kill_node(cluster.leader[0])
-            assert await execute(cluster, "GET", "greeting") == b"$12\r\nhello w\xc3\xb6rld\r\n"
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_acknowledged_command_survives_the_loss_of_the_leader(tmp_path):
+    async with cluster_of(tmp_path) as cluster:
+        assert await execute(cluster, "SET", "greeting", "hello wörld") == b"+OK\r\n"
+        await cluster.kill_node(cluster.leader[0])
+        assert await execute(cluster, "GET", "greeting") == b"$12\r\nhello w\xc3\xb6rld\r\n"
 
 
-def test_command_that_would_wait_says_that_it_does_not(tmp_path):
-    async def story():
-        async with cluster_of(tmp_path) as cluster:
-            assert b"do not wait" in await execute(cluster, "BLPOP", "none", "0")
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_command_that_would_wait_says_that_it_does_not(tmp_path):
+    async with cluster_of(tmp_path) as cluster:
+        assert b"do not wait" in await execute(cluster, "BLPOP", "none", "0")
 
 
-def test_first_two_steps_alone_keep_commands_when_all_nodes_restart(tmp_path):
-    async def story():
-        async with cluster_of(tmp_path, ("election", "log")) as cluster:
-            await asyncio.gather(*(execute(cluster, "INCR", "count") for _ in range(COMPACTED_AFTER + 1)))
-            for member in cluster.members:
-                await cluster.kill_node(member.server_id)
-                await cluster.start_node(member.server_id)
-            assert await execute(cluster, "INCR", "count") == b":22\r\n"
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_first_two_steps_alone_keep_commands_when_all_nodes_restart(tmp_path):
+    async with cluster_of(tmp_path, ("election", "log")) as cluster:
+        await asyncio.gather(*(execute(cluster, "INCR", "count") for _ in range(COMPACTED_AFTER + 1)))
+        for member in cluster.members:
+            await cluster.kill_node(member.server_id)
+            await cluster.start_node(member.server_id)
+        assert await execute(cluster, "INCR", "count") == b":22\r\n"
 
 
-def test_whole_node_keeps_commands_when_all_nodes_restart():
-    async def story():
-        async with WholeNodeCluster(NODE.answer_file) as cluster:
-            await cluster.set_pace(PACE)
-            assert await execute(cluster, "set", "a", "b") == b"+OK\r\n"
-            for member in cluster.members:
-                await cluster.kill_node(member.server_id)
-                await cluster.start_node(member.server_id)
-            assert await execute(cluster, "APPEND", "a", "c") == b":2\r\n"
-            assert await execute(cluster, "GET", "a") == b"$2\r\nbc\r\n"
-            assert (await execute(cluster, "INCR", "a")).startswith(b"-ERR your node has only GET")
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_whole_node_keeps_commands_when_all_nodes_restart():
+    async with WholeNodeCluster(NODE.answer_file) as cluster:
+        await cluster.set_pace(PACE)
+        assert await execute(cluster, "set", "a", "b") == b"+OK\r\n"
+        for member in cluster.members:
+            await cluster.kill_node(member.server_id)
+            await cluster.start_node(member.server_id)
+        assert await execute(cluster, "APPEND", "a", "c") == b":2\r\n"
+        assert await execute(cluster, "GET", "a") == b"$2\r\nbc\r\n"
+        assert (await execute(cluster, "INCR", "a")).startswith(b"-ERR your node has only GET")
 
 
-def test_whole_node_shows_its_messages_by_type_and_its_log():
-    async def story():
-        async with WholeNodeCluster(NODE.answer_file) as cluster:
-            steps = []
-            cluster.watch(steps.append)
-            await cluster.set_pace(PACE)
-            await execute(cluster, "SET", "a", "b")
-            assert {step.message.kind for step in steps if step.message} >= {"RequestVote", "Vote", "Appended"}
-            assert next(step.log.commands for step in steps if step.log) == ["SET a b"]
-            assert (await cluster.status(cluster.leader[0])).commit_index >= 1
-            assert {tuple(step.state["unknown"]) for step in steps if "unknown" in step.state} == {("leader", "votes")}
-            await eventually(lambda: {node.leader_id for node in cluster._nodes.values()} == {cluster.leader[0]})
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_whole_node_shows_its_messages_by_type_and_its_log():
+    async with WholeNodeCluster(NODE.answer_file) as cluster:
+        steps = []
+        cluster.watch(steps.append)
+        await cluster.set_pace(PACE)
+        await execute(cluster, "SET", "a", "b")
+        assert {step.message.kind for step in steps if step.message} >= {"RequestVote", "Vote", "Appended"}
+        assert next(step.log.commands for step in steps if step.log) == ["SET a b"]
+        assert (await cluster.status(cluster.leader[0])).commit_index >= 1
+        assert {tuple(step.state["unknown"]) for step in steps if "unknown" in step.state} == {("leader", "votes")}
+        await eventually(lambda: {node.leader_id for node in cluster._nodes.values()} == {cluster.leader[0]})
 
 
-def test_leader_of_whole_nodes_has_contact_with_the_followers_that_answer():
-    async def story():
-        async with WholeNodeCluster(NODE.answer_file) as cluster:
-            await cluster.set_pace(0)
-            await cluster.kill_node("s3")
-            for _ in range(3_000):
-                cluster.pass_time(TICK_S)
-                if cluster.leader:
-                    break
-            write = asyncio.ensure_future(execute(cluster, "SET", "a", "b"))
-            await asyncio.sleep(0)
-            for _ in range(20):
-                cluster.pass_time(TICK_S)
-            peers = (await cluster.status(cluster.leader[0])).peers
-            await write
-            assert [(peer.match_index, peer.heard_s is not None) for peer in peers] == [(1, True), (0, False)]
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_leader_of_whole_nodes_has_contact_with_the_followers_that_answer():
+    async with WholeNodeCluster(NODE.answer_file) as cluster:
+        await cluster.set_pace(0)
+        await cluster.kill_node("s3")
+        for _ in range(3_000):
+            cluster.pass_time(TICK_S)
+            if cluster.leader:
+                break
+        write = asyncio.ensure_future(execute(cluster, "SET", "a", "b"))
+        await asyncio.sleep(0)
+        for _ in range(20):
+            cluster.pass_time(TICK_S)
+        peers = (await cluster.status(cluster.leader[0])).peers
+        await write
+        assert [(peer.match_index, peer.heard_s is not None) for peer in peers] == [(1, True), (0, False)]
 
 
 @pytest.mark.parametrize("is_whole", [True, False])
@@ -127,22 +115,20 @@ def test_dashboard_offers_only_what_the_cluster_of_a_student_accepts(is_whole):
     assert "/v1/nodes/{id}:kill" in paths
 
 
-def test_node_that_needs_discarded_entries_receives_a_snapshot(tmp_path):
-    async def story():
-        async with cluster_of(tmp_path) as cluster:
-            await execute(cluster, "PING")
-            absent = next(one.server_id for one in cluster.members if one.server_id != cluster.leader[0])
-            await cluster.kill_node(absent)
-            for _ in range(2 * COMPACTED_AFTER):
-                await execute(cluster, "INCR", "count")
-            await cluster.start_node(absent)
-            leader = await cluster.status(cluster.leader[0])
-            await eventually(lambda: cluster._nodes[absent].server.commit_index == leader.commit_index)
-            assert (await cluster.status(absent)).snapshot_index >= COMPACTED_AFTER
-            digests = {cluster._nodes[name].store.digest() for name in (absent, cluster.leader[0])}
-            assert len(digests) == 1
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_node_that_needs_discarded_entries_receives_a_snapshot(tmp_path):
+    async with cluster_of(tmp_path) as cluster:
+        await execute(cluster, "PING")
+        absent = next(one.server_id for one in cluster.members if one.server_id != cluster.leader[0])
+        await cluster.kill_node(absent)
+        for _ in range(2 * COMPACTED_AFTER):
+            await execute(cluster, "INCR", "count")
+        await cluster.start_node(absent)
+        leader = await cluster.status(cluster.leader[0])
+        await eventually(lambda: cluster._nodes[absent].server.commit_index == leader.commit_index)
+        assert (await cluster.status(absent)).snapshot_index >= COMPACTED_AFTER
+        digests = {cluster._nodes[name].store.digest() for name in (absent, cluster.leader[0])}
+        assert len(digests) == 1
 
 
 @pytest.mark.slow
@@ -155,34 +141,30 @@ def test_node_that_needs_discarded_entries_receives_a_snapshot(tmp_path):
         {"persistence": "decorator", "snapshots": "discard_first"},
     ],
 )
-def test_solutions_of_any_style_bring_a_restarted_node_up_to_date(styles, tmp_path):
-    async def story():
-        codes = {step: correct_files(step)[style].read_text() for step, style in styles.items()}
-        async with cluster_of(tmp_path, steps=list(styles), **codes) as cluster:
-            await execute(cluster, "PING")
-            absent = cluster.leader[0]
-            await cluster.kill_node(absent)
-            await asyncio.gather(*(execute(cluster, "INCR", "count") for _ in range(COMPACTED_AFTER + 5)))
-            await cluster.start_node(absent)
-            await eventually(lambda: len({node.store.digest() for node in cluster._nodes.values()}) == 1)
-            assert await execute(cluster, "INCR", "count") == b":26\r\n"
-            assert {member.state for member in cluster.members} == {NodeState.RUNNING}
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_solutions_of_any_style_bring_a_restarted_node_up_to_date(styles, tmp_path):
+    codes = {step: correct_files(step)[style].read_text() for step, style in styles.items()}
+    async with cluster_of(tmp_path, steps=list(styles), **codes) as cluster:
+        await execute(cluster, "PING")
+        absent = cluster.leader[0]
+        await cluster.kill_node(absent)
+        await asyncio.gather(*(execute(cluster, "INCR", "count") for _ in range(COMPACTED_AFTER + 5)))
+        await cluster.start_node(absent)
+        await eventually(lambda: len({node.store.digest() for node in cluster._nodes.values()}) == 1)
+        assert await execute(cluster, "INCR", "count") == b":26\r\n"
+        assert {member.state for member in cluster.members} == {NodeState.RUNNING}
 
 
-def test_leader_can_be_replaced_by_a_new_node(tmp_path):
-    async def story():
-        async with cluster_of(tmp_path) as cluster:
-            await execute(cluster, "SET", "a", "1")
-            added, outcome = await cluster.add(timeout_s=30)
-            assert (added, outcome.status) == ("s4", AnswerStatus.OK)
-            first = cluster.leader[0]
-            assert (await cluster.remove(first, timeout_s=30)).status is AnswerStatus.OK
-            assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
-            assert {*(await cluster.status(cluster.leader[0])).voters} == {"s1", "s2", "s3", "s4"} - {first}
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_leader_can_be_replaced_by_a_new_node(tmp_path):
+    async with cluster_of(tmp_path) as cluster:
+        await execute(cluster, "SET", "a", "1")
+        added, outcome = await cluster.add(timeout_s=30)
+        assert (added, outcome.status) == ("s4", AnswerStatus.OK)
+        first = cluster.leader[0]
+        assert (await cluster.remove(first, timeout_s=30)).status is AnswerStatus.OK
+        assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
+        assert {*(await cluster.status(cluster.leader[0])).voters} == {"s1", "s2", "s3", "s4"} - {first}
 
 
 def test_each_command_is_executed_once_despite_killed_nodes_and_partitions(tmp_path):
@@ -211,33 +193,29 @@ def test_each_command_is_executed_once_despite_killed_nodes_and_partitions(tmp_p
     run_virtually(story(), limit_s=120)
 
 
-def test_node_with_an_exception_fails_and_its_line_is_reported(tmp_path):
+@pytest.mark.virtual_time
+async def test_node_with_an_exception_fails_and_its_line_is_reported(tmp_path):
     code = changed("persistence", "    me.append_command(command)", "    me.append_command(comand)")
 
-    async def story():
-        async with cluster_of(tmp_path, persistence=code) as cluster:
-            await eventually(lambda: any(one.state is NodeState.FAILED for one in cluster.members))
-            (failed,) = (one for one in cluster.members if one.state is NodeState.FAILED)
-            assert "has raised NameError: name 'comand' is not defined" in failed.detail
-            line = 1 + code[: code.index("(comand)")].count("\n")
-            assert failed.detail.endswith(f"(line {line})")
-
-    run_virtually(story())
+    async with cluster_of(tmp_path, persistence=code) as cluster:
+        await eventually(lambda: any(one.state is NodeState.FAILED for one in cluster.members))
+        (failed,) = (one for one in cluster.members if one.state is NodeState.FAILED)
+        assert "has raised NameError: name 'comand' is not defined" in failed.detail
+        line = 1 + code[: code.index("(comand)")].count("\n")
+        assert failed.detail.endswith(f"(line {line})")
 
 
-def test_exception_during_a_command_fails_only_one_node(tmp_path):
+@pytest.mark.virtual_time
+async def test_exception_during_a_command_fails_only_one_node(tmp_path):
     code = changed(
         "persistence", "    me.append_command(command)", "    me.append_command(command)\n    assert 'x' not in command"
     )
 
-    async def story():
-        async with cluster_of(tmp_path, persistence=code) as cluster:
-            await execute(cluster, "SET", "a", "1")
-            with pytest.raises(OutcomeUnknown, match="AssertionError"):
-                await execute(cluster, "SET", "x", "1")
-            assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
-
-    run_virtually(story())
+    async with cluster_of(tmp_path, persistence=code) as cluster:
+        await execute(cluster, "SET", "a", "1")
+        with pytest.raises(OutcomeUnknown, match="AssertionError"):
+            await execute(cluster, "SET", "x", "1")
+        assert await execute(cluster, "GET", "a") == b"$1\r\n1\r\n"
 
 
 def test_file_without_a_required_function_is_refused(tmp_path):
@@ -253,9 +231,7 @@ def test_command_with_any_bytes_is_readable_in_the_log():
     assert TimedCommand.decode(command.encode()) == command
 
 
-def test_script_without_lua_gets_the_remedy(tmp_path, without_lua):
-    async def story():
-        async with cluster_of(tmp_path) as cluster:
-            assert b"pip install lupa" in await execute(cluster, "EVAL", "return 1", "0")
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_script_without_lua_gets_the_remedy(tmp_path, without_lua):
+    async with cluster_of(tmp_path) as cluster:
+        assert b"pip install lupa" in await execute(cluster, "EVAL", "return 1", "0")

@@ -242,14 +242,11 @@ def test_request_without_a_host_header_is_answered(request_line):
     story(scenario)
 
 
-def test_status_shows_whether_slow_motion_is_available() -> None:
-    async def main() -> None:
-        for can, answer in ((False, 409), (True, 200)):
-            async with client_of(QuickCluster(1, slow_motion=can)) as browser:
-                assert (await browser.get("/v1/status")).document["cluster"]["has_slow_motion"] is can
-                assert (await browser.post("/v1/time:pace", {"rate": 0.5})).status == answer
-
-    run(main())
+async def test_status_shows_whether_slow_motion_is_available() -> None:
+    for can, answer in ((False, 409), (True, 200)):
+        async with client_of(QuickCluster(1, slow_motion=can)) as browser:
+            assert (await browser.get("/v1/status")).document["cluster"]["has_slow_motion"] is can
+            assert (await browser.post("/v1/time:pace", {"rate": 0.5})).status == answer
 
 
 def test_faults_are_refused_for_an_independent_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -262,7 +259,7 @@ def test_faults_are_refused_for_an_independent_cluster(monkeypatch: pytest.Monke
     story(scenario)
 
 
-def test_event_stream_continues_after_a_reconnect() -> None:
+async def test_event_stream_continues_after_a_reconnect() -> None:
     async def read(url: str, last: str = "") -> list[tuple[str, dict[str, Any]]]:
         """The first events of the stream, with their ids."""
         host, port = url.removeprefix("http://").split(":")
@@ -275,18 +272,15 @@ def test_event_stream_continues_after_a_reconnect() -> None:
         events = [dict(line.split(": ", 1) for line in part.split("\n") if ": " in line) for part in text.split("\n\n")]
         return [(one.get("id", one.get("event", "")), json.loads(one["data"])) for one in events[:-1] if "data" in one]
 
-    async def main() -> None:
-        cluster = QuickCluster(3)
-        async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
-            (name, header), *events = await read(dashboard.url)
-            assert (name, header["trace"], header["servers"]) == ("header", "tf-raft", ["n1", "n2", "n3"])
-            last, _ = events[-1]
-            run_id, number = last.split("-")
-            further = await read(dashboard.url, last)
-            assert further[0][0] == f"{run_id}-{int(number) + 1}"
-            assert (await read(dashboard.url, f"7-{number}"))[0][0] == "header"
-
-    run(main())
+    cluster = QuickCluster(3)
+    async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
+        (name, header), *events = await read(dashboard.url)
+        assert (name, header["trace"], header["servers"]) == ("header", "tf-raft", ["n1", "n2", "n3"])
+        last, _ = events[-1]
+        run_id, number = last.split("-")
+        further = await read(dashboard.url, last)
+        assert further[0][0] == f"{run_id}-{int(number) + 1}"
+        assert (await read(dashboard.url, f"7-{number}"))[0][0] == "header"
 
 
 @pytest.mark.ci
@@ -310,12 +304,9 @@ def test_server_modules_are_loaded_with_the_first_request() -> None:
     assert run(main()) == b"[]\n"
 
 
-def test_port_in_use_is_replaced_unless_it_was_requested() -> None:
-    async def main() -> None:
-        async with Dashboard(QuickCluster(3), "127.0.0.1:0") as first:
-            with pytest.raises(SettingError, match="is in use"):
-                await Dashboard(QuickCluster(3), first.url.removeprefix("http://")).__aenter__()
-        async with Dashboard(QuickCluster(3)) as one, Dashboard(QuickCluster(3)) as other:
-            assert one.url != other.url
-
-    run(main())
+async def test_port_in_use_is_replaced_unless_it_was_requested() -> None:
+    async with Dashboard(QuickCluster(3), "127.0.0.1:0") as first:
+        with pytest.raises(SettingError, match="is in use"):
+            await Dashboard(QuickCluster(3), first.url.removeprefix("http://")).__aenter__()
+    async with Dashboard(QuickCluster(3)) as one, Dashboard(QuickCluster(3)) as other:
+        assert one.url != other.url

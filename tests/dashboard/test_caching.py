@@ -44,18 +44,15 @@ def test_refusals_are_not_cached():
     assert (answer.status, answer.headers.get("cache-control")) == (421, "no-store")
 
 
-def test_page_loads_modules_from_urls_with_the_current_version():
-    async def story():
-        async with dashboard() as browser:
-            page = (await browser.get("/")).body.decode()
-            loaded = re.findall(r'(?:href|src)="([^"]+)"', page)
-            assert {re.sub(r"^static/[0-9a-f]{16}/", "", path) for path in loaded} >= {"app.js", "style/base.css"}
-            for path in loaded:
-                assert re.match(r"static/[0-9a-f]{16}/", path)
-                answer = await browser.get(f"/{path}")
-                assert (answer.status, "immutable" in answer.headers["cache-control"]) == (200, True)
-
-    run(story())
+async def test_page_loads_modules_from_urls_with_the_current_version():
+    async with dashboard() as browser:
+        page = (await browser.get("/")).body.decode()
+        loaded = re.findall(r'(?:href|src)="([^"]+)"', page)
+        assert {re.sub(r"^static/[0-9a-f]{16}/", "", path) for path in loaded} >= {"app.js", "style/base.css"}
+        for path in loaded:
+            assert re.match(r"static/[0-9a-f]{16}/", path)
+            answer = await browser.get(f"/{path}")
+            assert (answer.status, "immutable" in answer.headers["cache-control"]) == (200, True)
 
 
 def test_changed_module_changes_the_version(tmp_path, monkeypatch):

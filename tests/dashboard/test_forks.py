@@ -123,17 +123,13 @@ async def stream_of(place: str) -> tuple[asyncio.StreamReader, asyncio.StreamWri
     return reader, writer
 
 
-def test_event_stream_of_a_fork_ends_with_the_dashboard() -> None:
+async def test_event_stream_of_a_fork_ends_with_the_dashboard() -> None:
     """Otherwise the web server waits for it until its timeout, and then breaks it off."""
-
-    async def main() -> None:
-        async with client_of() as (_, url):
-            reader, writer = await stream_of(await fork_of(url))
-        rest = await reader.read()
-        writer.close()
-        assert rest.endswith(b"\r\n0\r\n\r\n"), "the last chunk has arrived"
-
-    run(main())
+    async with client_of() as (_, url):
+        reader, writer = await stream_of(await fork_of(url))
+    rest = await reader.read()
+    writer.close()
+    assert rest.endswith(b"\r\n0\r\n\r\n"), "the last chunk has arrived"
 
 
 def test_unused_fork_ends(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -112,22 +112,16 @@ class OneSlotServer(PageServer):
 
 
 @needs_linux("other systems may buffer the whole response")
-def test_request_that_waits_too_long_behind_an_unread_response_is_not_executed(monkeypatch):
+async def test_request_that_waits_too_long_behind_an_unread_response_is_not_executed(monkeypatch):
     monkeypatch.setattr(large_responses, "WAIT_TIMEOUT_S", 0.01)
 
-    async def story():
-        async with OneSlotServer("127.0.0.1:0") as server, connections(server, 2) as [stalled, waiting]:
-            assert (await stalled.status(), await waiting.status(), server.executed) == (200, 503, 1)
-
-    run(story())
+    async with OneSlotServer("127.0.0.1:0") as server, connections(server, 2) as [stalled, waiting]:
+        assert (await stalled.status(), await waiting.status(), server.executed) == (200, 503, 1)
 
 
-def test_client_that_does_not_read_its_response_loses_its_slot(monkeypatch):
+async def test_client_that_does_not_read_its_response_loses_its_slot(monkeypatch):
     monkeypatch.setattr(large_responses, "SEND_TIMEOUT_S", 0.1)
 
-    async def story():
-        async with OneSlotServer("127.0.0.1:0") as server, connections(server, 2) as [stalled, waiting]:
-            assert await stalled.status() == 200
-            assert await waiting.is_greeted()
-
-    run(story())
+    async with OneSlotServer("127.0.0.1:0") as server, connections(server, 2) as [stalled, waiting]:
+        assert await stalled.status() == 200
+        assert await waiting.is_greeted()

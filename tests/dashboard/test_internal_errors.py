@@ -31,26 +31,23 @@ def hold_up(monkeypatch, owner, name):
 
 
 @BOTH_KINDS
-def test_no_request_fails_internally_while_a_node_is_being_killed(kind, monkeypatch):
-    async def main():
-        cluster = make(kind, 3)
-        async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
-            browser = Browser(dashboard.url)
-            owner, name = (RaftNode, "stop") if kind == "memory" else (RunningNode, "release")
-            is_ending, may_end = hold_up(monkeypatch, owner, name)
-            kill = asyncio.create_task(cluster.kill_node("n1"))
-            await is_ending.wait()
-            try:
-                statuses = {path: (await browser.get(path)).status for path in (*READS, "/metrics", "/readyz")}
-                for path in ("/v1/nodes/n1:snapshot", "/v1/network:heal"):
-                    statuses[path] = (await browser.post(path)).status
-            finally:
-                may_end.set()
-                await kill
-            assert [path for path, status in statuses.items() if status in (404, 500)] == []
-            assert statuses["/v1/status"] == 200
-
-    run(main())
+async def test_no_request_fails_internally_while_a_node_is_being_killed(kind, monkeypatch):
+    cluster = make(kind, 3)
+    async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
+        browser = Browser(dashboard.url)
+        owner, name = (RaftNode, "stop") if kind == "memory" else (RunningNode, "release")
+        is_ending, may_end = hold_up(monkeypatch, owner, name)
+        kill = asyncio.create_task(cluster.kill_node("n1"))
+        await is_ending.wait()
+        try:
+            statuses = {path: (await browser.get(path)).status for path in (*READS, "/metrics", "/readyz")}
+            for path in ("/v1/nodes/n1:snapshot", "/v1/network:heal"):
+                statuses[path] = (await browser.post(path)).status
+        finally:
+            may_end.set()
+            await kill
+        assert [path for path, status in statuses.items() if status in (404, 500)] == []
+        assert statuses["/v1/status"] == 200
 
 
 @BOTH_KINDS

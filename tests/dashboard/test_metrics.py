@@ -10,7 +10,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from tests.dashboard.browser import Browser
 from tests.dashboard.test_api import CALM
-from tests.support.cluster_lab import QuickCluster, leader_of, run, until
+from tests.support.cluster_lab import QuickCluster, leader_of, until
 from tests.support.project import ROOT, from_root, source_files, syntax_tree
 from tests.support.recorder import run_virtually
 from tfraft.core.requests import TransferLeadership
@@ -22,39 +22,36 @@ from website.monitoring import ALERTS, FILES, PANELS
 ADVICE = "declare it in METRICS of src/tfraft/dashboard/metrics.py"
 
 
-def test_metrics_include_all_nodes_even_stopped_ones() -> None:
-    async def story() -> None:
-        cluster = QuickCluster(3, config=CALM, state="wal", redis_port=0)
-        async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
-            browser = Browser(dashboard.url)
-            await cluster.set("a", "1")
+async def test_metrics_include_all_nodes_even_stopped_ones() -> None:
+    cluster = QuickCluster(3, config=CALM, state="wal", redis_port=0)
+    async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
+        browser = Browser(dashboard.url)
+        await cluster.set("a", "1")
 
-            async def is_ready():
-                return (await browser.get("/readyz")).status == 200
+        async def is_ready():
+            return (await browser.get("/readyz")).status == 200
 
-            await until(is_ready)
-            leader, term = leader_of(cluster)
-            text = (await browser.get("/metrics")).body.decode()
-            await cluster.kill_node(leader)
-            unready = await browser.get("/readyz")
-            assert (unready.status, leader in unready.body.decode()) == (503, True)
-            assert f'tfraft_up{{node="{leader}"}} 0.0' in (await browser.get("/metrics")).body.decode()
-            assert (await browser.get("/livez")).body == b"ok\n"
-        families = {family.name: family for family in text_string_to_metric_families(text)}
-        assert [name for name, family in families.items() if family.documentation == UNDECLARED] == [], ADVICE
-        ours = {name.removesuffix("_total") for name in METRICS}
-        rare = {"slow_command_seconds", "resp_errors", "resp_commands", "messages_dropped"}
-        rare |= {"object_calls", "object_schema", "state_uncompared_seconds", "certificate_expiry_timestamp_seconds"}
-        rare |= {"object_condition", "problem", "object_unknown_call_age_seconds", "slow_command_age_seconds"}
-        assert {name.removeprefix(PREFIX) for name in families if name.startswith(PREFIX)} >= ours - rare
-        samples = {(one.name, one.labels.get("node")): one.value for one in families["tfraft_term"].samples}
-        assert samples["tfraft_term", leader] >= term
-        for name in ("wal_fsync_duration_seconds", "apply_duration_seconds"):
-            counts = [one.value for one in families[PREFIX + name].samples if one.name.endswith("count")]
-            assert min(counts) > 0, name
-        assert min(one.value for one in families["tfraft_wal_segments"].samples) >= 1
-
-    run(story())
+        await until(is_ready)
+        leader, term = leader_of(cluster)
+        text = (await browser.get("/metrics")).body.decode()
+        await cluster.kill_node(leader)
+        unready = await browser.get("/readyz")
+        assert (unready.status, leader in unready.body.decode()) == (503, True)
+        assert f'tfraft_up{{node="{leader}"}} 0.0' in (await browser.get("/metrics")).body.decode()
+        assert (await browser.get("/livez")).body == b"ok\n"
+    families = {family.name: family for family in text_string_to_metric_families(text)}
+    assert [name for name, family in families.items() if family.documentation == UNDECLARED] == [], ADVICE
+    ours = {name.removesuffix("_total") for name in METRICS}
+    rare = {"slow_command_seconds", "resp_errors", "resp_commands", "messages_dropped"}
+    rare |= {"object_calls", "object_schema", "state_uncompared_seconds", "certificate_expiry_timestamp_seconds"}
+    rare |= {"object_condition", "problem", "object_unknown_call_age_seconds", "slow_command_age_seconds"}
+    assert {name.removeprefix(PREFIX) for name in families if name.startswith(PREFIX)} >= ours - rare
+    samples = {(one.name, one.labels.get("node")): one.value for one in families["tfraft_term"].samples}
+    assert samples["tfraft_term", leader] >= term
+    for name in ("wal_fsync_duration_seconds", "apply_duration_seconds"):
+        counts = [one.value for one in families[PREFIX + name].samples if one.name.endswith("count")]
+        assert min(counts) > 0, name
+    assert min(one.value for one in families["tfraft_wal_segments"].samples) >= 1
 
 
 @pytest.mark.parametrize(

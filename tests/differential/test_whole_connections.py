@@ -163,7 +163,7 @@ def test_pipeline_with_the_end_of_the_input_is_like_one_to_redis(redis_socket, n
 
 @pytest.mark.ci
 @at_both
-def test_shutdown_ends_a_connection_like_that_of_redis(name):
+async def test_shutdown_ends_a_connection_like_that_of_redis(name):
     async def theirs(case):
         with running_redis(find_redis()) as path:
             connect = partial(asyncio.open_unix_connection, path)
@@ -188,12 +188,9 @@ def test_shutdown_ends_a_connection_like_that_of_redis(name):
 
         return await outcome(connect, case, shut_down)
 
-    async def scenario():
-        async with our_servers(name) as open_port:
-            for case in (random_case(seed, ["shutdown"]) for seed in range(6)):
-                assert await ours(case, open_port) == await theirs(case), case
-
-    run(scenario())
+    async with our_servers(name) as open_port:
+        for case in (random_case(seed, ["shutdown"]) for seed in range(6)):
+            assert await ours(case, open_port) == await theirs(case), case
 
 
 @pytest.mark.campaign(extends=test_connection_that_waits_is_like_one_to_redis)

@@ -79,40 +79,32 @@ def names(found: Sequence[Diagnosis]) -> list[str]:
 # --- The cluster as a whole ---
 
 
-def test_healthy_cluster_has_no_diagnoses() -> None:
-    async def story() -> None:
-        async with make("memory", 3, **CALM) as cluster:
-            await cluster.set("a", "1")
-            await caught_up(cluster)
-            assert await diagnoses(cluster) == {}
-
-    run(story())
+async def test_healthy_cluster_has_no_diagnoses() -> None:
+    async with make("memory", 3, **CALM) as cluster:
+        await cluster.set("a", "1")
+        await caught_up(cluster)
+        assert await diagnoses(cluster) == {}
 
 
 @pytest.mark.ci
-def test_missing_leader_is_explained_by_an_unreachable_server_with_the_longest_log() -> None:
-    async def story() -> None:
-        async with make("memory", 5) as cluster:
-            await cluster.set("a", "1")
-            await caught_up(cluster)
-            (leader, term), (one, other, *rest) = leader_of(cluster), others(cluster)
-            for server in rest:
-                await cluster.kill_node(server)
-            await cluster.partition([[leader], [one, other]])
-            with suppress(TfRaftError):
-                await cluster.execute([b"SET", b"a", b"2"], timeout_s=0.05)
-            await until(lambda: has_stepped_down(cluster, leader))
-            every = await diagnoses(cluster)
-            assert set(every) == {"no-leader", "down"}
-            found = every["no-leader"]
-            assert found.severity is Severity.CRITICAL
-            assert found.why.startswith(
-                f"{one} and {other} cannot reach {leader}. {leader} has the longest log, through "
-            )
-            assert f"of term {term}" in found.why
-            assert f"Then {leader} will lead" in found.remedy
-
-    run(story())
+async def test_missing_leader_is_explained_by_an_unreachable_server_with_the_longest_log() -> None:
+    async with make("memory", 5) as cluster:
+        await cluster.set("a", "1")
+        await caught_up(cluster)
+        (leader, term), (one, other, *rest) = leader_of(cluster), others(cluster)
+        for server in rest:
+            await cluster.kill_node(server)
+        await cluster.partition([[leader], [one, other]])
+        with suppress(TfRaftError):
+            await cluster.execute([b"SET", b"a", b"2"], timeout_s=0.05)
+        await until(lambda: has_stepped_down(cluster, leader))
+        every = await diagnoses(cluster)
+        assert set(every) == {"no-leader", "down"}
+        found = every["no-leader"]
+        assert found.severity is Severity.CRITICAL
+        assert found.why.startswith(f"{one} and {other} cannot reach {leader}. {leader} has the longest log, through ")
+        assert f"of term {term}" in found.why
+        assert f"Then {leader} will lead" in found.remedy
 
 
 async def has_stepped_down(cluster: Cluster, leader: str) -> bool:
@@ -121,95 +113,76 @@ async def has_stepped_down(cluster: Cluster, leader: str) -> bool:
     return status is not None and status.role != "leader"
 
 
-def test_stopped_nodes_are_reported_with_the_remaining_fault_tolerance() -> None:
-    async def story() -> None:
-        async with make("memory", 3, **CALM) as cluster:
-            await cluster.set("a", "1")
-            one, other = others(cluster)
-            await cluster.kill_node(one)
-            found = await diagnoses(cluster)
-            assert set(found) == {"down", "no-spare"}
-            assert found["down"].servers == (one,)
-            assert found["no-spare"].why == f"2 of 3 voters work together, and 2 must: {one} is missing."
-            await cluster.kill_node(other)
-            found = await diagnoses(cluster)
-            assert list(found) == ["no-quorum", "down"]
-            assert found["no-quorum"].severity is Severity.CRITICAL
-
-    run(story())
+async def test_stopped_nodes_are_reported_with_the_remaining_fault_tolerance() -> None:
+    async with make("memory", 3, **CALM) as cluster:
+        await cluster.set("a", "1")
+        one, other = others(cluster)
+        await cluster.kill_node(one)
+        found = await diagnoses(cluster)
+        assert set(found) == {"down", "no-spare"}
+        assert found["down"].servers == (one,)
+        assert found["no-spare"].why == f"2 of 3 voters work together, and 2 must: {one} is missing."
+        await cluster.kill_node(other)
+        found = await diagnoses(cluster)
+        assert list(found) == ["no-quorum", "down"]
+        assert found["no-quorum"].severity is Severity.CRITICAL
 
 
-def test_cluster_of_two_servers_has_no_fault_tolerance() -> None:
-    async def story() -> None:
-        async with make("memory", 2, **CALM) as cluster:
-            await cluster.set("a", "1")
-            found = await diagnoses(cluster)
-            assert list(found) == ["no-spare"]
-            assert "three voters tolerate one failure" in found["no-spare"].remedy
-
-    run(story())
+async def test_cluster_of_two_servers_has_no_fault_tolerance() -> None:
+    async with make("memory", 2, **CALM) as cluster:
+        await cluster.set("a", "1")
+        found = await diagnoses(cluster)
+        assert list(found) == ["no-spare"]
+        assert "three voters tolerate one failure" in found["no-spare"].remedy
 
 
-def test_servers_of_two_clusters_are_reported() -> None:
+async def test_servers_of_two_clusters_are_reported() -> None:
     """For example if each server was started with --bootstrap."""
-
-    async def story() -> None:
-        async with Hosted("n1") as first, Hosted("n2", cluster_id="d" * 32) as second:
-            await first.leader()
-            await second.leader()
-            async with FactCollector([*first.addresses, *second.addresses]) as collector:
-                diagnosis = examine(await collector.collect())[0]
-            assert (diagnosis.name, diagnosis.servers) == ("two-clusters", ("n2",))
-            assert f"n2 at {second.address('n2')}: cluster dddddddd; the rest: cluster cccccccc." in diagnosis.why
-
-    run(story())
+    async with Hosted("n1") as first, Hosted("n2", cluster_id="d" * 32) as second:
+        await first.leader()
+        await second.leader()
+        async with FactCollector([*first.addresses, *second.addresses]) as collector:
+            diagnosis = examine(await collector.collect())[0]
+        assert (diagnosis.name, diagnosis.servers) == ("two-clusters", ("n2",))
+        assert f"n2 at {second.address('n2')}: cluster dddddddd; the rest: cluster cccccccc." in diagnosis.why
 
 
-def test_unreachable_cluster_and_server_without_a_cluster_are_reported() -> None:
-    async def story() -> None:
-        async with Hosted() as hosted:
-            address = hosted.address("n1")
-            async with FactCollector([address]) as collector:
-                assert names(examine(await collector.collect())) == ["nobody-answers"]
-            await hosted.start("n2")
-            async with FactCollector([address, hosted.address("n2")]) as collector:
-                found = examine(await collector.collect())
-            assert [(one.name, one.severity) for one in found] == [
-                ("nobody-answers", Severity.WARNING),
-                ("no-member", Severity.WARNING),
-            ]
-
-    run(story())
+async def test_unreachable_cluster_and_server_without_a_cluster_are_reported() -> None:
+    async with Hosted() as hosted:
+        address = hosted.address("n1")
+        async with FactCollector([address]) as collector:
+            assert names(examine(await collector.collect())) == ["nobody-answers"]
+        await hosted.start("n2")
+        async with FactCollector([address, hosted.address("n2")]) as collector:
+            found = examine(await collector.collect())
+        assert [(one.name, one.severity) for one in found] == [
+            ("nobody-answers", Severity.WARNING),
+            ("no-member", Severity.WARNING),
+        ]
 
 
 # --- Connections between servers ---
 
 
 @pytest.mark.ci
-def test_follower_without_replies_to_its_leader_is_reported() -> None:
-    async def story() -> None:
-        async with make("memory", 3, **CALM) as cluster:
-            await cluster.set("a", "1")
-            leader, _ = leader_of(cluster)
-            lonely, _ = others(cluster)
-            await cluster.cut(lonely, leader)
-            diagnosis = await found("cut-off", cluster)
-            assert diagnosis.servers == (lonely, leader)
-            assert diagnosis.why == f"Messages from {leader} to {lonely} arrive, but no replies come back."
-            assert "no-spare" in await diagnoses(cluster)
-
-    run(story())
+async def test_follower_without_replies_to_its_leader_is_reported() -> None:
+    async with make("memory", 3, **CALM) as cluster:
+        await cluster.set("a", "1")
+        leader, _ = leader_of(cluster)
+        lonely, _ = others(cluster)
+        await cluster.cut(lonely, leader)
+        diagnosis = await found("cut-off", cluster)
+        assert diagnosis.servers == (lonely, leader)
+        assert diagnosis.why == f"Messages from {leader} to {lonely} arrive, but no replies come back."
+        assert "no-spare" in await diagnoses(cluster)
 
 
-def test_follower_with_slow_replies_is_reported() -> None:
-    async def story() -> None:
-        async with make("memory", 3, election_timeout_s=0.8, heartbeat_interval_s=0.05) as cluster:
-            await cluster.set("a", "1")
-            slow, _ = others(cluster)
-            await cluster.slow(slow, 0.22)
-            assert (await found("slow-answers", cluster)).servers == (slow,)
-
-    run(story())
+async def test_follower_with_slow_replies_is_reported() -> None:
+    async with make("memory", 3, election_timeout_s=0.8, heartbeat_interval_s=0.05) as cluster:
+        await cluster.set("a", "1")
+        slow, _ = others(cluster)
+        await cluster.slow(slow, 0.22)
+        assert (await found("slow-answers", cluster)).servers == (slow,)
 
 
 # --- Disks, logs, snapshots ---
@@ -227,19 +200,16 @@ class SlowFiles(MeteredFiles, SlowDisk):
 
 
 @pytest.mark.ci
-def test_disk_with_syncs_longer_than_a_heartbeat_is_reported(tmp_path: Path) -> None:
-    async def story() -> None:
-        state = WalStateManager("n1", tmp_path / "n1", files=SlowFiles(), segment_size_bytes=1 << 16)
-        config = RaftConfig(election_timeout_s=1.0, heartbeat_interval_s=0.01)
-        async with await isolated_node(state, leader=True, config=config) as node:
+async def test_disk_with_syncs_longer_than_a_heartbeat_is_reported(tmp_path: Path) -> None:
+    state = WalStateManager("n1", tmp_path / "n1", files=SlowFiles(), segment_size_bytes=1 << 16)
+    config = RaftConfig(election_timeout_s=1.0, heartbeat_interval_s=0.01)
+    async with await isolated_node(state, leader=True, config=config) as node:
 
-            async def is_found() -> bool:
-                node.request(RegisterClient(), lambda answer: None)
-                return "slow-disk" in names(examine(facts(node.status())))
+        async def is_found() -> bool:
+            node.request(RegisterClient(), lambda answer: None)
+            return "slow-disk" in names(examine(facts(node.status())))
 
-            await until(is_found)
-
-    run(story())
+        await until(is_found)
 
 
 @pytest.mark.process
@@ -262,24 +232,21 @@ def test_nearly_full_disk_is_reported(tmp_path: Path) -> None:
     assert told["disk_size_bytes"] == 80 << 20
 
 
-def test_learner_whose_snapshots_expire_during_the_transfer_is_reported() -> None:
-    async def story() -> None:
-        settings = NodeSettings(snapshot_log_entries=20)
-        raft = {**CALM, "keep_entries": 0, "snapshot_piece_bytes": 256, "snapshot_window": 1}
-        async with make("memory", 3, settings=settings, **raft) as cluster:
-            learner, _ = await cluster.add(learner=True)
-            await cluster.kill_node(learner)
-            for number in range(60):
-                await cluster.set(f"key {number}", "x" * 100)
-            await cluster.slow(learner, 0.03)
-            await cluster.start_node(learner)
-            writing = asyncio.create_task(keep_writing(cluster))
-            diagnosis = await found("never-catches-up", cluster)
-            writing.cancel()
-            assert diagnosis.what.startswith(f"{learner}, a learner, does not catch up")
-            assert "a newer snapshot replaced it before it had arrived" in diagnosis.why
-
-    run(story())
+async def test_learner_whose_snapshots_expire_during_the_transfer_is_reported() -> None:
+    settings = NodeSettings(snapshot_log_entries=20)
+    raft = {**CALM, "keep_entries": 0, "snapshot_piece_bytes": 256, "snapshot_window": 1}
+    async with make("memory", 3, settings=settings, **raft) as cluster:
+        learner, _ = await cluster.add(learner=True)
+        await cluster.kill_node(learner)
+        for number in range(60):
+            await cluster.set(f"key {number}", "x" * 100)
+        await cluster.slow(learner, 0.03)
+        await cluster.start_node(learner)
+        writing = asyncio.create_task(keep_writing(cluster))
+        diagnosis = await found("never-catches-up", cluster)
+        writing.cancel()
+        assert diagnosis.what.startswith(f"{learner}, a learner, does not catch up")
+        assert "a newer snapshot replaced it before it had arrived" in diagnosis.why
 
 
 @pytest.mark.parametrize(("lag_s", "names"), [(0.0, []), (5.0, ["lagging"])])
@@ -339,22 +306,19 @@ def test_data_directories_of_two_clusters_and_a_removed_server_are_reported(tmp_
 # --- Settings that must match ---
 
 
-def test_clock_difference_between_servers_is_reported() -> None:
-    async def story() -> None:
-        async def says(wall_clock_s: float) -> NodeStatus:
-            return Lab(wall_clock_s=lambda _: wall_clock_s).node.status()
+async def test_clock_difference_between_servers_is_reported() -> None:
+    async def says(wall_clock_s: float) -> NodeStatus:
+        return Lab(wall_clock_s=lambda _: wall_clock_s).node.status()
 
-        now_s = time.time()
-        visits = {
-            "n1": await request_status(says(now_s)),
-            "n2": await request_status(says(now_s + 3)),
-            "n3": await request_status(says(now_s)),
-        }
-        found = examine(replace(facts(), clocks={name: one.clock for name, one in visits.items()}))
-        assert names(found) == ["clocks-apart"]
-        assert re.fullmatch(r"The clock of n2 is 3(\.\d+)? s ahead of that of n[13]\.", found[0].what)
-
-    run(story())
+    now_s = time.time()
+    visits = {
+        "n1": await request_status(says(now_s)),
+        "n2": await request_status(says(now_s + 3)),
+        "n3": await request_status(says(now_s)),
+    }
+    found = examine(replace(facts(), clocks={name: one.clock for name, one in visits.items()}))
+    assert names(found) == ["clocks-apart"]
+    assert re.fullmatch(r"The clock of n2 is 3(\.\d+)? s ahead of that of n[13]\.", found[0].what)
 
 
 def test_leader_clock_that_was_set_back_is_reported():
@@ -375,17 +339,14 @@ def test_election_timeout_below_the_heartbeat_interval_of_another_server_is_repo
     assert diagnosis.why == "As leader, a sends heartbeats every 900 ms, but b starts an election after 500 ms."
 
 
-def test_different_versions_are_only_a_note() -> None:
-    async def story() -> None:
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            async with FactCollector(hosted.addresses) as collector:
-                seen = (await collector.collect()).cluster.statuses["n1"]
-        older = replace(seen, server_id="n2", version="")
-        (diagnosis,) = [one for one in examine(facts(seen, older)) if one.name == "versions"]
-        newest = seen.newest_version
-        ours = f"{__version__} ({newest})"
-        assert diagnosis.why == f"n1 has {ours}; n2 has an older one; the cluster has version {newest}."
-        assert is_healthy([diagnosis])
-
-    run(story())
+async def test_different_versions_are_only_a_note() -> None:
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        async with FactCollector(hosted.addresses) as collector:
+            seen = (await collector.collect()).cluster.statuses["n1"]
+    older = replace(seen, server_id="n2", version="")
+    (diagnosis,) = [one for one in examine(facts(seen, older)) if one.name == "versions"]
+    newest = seen.newest_version
+    ours = f"{__version__} ({newest})"
+    assert diagnosis.why == f"n1 has {ours}; n2 has an older one; the cluster has version {newest}."
+    assert is_healthy([diagnosis])

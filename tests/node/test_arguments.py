@@ -108,13 +108,11 @@ def test_a_client_refuses_commands_and_queries_that_are_not_bytes(method, argume
         run_virtually(getattr(ClusterClient(MemoryNetwork().connect, {"n1": "n1"}), method)(argument))
 
 
-def test_wait_stopped_returns_after_stop():
-    async def scenario():
-        async with await create() as node:
-            waiting = asyncio.create_task(node.wait_stopped())
-        assert await waiting is None
-
-    run_virtually(scenario())
+@pytest.mark.virtual_time
+async def test_wait_stopped_returns_after_stop():
+    async with await create() as node:
+        waiting = asyncio.create_task(node.wait_stopped())
+    assert await waiting is None
 
 
 def test_wait_stopped_raises_the_error_that_has_stopped_the_node():

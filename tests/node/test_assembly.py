@@ -34,42 +34,36 @@ async def create(network, name, leader=False, **options):
     return await RaftNode.create(name, server, MemoryStateManager(), network.connect, leader, **options)
 
 
-def test_a_founder_accepts_a_server_straight_after_create():
-    async def scenario():
-        network = MemoryNetwork()
-        async with await create(network, "b"), await create(network, "a", leader=True):
-            assert (await network.connect("a").request(AddServer("b"), 10)).status is AnswerStatus.OK
-
-    run_virtually(scenario())
+@pytest.mark.virtual_time
+async def test_a_founder_accepts_a_server_straight_after_create():
+    network = MemoryNetwork()
+    async with await create(network, "b"), await create(network, "a", leader=True):
+        assert (await network.connect("a").request(AddServer("b"), 10)).status is AnswerStatus.OK
 
 
-def test_a_client_finds_a_leader_that_was_added_without_an_address():
-    async def scenario():
-        network = MemoryNetwork()
-        async with await create(network, "b") as second, await create(network, "a", leader=True):
-            await network.peer("a").request(AddServer("b"), 10)
-            await network.peer("a").request(TransferLeadership("b"), 10)
-            async with AsyncClient(ClusterClient(network.connect, {"a": "a"})) as client:
-                assert (await client.incr("visits"), second.status().role) == (1, "leader")
-
-    run_virtually(scenario())
+@pytest.mark.virtual_time
+async def test_a_client_finds_a_leader_that_was_added_without_an_address():
+    network = MemoryNetwork()
+    async with await create(network, "b") as second, await create(network, "a", leader=True):
+        await network.peer("a").request(AddServer("b"), 10)
+        await network.peer("a").request(TransferLeadership("b"), 10)
+        async with AsyncClient(ClusterClient(network.connect, {"a": "a"})) as client:
+            assert (await client.incr("visits"), second.status().role) == (1, "leader")
 
 
-def test_a_founder_that_is_cancelled_during_its_election_stops():
-    async def scenario():
-        events = []
+@pytest.mark.virtual_time
+async def test_a_founder_that_is_cancelled_during_its_election_stops():
+    events = []
 
-        def observe(event):
-            if not events:
-                creating.cancel()
-            events.append(event.kind.name)
+    def observe(event):
+        if not events:
+            creating.cancel()
+        events.append(event.kind.name)
 
-        creating = asyncio.create_task(create(MemoryNetwork(), "a", leader=True, observe=observe))
-        with pytest.raises(asyncio.CancelledError):
-            await creating
-        assert events[-1] == "STOPPED"
-
-    run_virtually(scenario())
+    creating = asyncio.create_task(create(MemoryNetwork(), "a", leader=True, observe=observe))
+    with pytest.raises(asyncio.CancelledError):
+        await creating
+    assert events[-1] == "STOPPED"
 
 
 @pytest.mark.parametrize(
@@ -80,14 +74,12 @@ def test_a_founder_that_is_cancelled_during_its_election_stops():
         ("typo", None, "no node runs at 'typo' in this network"),
     ],
 )
-def test_add_server_without_a_leader_gets_a_reason(asked, configuration, reason):
-    async def scenario():
-        network = MemoryNetwork()
-        async with await create(network, "a", configuration=configuration):
-            answer = await network.peer(asked).request(AddServer("c"), 10)
-        assert (answer.status, answer.reason) == (AnswerStatus.NOT_LEADER, reason)
-
-    run_virtually(scenario())
+@pytest.mark.virtual_time
+async def test_add_server_without_a_leader_gets_a_reason(asked, configuration, reason):
+    network = MemoryNetwork()
+    async with await create(network, "a", configuration=configuration):
+        answer = await network.peer(asked).request(AddServer("c"), 10)
+    assert (answer.status, answer.reason) == (AnswerStatus.NOT_LEADER, reason)
 
 
 @pytest.mark.ci

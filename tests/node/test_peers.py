@@ -3,6 +3,8 @@
 import asyncio
 from contextlib import asynccontextmanager
 
+import pytest
+
 from tests.support.cluster_lab import leader_of, make, others
 from tests.support.recorder import run_virtually, vote
 from tests.support.servers import server
@@ -73,29 +75,24 @@ def test_requests_to_a_removed_server_get_time_to_end():
     assert open_after(1.5 * CHECK_INTERVAL_S, a="a:1", b="b:1") == (["b:1", "c:1"], ["b:1", "c:1"])
 
 
-def test_connection_to_a_server_outside_the_configuration_stays_while_it_sends():
+@pytest.mark.virtual_time
+async def test_connection_to_a_server_outside_the_configuration_stays_while_it_sends():
     """It may be the leader, of which a new server knows nothing yet."""
-
-    async def story():
-        async with running_node() as node:
-            node.peers.received(vote(), None, 0.0)
-            first = node.peers.connection_to("n1")
-            for _ in range(20):
-                node.peers.received(vote(), None, asyncio.get_running_loop().time())
-                await asyncio.sleep(CHECK_INTERVAL_S / 4)
-            assert node.peers.connection_to("n1") is first
-
-    run_virtually(story())
+    async with running_node() as node:
+        node.peers.received(vote(), None, 0.0)
+        first = node.peers.connection_to("n1")
+        for _ in range(20):
+            node.peers.received(vote(), None, asyncio.get_running_loop().time())
+            await asyncio.sleep(CHECK_INTERVAL_S / 4)
+        assert node.peers.connection_to("n1") is first
 
 
-def test_metrics_about_a_removed_server_end():
-    async def story():
-        async with make("memory", 3, election_timeout_s=2.0, heartbeat_interval_s=0.5) as cluster:
-            leader, _ = leader_of(cluster)
-            removed, kept = others(cluster)
-            await cluster.remove(removed)
-            await asyncio.sleep(2 * LATER_S)
-            status = await cluster.status(leader)
-            assert {labels["peer"] for _, labels, _ in status.metrics if "peer" in labels} == {kept}
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_metrics_about_a_removed_server_end():
+    async with make("memory", 3, election_timeout_s=2.0, heartbeat_interval_s=0.5) as cluster:
+        leader, _ = leader_of(cluster)
+        removed, kept = others(cluster)
+        await cluster.remove(removed)
+        await asyncio.sleep(2 * LATER_S)
+        status = await cluster.status(leader)
+        assert {labels["peer"] for _, labels, _ in status.metrics if "peer" in labels} == {kept}

@@ -7,7 +7,7 @@ import pytest
 from tests.adapters.network.tcp_lab import hello, on_each_loop, raw_connection
 from tests.support.hosted import Hosted
 from tests.support.node_lab import Lab
-from tests.support.recorder import DEADLINE_S, eventually, run
+from tests.support.recorder import DEADLINE_S, eventually
 from tfraft import aconnect
 from tfraft.adapters.network import sockets
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
@@ -53,42 +53,36 @@ def test_only_the_first_large_reads_of_a_batch_are_executed():
 @pytest.mark.ci
 @on_each_loop
 @pytest.mark.parametrize("claim", [None, Claim("", "n2", "")], ids=["client", "follower"])
-def test_reads_are_executed_only_as_fast_as_the_client_takes_their_replies(loop_factory, claim, monkeypatch):
+async def test_reads_are_executed_only_as_fast_as_the_client_takes_their_replies(loop_factory, claim, monkeypatch):
     monkeypatch.setattr(sockets, "KEEPALIVE_IDLE_S", 60)  # Otherwise a client that reads nothing for 4 s is dropped.
     count, executed, query_at = 60, [], Store.query_at
     monkeypatch.setattr(Store, "query_at", lambda *args: executed.append(1) or query_at(*args))
 
-    async def story():
-        async with Hosted("n1") as hosted, await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S) as client:
-            await client.set("k", LARGE)
-            executed.clear()
-            async with raw_connection(hosted.address("n1")) as wire:
-                requests = [frame(FrameKind.REQUEST, write_request(number, GET)) for number in range(count)]
-                await wire.send_all(hello(claim), *requests)
-                await eventually(lambda: executed)
-                await client.exists("k")  # It is confirmed after the others.
-                assert len(executed) < count / 2
-                assert (await wire.receive_frame())[0] == FrameKind.WELCOME
-                answered = 0
-                while answered < count:
-                    part, is_last = read_part((await wire.receive_frame())[1])
-                    assert all(answer.response for answer in part.answers)
-                    answered += is_last
-                assert len(executed) == count + 1
-
-    run(story(), loop_factory)
+    async with Hosted("n1") as hosted, await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S) as client:
+        await client.set("k", LARGE)
+        executed.clear()
+        async with raw_connection(hosted.address("n1")) as wire:
+            requests = [frame(FrameKind.REQUEST, write_request(number, GET)) for number in range(count)]
+            await wire.send_all(hello(claim), *requests)
+            await eventually(lambda: executed)
+            await client.exists("k")  # It is confirmed after the others.
+            assert len(executed) < count / 2
+            assert (await wire.receive_frame())[0] == FrameKind.WELCOME
+            answered = 0
+            while answered < count:
+                part, is_last = read_part((await wire.receive_frame())[1])
+                assert all(answer.response for answer in part.answers)
+                answered += is_last
+            assert len(executed) == count + 1
 
 
-def test_python_client_gets_all_replies_of_reads_that_had_no_room(monkeypatch):
+async def test_python_client_gets_all_replies_of_reads_that_had_no_room(monkeypatch):
     monkeypatch.setattr(batch, "MAX_UNSENT_BYTES", 1)
     values = [b"%d" % number for number in range(10)]
 
-    async def story():
-        async with Hosted("n1") as hosted, await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S) as client:
-            await client.mset(dict(zip(values, values, strict=True)))
-            async with client.pipeline() as pipeline:
-                queued = [pipeline.get(key) for key in values]
-            assert [one.result for one in queued] == values
-            assert await asyncio.gather(*map(client.get, values)) == values
-
-    run(story())
+    async with Hosted("n1") as hosted, await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S) as client:
+        await client.mset(dict(zip(values, values, strict=True)))
+        async with client.pipeline() as pipeline:
+            queued = [pipeline.get(key) for key in values]
+        assert [one.result for one in queued] == values
+        assert await asyncio.gather(*map(client.get, values)) == values

@@ -72,14 +72,11 @@ def test_log_is_shortened_only_if_the_snapshots_or_their_directory_are_named(tmp
 
 
 @BOTH_KINDS
-def test_cluster_shortens_its_json_log(kind, tmp_path):
-    async def main():
-        async with make(kind, 1, tmp_path, "json") as cluster:
-            for _ in range(6):
-                await cluster.set("k", MEGABYTE)
-            await until(lambda: asyncio.sleep(0, (tmp_path / "n1.json").stat().st_size < 4 << 20))
-
-    run(main())
+async def test_cluster_shortens_its_json_log(kind, tmp_path):
+    async with make(kind, 1, tmp_path, "json") as cluster:
+        for _ in range(6):
+            await cluster.set("k", MEGABYTE)
+        await until(lambda: asyncio.sleep(0, (tmp_path / "n1.json").stat().st_size < 4 << 20))
 
 
 def test_node_without_snapshots_keeps_its_long_log_and_warns_once(tmp_path, caplog):

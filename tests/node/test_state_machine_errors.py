@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from tests.support.node_lab import Lab
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.memory import MemoryStateManager
 from tfraft.client.sending.routing import ClusterClient
@@ -83,30 +83,25 @@ def test_a_query_whose_execution_raises_is_refused():
     assert execute(lab, b"transfer")[-1] is AnswerStatus.OK
 
 
-def test_the_error_of_a_failed_command_says_that_it_may_have_been_partly_executed():
-    async def scenario():
-        network, machines, nodes = MemoryNetwork(), [], []
-        for name in NAMES:
-            server = MemoryServer()
-            network.add(name, server)
-            machines.append(Bank())
-            founders = Configuration.of({name: name for name in NAMES})
-            peers = MemoryStateManager(), network.connect
-            node = RaftNode.create(
-                name, server, *peers, configuration=founders, machine=machines[-1], config=IN_PROCESS
-            )
-            nodes.append(await node)
-            nodes[-1].busy.count_all_delays()
-        client = ClusterClient(network.connect, {name: name for name in NAMES})
-        with pytest.raises(OutcomeUnknown, match="no such account") as raised:
-            await client.apply(b"KeyError")
-        assert type(raised.value).__name__ == "ExecutionFailed"
-        with pytest.raises(Refused, match="balance"):
-            await client.query(b"balance")
-        assert await client.apply(b"transfer") == b"done"
-        await eventually(lambda: all(machine.bookings == [b"debit", b"debit", b"credit"] for machine in machines))
-        await client.close()
-        for node in nodes:
-            await node.stop(hand_over=False)
-
-    run(scenario())
+async def test_the_error_of_a_failed_command_says_that_it_may_have_been_partly_executed():
+    network, machines, nodes = MemoryNetwork(), [], []
+    for name in NAMES:
+        server = MemoryServer()
+        network.add(name, server)
+        machines.append(Bank())
+        founders = Configuration.of({name: name for name in NAMES})
+        peers = MemoryStateManager(), network.connect
+        node = RaftNode.create(name, server, *peers, configuration=founders, machine=machines[-1], config=IN_PROCESS)
+        nodes.append(await node)
+        nodes[-1].busy.count_all_delays()
+    client = ClusterClient(network.connect, {name: name for name in NAMES})
+    with pytest.raises(OutcomeUnknown, match="no such account") as raised:
+        await client.apply(b"KeyError")
+    assert type(raised.value).__name__ == "ExecutionFailed"
+    with pytest.raises(Refused, match="balance"):
+        await client.query(b"balance")
+    assert await client.apply(b"transfer") == b"done"
+    await eventually(lambda: all(machine.bookings == [b"debit", b"debit", b"credit"] for machine in machines))
+    await client.close()
+    for node in nodes:
+        await node.stop(hand_over=False)

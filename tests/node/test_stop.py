@@ -4,6 +4,8 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+import pytest
+
 from tests.support.node_lab import Lab, ManualDisk, ManualSnapshotStore, asks_vote
 from tests.support.recorder import eventually, run_virtually
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
@@ -116,41 +118,36 @@ def test_a_stopping_leader_transfers_leadership_and_no_request_fails() -> None:
     with_three(test)
 
 
-def test_a_stopping_leader_waits_until_its_successor_has_committed_its_writes() -> None:
+@pytest.mark.virtual_time
+async def test_a_stopping_leader_waits_until_its_successor_has_committed_its_writes() -> None:
     """Otherwise the outcome of these writes would be unknown to the clients."""
-
-    async def main() -> None:
-        lab = Lab().lead()
-        lab.ask(SET)
-        lab.commit(2, followers="")
-        stopping = asyncio.create_task(lab.node.stop())
-        await run_until_idle()
-        lab.receive(AppendEntries(2, "b", 2, 1, Entries.of(Entry(2, EntryKind.NO_OP)), leader_commit=1))
-        lab.saved()
-        await run_until_idle()
-        assert lab.answers == []
-        lab.receive(AppendEntries(2, "b", 3, 2, leader_commit=3))
-        await stopping
-        assert [answer.status for answer in lab.answers] == [AnswerStatus.OK]
-
-    run_virtually(main())
+    lab = Lab().lead()
+    lab.ask(SET)
+    lab.commit(2, followers="")
+    stopping = asyncio.create_task(lab.node.stop())
+    await run_until_idle()
+    lab.receive(AppendEntries(2, "b", 2, 1, Entries.of(Entry(2, EntryKind.NO_OP)), leader_commit=1))
+    lab.saved()
+    await run_until_idle()
+    assert lab.answers == []
+    lab.receive(AppendEntries(2, "b", 3, 2, leader_commit=3))
+    await stopping
+    assert [answer.status for answer in lab.answers] == [AnswerStatus.OK]
 
 
-def test_a_stopping_server_that_was_just_deposed_also_waits_for_its_writes() -> None:
-    async def main() -> None:
-        lab = Lab().lead()
-        lab.ask(SET)
-        lab.commit(2, followers="")
-        lab.receive(AppendEntries(2, "b", 2, 1, Entries.of(Entry(2, EntryKind.NO_OP)), leader_commit=1))
-        lab.saved()
-        stopping = asyncio.create_task(lab.node.stop())
-        await run_until_idle()
-        assert lab.answers == []
-        lab.receive(AppendEntries(2, "b", 3, 2, leader_commit=3))
-        await stopping
-        assert [answer.status for answer in lab.answers] == [AnswerStatus.OK]
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_a_stopping_server_that_was_just_deposed_also_waits_for_its_writes() -> None:
+    lab = Lab().lead()
+    lab.ask(SET)
+    lab.commit(2, followers="")
+    lab.receive(AppendEntries(2, "b", 2, 1, Entries.of(Entry(2, EntryKind.NO_OP)), leader_commit=1))
+    lab.saved()
+    stopping = asyncio.create_task(lab.node.stop())
+    await run_until_idle()
+    assert lab.answers == []
+    lab.receive(AppendEntries(2, "b", 3, 2, leader_commit=3))
+    await stopping
+    assert [answer.status for answer in lab.answers] == [AnswerStatus.OK]
 
 
 def test_a_leader_without_a_live_successor_also_stops() -> None:
@@ -223,33 +220,29 @@ def test_a_leader_that_halts_during_its_transfer_stops_waiting() -> None:
     with_three(test)
 
 
-def test_a_single_server_stops_without_a_transfer() -> None:
-    async def main() -> None:
-        network, server = MemoryNetwork(), MemoryServer()
-        network.add("a", server)
-        answers: list[Answer] = []
-        async with await RaftNode.create("a", server, MemoryStateManager(), network.connect, leader=True) as node:
-            await eventually(lambda: node.status().role == "leader")
-            node.request(TransferLeadership(), answers.append)
-            await eventually(lambda: answers)
-        assert answers == [
-            Answer(AnswerStatus.REFUSED, leader_hint="a", leader_address="a", reason="there is no other voter")
-        ]
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_a_single_server_stops_without_a_transfer() -> None:
+    network, server = MemoryNetwork(), MemoryServer()
+    network.add("a", server)
+    answers: list[Answer] = []
+    async with await RaftNode.create("a", server, MemoryStateManager(), network.connect, leader=True) as node:
+        await eventually(lambda: node.status().role == "leader")
+        node.request(TransferLeadership(), answers.append)
+        await eventually(lambda: answers)
+    assert answers == [
+        Answer(AnswerStatus.REFUSED, leader_hint="a", leader_address="a", reason="there is no other voter")
+    ]
 
 
-def test_a_single_server_answers_accepted_requests_before_it_stops():
-    async def main():
-        network, server = MemoryNetwork(), MemoryServer()
-        network.add("a", server)
-        answers = []
-        async with await RaftNode.create("a", server, MemoryStateManager(), network.connect, leader=True) as node:
-            await eventually(lambda: node.status().role == "leader")
-            node.request(SET, answers.append)
-        assert [answer.status for answer in answers] == [AnswerStatus.OK]
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_a_single_server_answers_accepted_requests_before_it_stops():
+    network, server = MemoryNetwork(), MemoryServer()
+    network.add("a", server)
+    answers = []
+    async with await RaftNode.create("a", server, MemoryStateManager(), network.connect, leader=True) as node:
+        await eventually(lambda: node.status().role == "leader")
+        node.request(SET, answers.append)
+    assert [answer.status for answer in answers] == [AnswerStatus.OK]
 
 
 # --- Removal ---

@@ -146,71 +146,62 @@ def last_message(data: Path, server_id: ServerId, disks: Disks) -> str:
     return f"error: {server_id} stops: {data / server_id} could not be saved: {disks.says}"
 
 
-def test_follower_with_a_full_disk_stops_and_recovers_when_there_is_space(data: Path, disks: Disks) -> None:
-    async def main() -> None:
-        async with TcpCluster(3, data=data) as cluster, accounts(cluster, 4) as writers:
-            follower = others(cluster)[0]
-            await disks.prepare(cluster, follower)
-            async with under_load(writers):
-                await acknowledged(writers, 100)
-                disks.fill(cluster, follower)
-                await failed(cluster, follower)
-                assert last_message(data, follower, disks).endswith(detail_of(cluster, follower))
-                await acknowledged(writers, 100)
-                disks.free(follower)
-                await cluster.start_node(follower)
-                assert last_message(data, follower, disks) in (data / f"{follower}.log").read_text()
-            await settled(cluster, writers)
-
-    run(main())
+async def test_follower_with_a_full_disk_stops_and_recovers_when_there_is_space(data: Path, disks: Disks) -> None:
+    async with TcpCluster(3, data=data) as cluster, accounts(cluster, 4) as writers:
+        follower = others(cluster)[0]
+        await disks.prepare(cluster, follower)
+        async with under_load(writers):
+            await acknowledged(writers, 100)
+            disks.fill(cluster, follower)
+            await failed(cluster, follower)
+            assert last_message(data, follower, disks).endswith(detail_of(cluster, follower))
+            await acknowledged(writers, 100)
+            disks.free(follower)
+            await cluster.start_node(follower)
+            assert last_message(data, follower, disks) in (data / f"{follower}.log").read_text()
+        await settled(cluster, writers)
 
 
-def test_leader_with_a_full_disk_stops_and_is_replaced(data: Path, disks: Disks) -> None:
-    async def main() -> None:
-        async with TcpCluster(3, data=data) as cluster, accounts(cluster, 4) as writers:
-            leader = others(cluster)[0]
-            await disks.prepare(cluster, leader)
-            await caught_up(cluster, leader)
-            _, term = await leader_now(cluster)
-            assert (await cluster.ask(TransferLeadership(leader))).status is AnswerStatus.OK
+async def test_leader_with_a_full_disk_stops_and_is_replaced(data: Path, disks: Disks) -> None:
+    async with TcpCluster(3, data=data) as cluster, accounts(cluster, 4) as writers:
+        leader = others(cluster)[0]
+        await disks.prepare(cluster, leader)
+        await caught_up(cluster, leader)
+        _, term = await leader_now(cluster)
+        assert (await cluster.ask(TransferLeadership(leader))).status is AnswerStatus.OK
+        await leader_after(cluster, term)
+        _, term = await leader_now(cluster)
+        async with under_load(writers):
+            await acknowledged(writers, 100)
+            disks.fill(cluster, leader)
+            await failed(cluster, leader)
             await leader_after(cluster, term)
-            _, term = await leader_now(cluster)
-            async with under_load(writers):
-                await acknowledged(writers, 100)
-                disks.fill(cluster, leader)
-                await failed(cluster, leader)
-                await leader_after(cluster, term)
-                assert last_message(data, leader, disks).endswith(detail_of(cluster, leader))
-                await acknowledged(writers, 100)
-                disks.free(leader)
-                await cluster.start_node(leader)
-            await settled(cluster, writers)
-
-    run(main())
+            assert last_message(data, leader, disks).endswith(detail_of(cluster, leader))
+            await acknowledged(writers, 100)
+            disks.free(leader)
+            await cluster.start_node(leader)
+        await settled(cluster, writers)
 
 
-def test_cluster_with_full_disks_on_most_nodes_waits_and_continues_when_there_is_space(
+async def test_cluster_with_full_disks_on_most_nodes_waits_and_continues_when_there_is_space(
     data: Path, disks: Disks
 ) -> None:
-    async def main() -> None:
-        async with TcpCluster(3, data=data) as cluster, accounts(cluster, 4) as writers:
-            full = others(cluster)
+    async with TcpCluster(3, data=data) as cluster, accounts(cluster, 4) as writers:
+        full = others(cluster)
+        for server_id in full:
+            await disks.prepare(cluster, server_id)
+        async with under_load(writers):
+            await acknowledged(writers, 100)
             for server_id in full:
-                await disks.prepare(cluster, server_id)
-            async with under_load(writers):
-                await acknowledged(writers, 100)
-                for server_id in full:
-                    disks.fill(cluster, server_id)
-                await failed(cluster, *full)
-                before = sum(writer.acknowledged for writer in writers)
-                for server_id in full:
-                    disks.free(server_id)
-                    await cluster.start_node(server_id)
-                await acknowledged(writers, 100)
-            assert before > 0
-            await settled(cluster, writers)
-
-    run(main())
+                disks.fill(cluster, server_id)
+            await failed(cluster, *full)
+            before = sum(writer.acknowledged for writer in writers)
+            for server_id in full:
+                disks.free(server_id)
+                await cluster.start_node(server_id)
+            await acknowledged(writers, 100)
+        assert before > 0
+        await settled(cluster, writers)
 
 
 def send_unless_gone(pid: int, number: int) -> None:
@@ -236,25 +227,21 @@ async def fail_and_pause(cluster: TcpCluster, writers: Sequence[Account], server
     return pid
 
 
-def test_node_can_be_restarted_after_a_disk_failure_while_its_process_still_exists(
+async def test_node_can_be_restarted_after_a_disk_failure_while_its_process_still_exists(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A hanging disk can block it.
 
     The next process must neither conflict with it over the files, nor be mistaken for it."""
-
-    async def main() -> None:
-        async with TcpCluster(3, data=tmp_path) as cluster, accounts(cluster, 4) as writers:
-            follower = others(cluster)[0]
-            async with under_load(writers):
-                pid = await fail_and_pause(cluster, writers, follower)
-                monkeypatch.setattr(supervisor, "STOP_TIMEOUT_S", 0.1)
-                await cluster.start_node(follower)
-                assert not is_alive(pid)
-                assert state_of(cluster, follower) is NodeState.RUNNING
-            await settled(cluster, writers)
-
-    run(main())
+    async with TcpCluster(3, data=tmp_path) as cluster, accounts(cluster, 4) as writers:
+        follower = others(cluster)[0]
+        async with under_load(writers):
+            pid = await fail_and_pause(cluster, writers, follower)
+            monkeypatch.setattr(supervisor, "STOP_TIMEOUT_S", 0.1)
+            await cluster.start_node(follower)
+            assert not is_alive(pid)
+            assert state_of(cluster, follower) is NodeState.RUNNING
+        await settled(cluster, writers)
 
 
 @pytest.mark.parametrize("is_removed", [True, False])

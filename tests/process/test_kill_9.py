@@ -29,22 +29,19 @@ async def all_failed(cluster: TcpCluster, count: int) -> None:
 
 
 @pytest.mark.ci
-def test_acknowledged_writes_survive_kill_9_of_all_nodes() -> None:
-    async def main() -> None:
-        writers = [Writer(f"k{number}") for number in range(WRITERS)]
-        async with TcpCluster(3) as cluster:
-            for _ in range(ROUNDS):
-                with writing(cluster, writers):
-                    await more_acknowledged(writers, 100)
-                    kill_9(cluster.pids.values())
-                    await all_failed(cluster, 3)
-                for member in cluster.members:
-                    assert "signal 9" in member.detail
-                    await cluster.start_node(member.server_id)
-                for writer in writers:
-                    await writer.check(cluster)
-
-    run(main())
+async def test_acknowledged_writes_survive_kill_9_of_all_nodes() -> None:
+    writers = [Writer(f"k{number}") for number in range(WRITERS)]
+    async with TcpCluster(3) as cluster:
+        for _ in range(ROUNDS):
+            with writing(cluster, writers):
+                await more_acknowledged(writers, 100)
+                kill_9(cluster.pids.values())
+                await all_failed(cluster, 3)
+            for member in cluster.members:
+                assert "signal 9" in member.detail
+                await cluster.start_node(member.server_id)
+            for writer in writers:
+                await writer.check(cluster)
 
 
 PROGRAM = """

@@ -6,7 +6,6 @@ from random import Random
 import pytest
 
 from tests.process.accounts import accounts, acknowledged, killed, settled, under_load
-from tests.support.cluster_lab import run
 from tests.support.recorder import DEADLINE_S
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
@@ -50,19 +49,15 @@ def test_writes_are_executed_exactly_once_while_nodes_are_killed(seed: int, roun
     asyncio.run(asyncio.wait_for(kill_nodes(rounds, seed), rounds * DEADLINE_S))
 
 
-def test_writes_are_executed_exactly_once_when_all_nodes_are_killed() -> None:
+async def test_writes_are_executed_exactly_once_when_all_nodes_are_killed() -> None:
     """Writes are retried while no node runs, and are executed once."""
-
-    async def main() -> None:
-        async with TcpCluster(3, config=CONFIG, settings=SETTINGS) as cluster, accounts(cluster, WRITERS) as writers:
-            async with under_load(writers):
-                for _ in range(2):
-                    await acknowledged(writers, 300)
-                    names = [member.server_id for member in cluster.members]
-                    await killed(cluster, *names)
-                    for name in names:
-                        await cluster.start_node(name)
-                await acknowledged(writers, 100)
-            await settled(cluster, writers)
-
-    run(main())
+    async with TcpCluster(3, config=CONFIG, settings=SETTINGS) as cluster, accounts(cluster, WRITERS) as writers:
+        async with under_load(writers):
+            for _ in range(2):
+                await acknowledged(writers, 300)
+                names = [member.server_id for member in cluster.members]
+                await killed(cluster, *names)
+                for name in names:
+                    await cluster.start_node(name)
+            await acknowledged(writers, 100)
+        await settled(cluster, writers)

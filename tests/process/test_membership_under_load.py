@@ -3,7 +3,7 @@
 import pytest
 
 from tests.process.accounts import accounts, acknowledged, failures, leader_now, settled, under_load
-from tests.support.cluster_lab import others, run, until
+from tests.support.cluster_lab import others, until
 from tfraft.clusters.local.processes import TcpCluster
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import ServerId
@@ -33,47 +33,39 @@ def is_done(answer: Answer) -> None:
     assert answer.status is AnswerStatus.OK, answer
 
 
-def test_one_by_one_membership_changes_under_load_cause_no_errors() -> None:
+async def test_one_by_one_membership_changes_under_load_cause_no_errors() -> None:
     """§4.1, §4.2.2: five nodes become three, then five again. The leader is removed first."""
-
-    async def main() -> None:
-        async with TcpCluster(5, config=CONFIG, settings=SETTINGS) as cluster, accounts(cluster, 8) as writers:
-            async with under_load(writers):
-                await acknowledged(writers, 200)
-                leader, _ = await leader_now(cluster)
-                rest = others(cluster)
-                for server_id in (leader, rest[0]):
-                    is_done(await cluster.remove(server_id))
-                    await acknowledged(writers, 50)
-                await voters_become(cluster, *rest[1:])
-                for name in ("n6", "n7"):
-                    added, answer = await cluster.add()
-                    is_done(answer)
-                    assert added == name
-                    await acknowledged(writers, 50)
-                await voters_become(cluster, *rest[1:], "n6", "n7")
-            assert failures(writers) == []
-            await settled(cluster, writers)
-
-    run(main())
+    async with TcpCluster(5, config=CONFIG, settings=SETTINGS) as cluster, accounts(cluster, 8) as writers:
+        async with under_load(writers):
+            await acknowledged(writers, 200)
+            leader, _ = await leader_now(cluster)
+            rest = others(cluster)
+            for server_id in (leader, rest[0]):
+                is_done(await cluster.remove(server_id))
+                await acknowledged(writers, 50)
+            await voters_become(cluster, *rest[1:])
+            for name in ("n6", "n7"):
+                added, answer = await cluster.add()
+                is_done(answer)
+                assert added == name
+                await acknowledged(writers, 50)
+            await voters_become(cluster, *rest[1:], "n6", "n7")
+        assert failures(writers) == []
+        await settled(cluster, writers)
 
 
-def test_joint_membership_changes_under_load_cause_no_errors() -> None:
+async def test_joint_membership_changes_under_load_cause_no_errors() -> None:
     """§4.3: five nodes become three in one step, then five again. The leader is among the removed nodes."""
-
-    async def main() -> None:
-        async with TcpCluster(5, config=CONFIG, settings=SETTINGS) as cluster, accounts(cluster, 8) as writers:
-            async with under_load(writers):
-                await acknowledged(writers, 200)
-                await leader_now(cluster)
-                rest = others(cluster)
-                is_done(await cluster.change(rest[1:]))
-                await voters_become(cluster, *rest[1:])
-                await acknowledged(writers, 50)
-                is_done(await cluster.change([*rest[1:], "n6", "n7"]))
-                await voters_become(cluster, *rest[1:], "n6", "n7")
-                await acknowledged(writers, 50)
-            assert failures(writers) == []
-            await settled(cluster, writers)
-
-    run(main())
+    async with TcpCluster(5, config=CONFIG, settings=SETTINGS) as cluster, accounts(cluster, 8) as writers:
+        async with under_load(writers):
+            await acknowledged(writers, 200)
+            await leader_now(cluster)
+            rest = others(cluster)
+            is_done(await cluster.change(rest[1:]))
+            await voters_become(cluster, *rest[1:])
+            await acknowledged(writers, 50)
+            is_done(await cluster.change([*rest[1:], "n6", "n7"]))
+            await voters_become(cluster, *rest[1:], "n6", "n7")
+            await acknowledged(writers, 50)
+        assert failures(writers) == []
+        await settled(cluster, writers)

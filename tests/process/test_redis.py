@@ -13,7 +13,7 @@ import pytest
 from tests.process.lab import kill_9
 from tests.process.redis_client import RedisClient, redis_client
 from tests.support.cluster_lab import leader_after, leader_of, make
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually
 from tests.support.server_processes import Server, Site
 from tests.support.server_processes import eventually as wait_until
 from tfraft.clusters.local.ports import HOST
@@ -47,103 +47,87 @@ class Counter:
                 self.acknowledged = self.sent
 
 
-def test_each_node_serves_redis_clients_that_see_the_writes_of_all_others() -> None:
-    async def story() -> None:
-        async with TcpCluster(3, redis_port=0) as cluster:
-            addresses = redis_addresses(cluster)
-            for name, address in addresses.items():
-                async with redis_client(address) as client:
-                    assert await client.ask("SET", f"from {name}", "v") == b"OK"
-                for other in addresses.values():
-                    async with redis_client(other) as client:
-                        assert await client.ask("GET", f"from {name}") == b"v"
-
-    run(story())
+async def test_each_node_serves_redis_clients_that_see_the_writes_of_all_others() -> None:
+    async with TcpCluster(3, redis_port=0) as cluster:
+        addresses = redis_addresses(cluster)
+        for name, address in addresses.items():
+            async with redis_client(address) as client:
+                assert await client.ask("SET", f"from {name}", "v") == b"OK"
+            for other in addresses.values():
+                async with redis_client(other) as client:
+                    assert await client.ask("GET", f"from {name}") == b"v"
 
 
-def test_redis_clients_of_followers_continue_after_kill_9_of_the_leader_without_lost_writes() -> None:
+async def test_redis_clients_of_followers_continue_after_kill_9_of_the_leader_without_lost_writes() -> None:
     """Their connections stay open. A write in progress may have an unknown outcome, which is reported."""
+    async with TcpCluster(3, redis_port=0) as cluster, AsyncExitStack() as stack:
+        leader, term = leader_of(cluster)
+        addresses = redis_addresses(cluster)
+        del addresses[leader]
+        counters = []
+        tasks = []
+        for name, address in addresses.items():
+            for number in range(3):
+                counters.append(Counter(f"{name}:{number}"))
+                client = await stack.enter_async_context(redis_client(address))
+                tasks.append(asyncio.create_task(counters[-1].run(client)))
 
-    async def story() -> None:
-        async with TcpCluster(3, redis_port=0) as cluster, AsyncExitStack() as stack:
-            leader, term = leader_of(cluster)
-            addresses = redis_addresses(cluster)
-            del addresses[leader]
-            counters = []
-            tasks = []
-            for name, address in addresses.items():
-                for number in range(3):
-                    counters.append(Counter(f"{name}:{number}"))
-                    client = await stack.enter_async_context(redis_client(address))
-                    tasks.append(asyncio.create_task(counters[-1].run(client)))
-
-            def have_done(count: int) -> bool:
-                for task in tasks:
-                    assert not task.done(), task
-                return all(counter.acknowledged >= count for counter in counters)
-
-            await eventually(lambda: have_done(20))
-            kill_9([cluster.pids[leader]])
-            await leader_after(cluster, term)
-            goal = 20 + max(counter.acknowledged for counter in counters)
-            await eventually(lambda: have_done(goal))
+        def have_done(count: int) -> bool:
             for task in tasks:
-                task.cancel()
-            await asyncio.wait(tasks)
-            for address in addresses.values():
-                async with redis_client(address) as client:
-                    for counter in counters:
-                        value = await client.ask("GET", counter.key)
-                        assert isinstance(value, bytes)
-                        assert counter.acknowledged <= int(value) <= counter.sent
-            for counter in counters:
-                # One write was in progress. Until there is a new leader, others are refused only for that reason.
-                assert all(error.startswith(("UNKNOWN ", "CLUSTERDOWN ")) for error in counter.errors)
-                assert sum(error.startswith("UNKNOWN ") for error in counter.errors) <= 1
+                assert not task.done(), task
+            return all(counter.acknowledged >= count for counter in counters)
 
-    run(story())
-
-
-@pytest.mark.parametrize("kind", ["memory", "tcp"])
-def test_restarted_and_new_nodes_serve_redis_clients(kind: str) -> None:
-    async def story() -> None:
-        async with make(kind, 3, redis_port=0) as cluster:
-            await cluster.kill_node("n2")
-            await cluster.start_node("n2")
-            added, _ = await cluster.add()
-            addresses = {member.server_id: member.redis for member in cluster.members}
-            assert len(set(addresses.values())) == 4
-            for name in ("n2", added):
-                async with redis_client(addresses[name]) as client:
-                    assert await client.ask("SET", name, "v") == b"OK"
-            await cluster.remove(added)
-            with pytest.raises(OSError, match="Connect call failed"):
-                async with redis_client(addresses[added]):
-                    pass
-
-    run(story())
+        await eventually(lambda: have_done(20))
+        kill_9([cluster.pids[leader]])
+        await leader_after(cluster, term)
+        goal = 20 + max(counter.acknowledged for counter in counters)
+        await eventually(lambda: have_done(goal))
+        for task in tasks:
+            task.cancel()
+        await asyncio.wait(tasks)
+        for address in addresses.values():
+            async with redis_client(address) as client:
+                for counter in counters:
+                    value = await client.ask("GET", counter.key)
+                    assert isinstance(value, bytes)
+                    assert counter.acknowledged <= int(value) <= counter.sent
+        for counter in counters:
+            # One write was in progress. Until there is a new leader, others are refused only for that reason.
+            assert all(error.startswith(("UNKNOWN ", "CLUSTERDOWN ")) for error in counter.errors)
+            assert sum(error.startswith("UNKNOWN ") for error in counter.errors) <= 1
 
 
 @pytest.mark.parametrize("kind", ["memory", "tcp"])
-def test_cluster_in_a_program_opens_no_redis_port_by_default(kind: str) -> None:
-    async def story() -> None:
-        async with make(kind, 3, calm=True) as cluster:
-            assert [member.redis for member in cluster.members] == [""] * 3
-
-    run(story())
+async def test_restarted_and_new_nodes_serve_redis_clients(kind: str) -> None:
+    async with make(kind, 3, redis_port=0) as cluster:
+        await cluster.kill_node("n2")
+        await cluster.start_node("n2")
+        added, _ = await cluster.add()
+        addresses = {member.server_id: member.redis for member in cluster.members}
+        assert len(set(addresses.values())) == 4
+        for name in ("n2", added):
+            async with redis_client(addresses[name]) as client:
+                assert await client.ask("SET", name, "v") == b"OK"
+        await cluster.remove(added)
+        with pytest.raises(OSError, match="Connect call failed"):
+            async with redis_client(addresses[added]):
+                pass
 
 
 @pytest.mark.parametrize("kind", ["memory", "tcp"])
-def test_requested_redis_port_in_use_is_an_error(kind: str) -> None:
-    async def story() -> None:
-        with socket.socket() as stranger:
-            stranger.bind((HOST, 0))
-            stranger.listen()
-            port = stranger.getsockname()[1]
-            with pytest.raises(SettingError, match=f"port {port}, which n1 needs for Redis clients, is in use by pid"):
-                await make(kind, 3, redis_port=port).__aenter__()
+async def test_cluster_in_a_program_opens_no_redis_port_by_default(kind: str) -> None:
+    async with make(kind, 3, calm=True) as cluster:
+        assert [member.redis for member in cluster.members] == [""] * 3
 
-    run(story())
+
+@pytest.mark.parametrize("kind", ["memory", "tcp"])
+async def test_requested_redis_port_in_use_is_an_error(kind: str) -> None:
+    with socket.socket() as stranger:
+        stranger.bind((HOST, 0))
+        stranger.listen()
+        port = stranger.getsockname()[1]
+        with pytest.raises(SettingError, match=f"port {port}, which n1 needs for Redis clients, is in use by pid"):
+            await make(kind, 3, redis_port=port).__aenter__()
 
 
 # --- tf-raft start ---

@@ -49,86 +49,71 @@ def foreign_listener(address: str) -> socket.socket:
     return stranger
 
 
-def test_cluster_of_fifteen_processes_works(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_cluster_of_fifteen_processes_works(monkeypatch: pytest.MonkeyPatch) -> None:
     # Linux can share the processor equally among sessions. With 15 more, all other tests would nearly stand still.
     start = asyncio.create_subprocess_exec
     monkeypatch.setattr(
         asyncio, "create_subprocess_exec", lambda *words, start_new_session, **options: start(*words, **options)
     )
 
-    async def main() -> None:
-        async with TcpCluster(15, config=RaftConfig(election_timeout_s=2.0)) as cluster:
-            await cluster.set("k", "v")
-            assert await cluster.get("k") == b"v"
-            await caught_up(cluster)
-            assert len(set(cluster.pids.values())) == 15
-
-    run(main())
+    async with TcpCluster(15, config=RaftConfig(election_timeout_s=2.0)) as cluster:
+        await cluster.set("k", "v")
+        assert await cluster.get("k") == b"v"
+        await caught_up(cluster)
+        assert len(set(cluster.pids.values())) == 15
 
 
-def test_node_whose_process_ended_has_failed_with_a_reason_and_can_be_restarted() -> None:
-    async def main() -> None:
-        events: list[Event] = []
-        async with TcpCluster(3) as cluster:
-            cluster.observe(events.append)
-            leader, term = leader_of(cluster)
-            os.kill(cluster.pids[leader], signal.SIGKILL)
-            await failed(cluster, leader)
-            assert member_of(cluster, leader).detail == "ended by signal 9 (Killed)"
-            assert [event.server_id for event in events if event.kind is EventKind.STOPPED] == [leader]
-            assert leader not in cluster.pids
-            await cluster.set("k", "v")
-            await cluster.start_node(leader)
-            await caught_up(cluster, leader)
-            assert leader_of(cluster)[1] > term
+async def test_node_whose_process_ended_has_failed_with_a_reason_and_can_be_restarted() -> None:
+    events: list[Event] = []
+    async with TcpCluster(3) as cluster:
+        cluster.observe(events.append)
+        leader, term = leader_of(cluster)
+        os.kill(cluster.pids[leader], signal.SIGKILL)
+        await failed(cluster, leader)
+        assert member_of(cluster, leader).detail == "ended by signal 9 (Killed)"
+        assert [event.server_id for event in events if event.kind is EventKind.STOPPED] == [leader]
+        assert leader not in cluster.pids
+        await cluster.set("k", "v")
+        await cluster.start_node(leader)
+        await caught_up(cluster, leader)
+        assert leader_of(cluster)[1] > term
 
-            async def told() -> bool:
-                return any(event.kind is EventKind.FOLLOWER and event.server_id == leader for event in events)
+        async def told() -> bool:
+            return any(event.kind is EventKind.FOLLOWER and event.server_id == leader for event in events)
 
-            await until(told)
-            started = [event.server_id for event in events if event.kind is EventKind.STARTED]
-            assert started.count(leader) == 1, "the others may have been late at first"
-
-    run(main())
+        await until(told)
+        started = [event.server_id for event in events if event.kind is EventKind.STARTED]
+        assert started.count(leader) == 1, "the others may have been late at first"
 
 
-def test_sigterm_ends_a_node_cleanly() -> None:
-    async def main() -> None:
-        async with TcpCluster(3) as cluster:
-            node = others(cluster)[0]
-            os.kill(cluster.pids[node], signal.SIGTERM)
-            await failed(cluster, node)
-            assert member_of(cluster, node).detail == "it ended with exit code 0"
-
-    run(main())
+async def test_sigterm_ends_a_node_cleanly() -> None:
+    async with TcpCluster(3) as cluster:
+        node = others(cluster)[0]
+        os.kill(cluster.pids[node], signal.SIGTERM)
+        await failed(cluster, node)
+        assert member_of(cluster, node).detail == "it ended with exit code 0"
 
 
-def test_unresponsive_node_has_no_status_and_can_be_killed() -> None:
-    async def main() -> None:
-        async with TcpCluster(3) as cluster:
-            node = others(cluster)[0]
-            pid = cluster.pids[node]
-            os.kill(pid, signal.SIGSTOP)
-            assert await cluster.status(node) is None
-            with pytest.raises(Unavailable):
-                await cluster.slow(node, 0.1)
-            await cluster.kill_node(node)
-            assert not is_alive(pid)
-
-    run(main())
+async def test_unresponsive_node_has_no_status_and_can_be_killed() -> None:
+    async with TcpCluster(3) as cluster:
+        node = others(cluster)[0]
+        pid = cluster.pids[node]
+        os.kill(pid, signal.SIGSTOP)
+        assert await cluster.status(node) is None
+        with pytest.raises(Unavailable):
+            await cluster.slow(node, 0.1)
+        await cluster.kill_node(node)
+        assert not is_alive(pid)
 
 
-def test_node_that_does_not_stop_in_time_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def main() -> None:
-        async with TcpCluster(3) as cluster:
-            node = others(cluster)[0]
-            pid = cluster.pids[node]
-            os.kill(pid, signal.SIGSTOP)
-            monkeypatch.setattr(supervisor, "STOP_TIMEOUT_S", 0.1)
-            await cluster.stop_node(node)
-            assert not is_alive(pid)
-
-    run(main())
+async def test_node_that_does_not_stop_in_time_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
+    async with TcpCluster(3) as cluster:
+        node = others(cluster)[0]
+        pid = cluster.pids[node]
+        os.kill(pid, signal.SIGSTOP)
+        monkeypatch.setattr(supervisor, "STOP_TIMEOUT_S", 0.1)
+        await cluster.stop_node(node)
+        assert not is_alive(pid)
 
 
 @pytest.mark.parametrize(
@@ -196,19 +181,16 @@ def test_standard_error_of_nodes_is_written_to_their_log_files(
     assert capfd.readouterr() == ("", "")
 
 
-def test_node_whose_port_is_in_use_reports_this_and_can_be_started_later() -> None:
-    async def main() -> None:
-        async with TcpCluster(3) as cluster:
-            node = others(cluster)[0]
-            address = member_of(cluster, node).address
-            await cluster.kill_node(node)
-            with foreign_listener(address), pytest.raises(SettingError, match=f"cannot listen on {address}"):
-                await cluster.start_node(node)
-            assert member_of(cluster, node).state is NodeState.KILLED
+async def test_node_whose_port_is_in_use_reports_this_and_can_be_started_later() -> None:
+    async with TcpCluster(3) as cluster:
+        node = others(cluster)[0]
+        address = member_of(cluster, node).address
+        await cluster.kill_node(node)
+        with foreign_listener(address), pytest.raises(SettingError, match=f"cannot listen on {address}"):
             await cluster.start_node(node)
-            await caught_up(cluster, node)
-
-    run(main())
+        assert member_of(cluster, node).state is NodeState.KILLED
+        await cluster.start_node(node)
+        await caught_up(cluster, node)
 
 
 def test_node_whose_port_is_in_use_at_the_next_start_gets_another_one_permanently(tmp_path: Path) -> None:
@@ -236,29 +218,23 @@ def test_node_whose_port_is_in_use_at_the_next_start_gets_another_one_permanentl
     assert run(again([*moved], remarks=0)) == moved
 
 
-def test_stopped_node_with_state_in_memory_must_be_replaced() -> None:
-    async def main() -> None:
-        async with TcpCluster(3, state="memory") as cluster:
-            await cluster.set("k", "v")
-            await cluster.kill_node("n1")
-            with pytest.raises(CorruptState, match="it was only in the memory of its process"):
-                await cluster.start_node("n1")
-            assert (await cluster.remove("n1")).status is AnswerStatus.OK
-            assert (await cluster.add())[1].status is AnswerStatus.OK
-            assert await cluster.get("k") == b"v"
-
-    run(main())
+async def test_stopped_node_with_state_in_memory_must_be_replaced() -> None:
+    async with TcpCluster(3, state="memory") as cluster:
+        await cluster.set("k", "v")
+        await cluster.kill_node("n1")
+        with pytest.raises(CorruptState, match="it was only in the memory of its process"):
+            await cluster.start_node("n1")
+        assert (await cluster.remove("n1")).status is AnswerStatus.OK
+        assert (await cluster.add())[1].status is AnswerStatus.OK
+        assert await cluster.get("k") == b"v"
 
 
-def test_two_clusters_of_processes_use_separate_ports() -> None:
-    async def main() -> None:
-        async with TcpCluster(3) as one, TcpCluster(3) as other:
-            addresses = {member.address for cluster in (one, other) for member in cluster.members}
-            assert len(addresses) == 6
-            await one.set("k", "one")
-            assert await other.get("k") is None
-
-    run(main())
+async def test_two_clusters_of_processes_use_separate_ports() -> None:
+    async with TcpCluster(3) as one, TcpCluster(3) as other:
+        addresses = {member.address for cluster in (one, other) for member in cluster.members}
+        assert len(addresses) == 6
+        await one.set("k", "one")
+        assert await other.get("k") is None
 
 
 def test_node_ends_when_its_control_pipe_is_closed(tmp_path: Path) -> None:
@@ -285,12 +261,9 @@ def test_node_ends_when_its_control_pipe_is_closed(tmp_path: Path) -> None:
         assert node.wait(DEADLINE_S) == 0
 
 
-def test_faults_reach_a_node_that_is_held_up_for_more_than_a_second():
-    async def main():
-        async with make("tcp", calm=True) as cluster:
-            os.kill(cluster.pids["n2"], signal.SIGSTOP)
-            asyncio.get_running_loop().call_later(1.2, os.kill, cluster.pids["n2"], signal.SIGCONT)
-            await cluster.slow("n2", 0.001)
-            assert await cluster.incr("n") == 1
-
-    run(main())
+async def test_faults_reach_a_node_that_is_held_up_for_more_than_a_second():
+    async with make("tcp", calm=True) as cluster:
+        os.kill(cluster.pids["n2"], signal.SIGSTOP)
+        asyncio.get_running_loop().call_later(1.2, os.kill, cluster.pids["n2"], signal.SIGCONT)
+        await cluster.slow("n2", 0.001)
+        assert await cluster.incr("n") == 1

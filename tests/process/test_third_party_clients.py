@@ -148,7 +148,7 @@ def test_third_party_clients_continue_after_kill_9_of_the_leader_with_correct_re
     run(story())
 
 
-def test_redis_cluster_client_finds_the_new_leader() -> None:
+async def test_redis_cluster_client_finds_the_new_leader() -> None:
     """It knows only the address of the leader, and writes to it until that is killed."""
 
     def write(client: RedisCluster, until: Callable[[], bool]) -> int:
@@ -159,23 +159,20 @@ def test_redis_cluster_client_finds_the_new_leader() -> None:
                 written += 1
         return written
 
-    async def story() -> None:
-        async with TcpCluster(3, redis_port=0) as cluster:
-            leader, term = leader_of(cluster)
-            host, _, port = redis_addresses(cluster)[leader].rpartition(":")
-            client = await asyncio.to_thread(RedisCluster, host=host, port=int(port), socket_timeout=20)
-            assert set(client.nodes_manager.nodes_cache) == set(redis_addresses(cluster).values())
-            over = threading.Event()
-            writing = asyncio.create_task(asyncio.to_thread(write, client, over.is_set))
-            try:
-                await count_has_increased(cluster, "count")
-                kill_9([cluster.pids[leader]])
-                await leader_after(cluster, term)
-                await count_has_increased(cluster, "count")
-            finally:
-                over.set()
-            written = await writing
-            assert int(await cluster.get("count") or 0) in (written, written + 1)
-            client.close()
-
-    run(story())
+    async with TcpCluster(3, redis_port=0) as cluster:
+        leader, term = leader_of(cluster)
+        host, _, port = redis_addresses(cluster)[leader].rpartition(":")
+        client = await asyncio.to_thread(RedisCluster, host=host, port=int(port), socket_timeout=20)
+        assert set(client.nodes_manager.nodes_cache) == set(redis_addresses(cluster).values())
+        over = threading.Event()
+        writing = asyncio.create_task(asyncio.to_thread(write, client, over.is_set))
+        try:
+            await count_has_increased(cluster, "count")
+            kill_9([cluster.pids[leader]])
+            await leader_after(cluster, term)
+            await count_has_increased(cluster, "count")
+        finally:
+            over.set()
+        written = await writing
+        assert int(await cluster.get("count") or 0) in (written, written + 1)
+        client.close()

@@ -28,25 +28,21 @@ pytestmark = pytest.mark.process
 WRITERS = 16
 
 
-def test_no_write_fails_when_the_leader_gets_sigterm_under_load() -> None:
+async def test_no_write_fails_when_the_leader_gets_sigterm_under_load() -> None:
     """§3.10: it transfers leadership first, and answers pending requests before it ends."""
-
-    async def main() -> None:
-        async with TcpCluster(3) as cluster, accounts(cluster, WRITERS) as writers:
-            async with under_load(writers):
-                for _ in range(3):
-                    await acknowledged(writers, 200)
-                    leader, term = await leader_now(cluster)
-                    os.kill(cluster.pids[leader], signal.SIGTERM)
-                    await failed(cluster, leader)
-                    assert detail_of(cluster, leader) == "it ended with exit code 0"
-                    await leader_after(cluster, term)
-                    await cluster.start_node(leader)
-                    await caught_up_under_load(cluster, leader)
-            assert failures(writers) == []
-            await settled(cluster, writers)
-
-    run(main())
+    async with TcpCluster(3) as cluster, accounts(cluster, WRITERS) as writers:
+        async with under_load(writers):
+            for _ in range(3):
+                await acknowledged(writers, 200)
+                leader, term = await leader_now(cluster)
+                os.kill(cluster.pids[leader], signal.SIGTERM)
+                await failed(cluster, leader)
+                assert detail_of(cluster, leader) == "it ended with exit code 0"
+                await leader_after(cluster, term)
+                await cluster.start_node(leader)
+                await caught_up_under_load(cluster, leader)
+        assert failures(writers) == []
+        await settled(cluster, writers)
 
 
 async def caught_up_under_load(cluster: TcpCluster, server_id: str) -> None:
@@ -64,30 +60,26 @@ async def caught_up_under_load(cluster: TcpCluster, server_id: str) -> None:
         await admin.close()
 
 
-def test_leader_that_resumes_after_a_pause_loses_no_write_and_returns_no_stale_read() -> None:
+async def test_leader_that_resumes_after_a_pause_loses_no_write_and_returns_no_stale_read() -> None:
     """§6.4: when it resumes, it still believes that it leads, but must not answer reads without a quorum."""
-
-    async def main() -> None:
-        async with TcpCluster(3) as cluster, accounts(cluster, 4) as writers:
-            leader, term = await leader_now(cluster)
-            address = next(member.address for member in cluster.members if member.server_id == leader)
-            alone = ClusterClient(connect, {leader: address})
-            await cluster.set("k", "old")
-            async with under_load(writers):
-                os.kill(cluster.pids[leader], signal.SIGSTOP)
-                await leader_after(cluster, term)
-                await cluster.set("k", "new")
-                # Reads that are waiting when it resumes: one at each consistency level that excludes stale data.
-                kinds = [Consistency.LINEARIZABLE, Consistency.LEASE, Consistency.FOLLOWER]
-                async with asyncio.TaskGroup() as group:
-                    reads = [group.create_task(alone.execute([b"GET", b"k"], 20.0, kind)) for kind in kinds]
-                    await acknowledged(writers, 200)
-                    os.kill(cluster.pids[leader], signal.SIGCONT)
-                assert [read.result() for read in reads] == [b"$3\r\nnew\r\n"] * 3
-            await alone.close()
-            await settled(cluster, writers)
-
-    run(main())
+    async with TcpCluster(3) as cluster, accounts(cluster, 4) as writers:
+        leader, term = await leader_now(cluster)
+        address = next(member.address for member in cluster.members if member.server_id == leader)
+        alone = ClusterClient(connect, {leader: address})
+        await cluster.set("k", "old")
+        async with under_load(writers):
+            os.kill(cluster.pids[leader], signal.SIGSTOP)
+            await leader_after(cluster, term)
+            await cluster.set("k", "new")
+            # Reads that are waiting when it resumes: one at each consistency level that excludes stale data.
+            kinds = [Consistency.LINEARIZABLE, Consistency.LEASE, Consistency.FOLLOWER]
+            async with asyncio.TaskGroup() as group:
+                reads = [group.create_task(alone.execute([b"GET", b"k"], 20.0, kind)) for kind in kinds]
+                await acknowledged(writers, 200)
+                os.kill(cluster.pids[leader], signal.SIGCONT)
+            assert [read.result() for read in reads] == [b"$3\r\nnew\r\n"] * 3
+        await alone.close()
+        await settled(cluster, writers)
 
 
 def may_trace() -> bool:

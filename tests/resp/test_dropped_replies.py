@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from tests.resp.resp_lab import lab, on_both_loops, requests
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.gateway.write_batcher import BATCH_VALUES
 from tfraft.resp.protocol.answers import NO_LEADER
@@ -91,20 +91,17 @@ async def test_connection_of_a_client_that_is_still_sending_is_closed_after_a_wh
         await eventually(lambda: not one.server.connections)
 
 
-def test_request_that_raises_an_exception_ends_its_connection():
+async def test_request_that_raises_an_exception_ends_its_connection():
     def fail(*arguments):
         raise MemoryError
 
-    async def scenario():
-        async with lab() as one:
-            client, errors = await one.client(), []
-            asyncio.get_running_loop().set_exception_handler(lambda loop, context: errors.append(context["exception"]))
-            one.gateway.write = fail
-            client.send(requests("DEBUG SLEEP 0.001\nSET a 1\nPING"))
-            assert b"PONG" not in await client.read_until_closed()
-            assert [type(error) for error in errors] == [MemoryError]
-
-    run(scenario())
+    async with lab() as one:
+        client, errors = await one.client(), []
+        asyncio.get_running_loop().set_exception_handler(lambda loop, context: errors.append(context["exception"]))
+        one.gateway.write = fail
+        client.send(requests("DEBUG SLEEP 0.001\nSET a 1\nPING"))
+        assert b"PONG" not in await client.read_until_closed()
+        assert [type(error) for error in errors] == [MemoryError]
 
 
 @pytest.mark.parametrize("status", [AnswerStatus.NOT_LEADER, AnswerStatus.TIMEOUT])

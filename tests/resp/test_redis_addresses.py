@@ -2,14 +2,13 @@
 
 import asyncio
 
-from tests.support.recorder import run
 from tfraft.resp import redis_addresses
 from tfraft.resp.redis_addresses import RedisAddresses
 
 SERVERS = {"b": "b:1", "c": "c:1"}
 
 
-def test_lookup_does_not_wait_for_a_server_that_has_frozen(monkeypatch):
+async def test_lookup_does_not_wait_for_a_server_that_has_frozen(monkeypatch):
     monkeypatch.setattr(redis_addresses, "CACHE_S", 0.0)
     ports = {"b": "b:6379", "c": "c:6379"}
 
@@ -21,11 +20,8 @@ def test_lookup_does_not_wait_for_a_server_that_has_frozen(monkeypatch):
         addresses.look_up(SERVERS, found.set_result)
         return await found
 
-    async def main():
-        addresses = RedisAddresses(get_address)
-        await look_up(addresses)
-        ports.update(b="b:6380", c="")
-        assert await look_up(addresses) == {"b": "b:6380", "c": "c:6379"}
-        addresses.close()
-
-    run(main())
+    addresses = RedisAddresses(get_address)
+    await look_up(addresses)
+    ports.update(b="b:6380", c="")
+    assert await look_up(addresses) == {"b": "b:6380", "c": "c:6379"}
+    addresses.close()

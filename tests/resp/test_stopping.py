@@ -7,7 +7,6 @@ import pytest
 from tests.resp.counting import CountingClients
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tests.support.cluster_lab import until
-from tests.support.recorder import run
 from tfraft import AnswerStatus, MemoryCluster, TcpCluster
 
 
@@ -95,31 +94,25 @@ async def leave(cluster, verb, server_id):
 @pytest.mark.parametrize("kind", [MemoryCluster, TcpCluster])
 @pytest.mark.parametrize("role", ["leader", "follower"])
 @pytest.mark.parametrize("verb", ["stop_node", "remove"])
-def test_each_increment_at_a_node_that_leaves_is_answered_if_it_was_executed(kind, role, verb):
-    async def scenario():
-        async with kind(3, redis_port=0) as cluster:
-            clients = CountingClients(cluster.members)
-            await clients.until_counting()
-            [leader, _] = cluster.leader
-            leaving = next(one for one in cluster.members if (one.server_id == leader) == (role == "leader"))
-            await leave(cluster, verb, leaving.server_id)
-            await clients.until_disconnected(leaving.redis)
-            await clients.until_counting()
-            await clients.finish()
-            assert (int(await cluster.get("n")), clients.errors) == (clients.counted, [])
-
-    run(scenario())
+async def test_each_increment_at_a_node_that_leaves_is_answered_if_it_was_executed(kind, role, verb):
+    async with kind(3, redis_port=0) as cluster:
+        clients = CountingClients(cluster.members)
+        await clients.until_counting()
+        [leader, _] = cluster.leader
+        leaving = next(one for one in cluster.members if (one.server_id == leader) == (role == "leader"))
+        await leave(cluster, verb, leaving.server_id)
+        await clients.until_disconnected(leaving.redis)
+        await clients.until_counting()
+        await clients.finish()
+        assert (int(await cluster.get("n")), clients.errors) == (clients.counted, [])
 
 
 @pytest.mark.process
 @pytest.mark.parametrize("kind", [MemoryCluster, TcpCluster])
-def test_each_increment_is_answered_if_it_was_executed_before_the_whole_cluster_ends(kind, tmp_path):
-    async def scenario():
-        async with kind(3, redis_port=0, data=tmp_path) as cluster:
-            clients = CountingClients(cluster.members)
-            await clients.until_counting()
-        await clients.finish()
-        async with kind(3, data=tmp_path) as cluster:
-            assert (int(await cluster.get("n")), clients.errors) == (clients.counted, [])
-
-    run(scenario())
+async def test_each_increment_is_answered_if_it_was_executed_before_the_whole_cluster_ends(kind, tmp_path):
+    async with kind(3, redis_port=0, data=tmp_path) as cluster:
+        clients = CountingClients(cluster.members)
+        await clients.until_counting()
+    await clients.finish()
+    async with kind(3, data=tmp_path) as cluster:
+        assert (int(await cluster.get("n")), clients.errors) == (clients.counted, [])

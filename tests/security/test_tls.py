@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from tests.support.certificates import DAYS, HERE, authority, of_client, of_server, write
-from tests.support.recorder import run
 from tests.support.systems import needs_unix
 from tfraft.errors import SettingError
 from tfraft.security.authority import Authority, KeyPair
@@ -74,19 +73,16 @@ def test_previous_certificates_stay_in_use_while_the_files_do_not_match(
     ]
 
 
-def test_context_for_http_has_the_replaced_files_and_does_not_offer_http_2(tmp_path: Path) -> None:
-    async def story() -> None:
-        tls, client = of_server(tmp_path), of_client(tmp_path).client()
-        write(tmp_path, "n1", authority().server("n7", HERE, DAYS))
-        client.set_alpn_protocols(["h2", "http/1.1"])
-        server = await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=tls.http_server())
-        _, writer = await asyncio.open_connection(*server.sockets[0].getsockname(), ssl=client, server_hostname="n7")
-        assert writer.get_extra_info("ssl_object").selected_alpn_protocol() == "http/1.1"
-        writer.close()
-        server.close()
-        await server.wait_closed()
-
-    run(story())
+async def test_context_for_http_has_the_replaced_files_and_does_not_offer_http_2(tmp_path: Path) -> None:
+    tls, client = of_server(tmp_path), of_client(tmp_path).client()
+    write(tmp_path, "n1", authority().server("n7", HERE, DAYS))
+    client.set_alpn_protocols(["h2", "http/1.1"])
+    server = await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=tls.http_server())
+    _, writer = await asyncio.open_connection(*server.sockets[0].getsockname(), ssl=client, server_hostname="n7")
+    assert writer.get_extra_info("ssl_object").selected_alpn_protocol() == "http/1.1"
+    writer.close()
+    server.close()
+    await server.wait_closed()
 
 
 def test_certificate_that_expires_soon_causes_a_warning(tmp_path: Path) -> None:

@@ -93,7 +93,7 @@ def test_file_without_second_passwords_has_only_the_fields_that_earlier_releases
     assert write_users([User("ada", Rank.READ, "x")]) == b'format = 1\n\n[users."ada"]\nrole = "read"\npassword = "x"\n'
 
 
-def test_login_stays_current_as_long_as_the_user_has_its_password(tmp_path):
+async def test_login_stays_current_as_long_as_the_user_has_its_password(tmp_path):
     old, new = hash_password(b"old"), hash_password(b"new")
 
     def give(*hashes):
@@ -101,17 +101,14 @@ def test_login_stays_current_as_long_as_the_user_has_its_password(tmp_path):
         (tmp_path / "next").write_bytes(write_users([User("ada", Rank.READ, *hashes)]))
         return (tmp_path / "next").replace(tmp_path / "users.toml")
 
-    async def story():
-        ours = Users(give(old))
-        first, too_early = [await ours.login("ada", password, "a") for password in (b"old", b"new")]
-        give(old, new)
-        logins = [first, await ours.login("ada", b"old", "a"), await ours.login("ada", b"new", "a")]
-        assert (too_early, [*map(ours.is_current, logins)]) == (None, [True, True, True])
-        give(new)
-        assert [*map(ours.is_current, logins)] == [False, False, True]
-        assert await ours.login("ada", b"old", "a") is None
-
-    run(story())
+    ours = Users(give(old))
+    first, too_early = [await ours.login("ada", password, "a") for password in (b"old", b"new")]
+    give(old, new)
+    logins = [first, await ours.login("ada", b"old", "a"), await ours.login("ada", b"new", "a")]
+    assert (too_early, [*map(ours.is_current, logins)]) == (None, [True, True, True])
+    give(new)
+    assert [*map(ours.is_current, logins)] == [False, False, True]
+    assert await ours.login("ada", b"old", "a") is None
 
 
 def test_wrong_password_takes_as_many_checks_for_each_name(tmp_path, monkeypatch):

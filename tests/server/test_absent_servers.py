@@ -121,15 +121,12 @@ def refusal(tmp_path, members, first, second, credentials):
     return found
 
 
-def test_a_proxy_without_a_server_is_not_taken_for_a_refusal(tmp_path, members):
-    async def story():
-        port = int(members["n2"].rpartition(":")[2])
-        proxy = await asyncio.start_server(lambda reader, writer: writer.close(), HOST, port)
-        node = await start("n1", members, WalStateManager("n1", tmp_path / "n1"))
-        async with proxy, node, RemoteCluster([members["n1"]]) as cluster:
-            assert cluster.members[1].detail == f"no answer at {members['n2']}"
-
-    run(story())
+async def test_a_proxy_without_a_server_is_not_taken_for_a_refusal(tmp_path, members):
+    port = int(members["n2"].rpartition(":")[2])
+    proxy = await asyncio.start_server(lambda reader, writer: writer.close(), HOST, port)
+    node = await start("n1", members, WalStateManager("n1", tmp_path / "n1"))
+    async with proxy, node, RemoteCluster([members["n1"]]) as cluster:
+        assert cluster.members[1].detail == f"no answer at {members['n2']}"
 
 
 class SlowLog(WalStateManager):
@@ -149,49 +146,40 @@ async def until_state(cluster, state):
         await cluster._refresh()
 
 
-def test_a_server_is_starting_until_it_has_loaded_its_data(tmp_path, members):
-    async def story():
-        log = SlowLog("n2", tmp_path / "n2")
-        starting = asyncio.create_task(start("n2", members, log))
-        node = await start("n1", members, WalStateManager("n1", tmp_path / "n1"))
-        async with node, RemoteCluster([members["n1"]]) as cluster:
-            try:
-                await until_state(cluster, NodeState.STARTING)
-                _, diagnosis = await seen(members, Credentials())
-                assert (diagnosis.name, (await facts_of(cluster)).available_voters) == ("starting", ("n1",))
-            finally:
-                log.may_load.set()
-                second = await starting
-            async with second:
-                await until_state(cluster, NodeState.RUNNING)
-
-    run(story())
-
-
-def test_peers_take_a_starting_server_for_gone():
-    async def story():
-        server = StartingServer(HOST, 0, cluster_id="c", server_id="n2", admin=AdminServer(Links()))
-        await server._listen()
-        peer, gone = connector("c", "n1")("n2", server.address), asyncio.Event()
+async def test_a_server_is_starting_until_it_has_loaded_its_data(tmp_path, members):
+    log = SlowLog("n2", tmp_path / "n2")
+    starting = asyncio.create_task(start("n2", members, log))
+    node = await start("n1", members, WalStateManager("n1", tmp_path / "n1"))
+    async with node, RemoteCluster([members["n1"]]) as cluster:
         try:
-            peer.notify_when_gone(gone.set)
-            peer.keep_connected()
-            await gone.wait()
+            await until_state(cluster, NodeState.STARTING)
+            _, diagnosis = await seen(members, Credentials())
+            assert (diagnosis.name, (await facts_of(cluster)).available_voters) == ("starting", ("n1",))
         finally:
-            await peer.close()
-            await server.stop()
+            log.may_load.set()
+            second = await starting
+        async with second:
+            await until_state(cluster, NodeState.RUNNING)
 
-    run(story())
+
+async def test_peers_take_a_starting_server_for_gone():
+    server = StartingServer(HOST, 0, cluster_id="c", server_id="n2", admin=AdminServer(Links()))
+    await server._listen()
+    peer, gone = connector("c", "n1")("n2", server.address), asyncio.Event()
+    try:
+        peer.notify_when_gone(gone.set)
+        peer.keep_connected()
+        await gone.wait()
+    finally:
+        await peer.close()
+        await server.stop()
 
 
-def test_doctor_counts_a_voter_that_refuses_only_us():
-    async def story():
-        async with make("memory", 3) as cluster:
-            await cluster.set("a", "1")
-            await caught_up(cluster)
-            facts = await facts_of(cluster)
-        follower = next(name for name in facts.cluster.statuses if name != facts.cluster.leader.server_id)
-        del facts.cluster.statuses[follower]
-        assert follower in working_voters(replace(facts, refused=(follower,)))
-
-    run(story())
+async def test_doctor_counts_a_voter_that_refuses_only_us():
+    async with make("memory", 3) as cluster:
+        await cluster.set("a", "1")
+        await caught_up(cluster)
+        facts = await facts_of(cluster)
+    follower = next(name for name in facts.cluster.statuses if name != facts.cluster.leader.server_id)
+    del facts.cluster.statuses[follower]
+    assert follower in working_voters(replace(facts, refused=(follower,)))

@@ -1,13 +1,9 @@
 """The first election of a server process."""
 
 from tests.support.hosted import Hosted
-from tests.support.recorder import run
 from tfraft import RaftConfig
 
 
-def test_only_voter_leads_without_waiting_for_its_election_timeout():
-    async def main():
-        async with Hosted("n1", config=RaftConfig(election_timeout_s=3600)) as hosted:
-            assert await hosted.leader() == "n1"
-
-    run(main())
+async def test_only_voter_leads_without_waiting_for_its_election_timeout():
+    async with Hosted("n1", config=RaftConfig(election_timeout_s=3600)) as hosted:
+        assert await hosted.leader() == "n1"

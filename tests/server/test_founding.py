@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft import aconnect
@@ -39,68 +38,53 @@ async def add(hosted, name, *, learner=False):
     assert answer.status is AnswerStatus.OK
 
 
-def test_write_is_accepted_only_once_all_founders_vote():
-    async def main():
-        async with first_of_three() as hosted:
-            statuses = [(await answer_to(hosted, SET)).status]
-            await add(hosted, "n2")
-            await add(hosted, "n3", learner=True)
-            statuses.append((await answer_to(hosted, SET)).status)
-            await answer_to(hosted, AddServer("n3"))
-            statuses.append((await answer_to(hosted, SET)).status)
-            assert statuses == [AnswerStatus.NOT_LEADER, AnswerStatus.NOT_LEADER, AnswerStatus.OK]
-
-    run(main())
+async def test_write_is_accepted_only_once_all_founders_vote():
+    async with first_of_three() as hosted:
+        statuses = [(await answer_to(hosted, SET)).status]
+        await add(hosted, "n2")
+        await add(hosted, "n3", learner=True)
+        statuses.append((await answer_to(hosted, SET)).status)
+        await answer_to(hosted, AddServer("n3"))
+        statuses.append((await answer_to(hosted, SET)).status)
+        assert statuses == [AnswerStatus.NOT_LEADER, AnswerStatus.NOT_LEADER, AnswerStatus.OK]
 
 
-def test_founder_that_was_removed_is_not_awaited():
-    async def main():
-        async with first_of_three() as hosted:
-            await add(hosted, "n2")
-            await add(hosted, "n3", learner=True)
-            await answer_to(hosted, RemoveServer("n3"))
-            assert (await answer_to(hosted, SET)).status is AnswerStatus.OK
-
-    run(main())
+async def test_founder_that_was_removed_is_not_awaited():
+    async with first_of_three() as hosted:
+        await add(hosted, "n2")
+        await add(hosted, "n3", learner=True)
+        await answer_to(hosted, RemoveServer("n3"))
+        assert (await answer_to(hosted, SET)).status is AnswerStatus.OK
 
 
-def test_python_client_learns_why_nothing_was_executed():
-    async def main():
-        async with first_of_three() as hosted, await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S) as client:
-            assert await client.get("a") is None
-            with pytest.raises(Unavailable, match=r"not accepted in 0.3 s: the cluster is new, .* the voters are n1:"):
-                await client.with_timeout(0.3).set("a", 1)
-
-    run(main())
+async def test_python_client_learns_why_nothing_was_executed():
+    async with first_of_three() as hosted, await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S) as client:
+        assert await client.get("a") is None
+        with pytest.raises(Unavailable, match=r"not accepted in 0.3 s: the cluster is new, .* the voters are n1:"):
+            await client.with_timeout(0.3).set("a", 1)
 
 
-def test_restart_does_not_end_the_wait():
-    async def main():
-        async with first_of_three() as hosted:
-            await hosted.leader()
-            await hosted.stop("n1")
-            await hosted.start("n1")
-            assert (await answer_to(hosted, SET)).status is AnswerStatus.NOT_LEADER
-
-    run(main())
+async def test_restart_does_not_end_the_wait():
+    async with first_of_three() as hosted:
+        await hosted.leader()
+        await hosted.stop("n1")
+        await hosted.start("n1")
+        assert (await answer_to(hosted, SET)).status is AnswerStatus.NOT_LEADER
 
 
 @pytest.mark.parametrize("has_snapshot", [False, True])
-def test_cluster_that_has_had_data_does_not_wait(has_snapshot):
-    async def main():
-        equipment = [Equipment()]
-        async with first_of(equipment) as hosted:
-            await answer_to(hosted, SET)
-            await answer_to(hosted, ClientRequest(codec.encode([b"FLUSHALL"])))
-            if has_snapshot:
-                taken = []
-                hosted.nodes["n1"].take_snapshot(taken.append)
-                await eventually(lambda: taken)
-            await hosted.stop("n1")
-            equipment[0] = replace(equipment[0], founders=3)
-            node = await hosted.start("n1")
-            founding = StoreService.of(node.service).admission.founding
-            await eventually(lambda: founding.reason() or not founding.is_pending())
-            assert (await answer_to(hosted, SET)).status is AnswerStatus.OK
-
-    run(main())
+async def test_cluster_that_has_had_data_does_not_wait(has_snapshot):
+    equipment = [Equipment()]
+    async with first_of(equipment) as hosted:
+        await answer_to(hosted, SET)
+        await answer_to(hosted, ClientRequest(codec.encode([b"FLUSHALL"])))
+        if has_snapshot:
+            taken = []
+            hosted.nodes["n1"].take_snapshot(taken.append)
+            await eventually(lambda: taken)
+        await hosted.stop("n1")
+        equipment[0] = replace(equipment[0], founders=3)
+        node = await hosted.start("n1")
+        founding = StoreService.of(node.service).admission.founding
+        await eventually(lambda: founding.reason() or not founding.is_pending())
+        assert (await answer_to(hosted, SET)).status is AnswerStatus.OK

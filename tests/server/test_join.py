@@ -97,89 +97,71 @@ def test_server_joins_and_retries_until_it_has_caught_up(caplog: pytest.LogCaptu
     ]
 
 
-def test_new_server_does_not_join_if_its_name_is_taken_meanwhile() -> None:
-    async def main() -> None:
-        async with Hosted("n1", "n2") as hosted:
-            await hosted.leader()
-            with pytest.raises(SettingError, match=r"n2 is already a member, and runs at .*: give each server its own"):
-                await joining(hosted, "n2").run()
-            await joining(hosted, "n2", is_new=False).run()
-
-    run(main())
+async def test_new_server_does_not_join_if_its_name_is_taken_meanwhile() -> None:
+    async with Hosted("n1", "n2") as hosted:
+        await hosted.leader()
+        with pytest.raises(SettingError, match=r"n2 is already a member, and runs at .*: give each server its own"):
+            await joining(hosted, "n2").run()
+        await joining(hosted, "n2", is_new=False).run()
 
 
-def test_leader_refuses_the_id_of_a_removed_server_and_its_join_ends() -> None:
-    async def main() -> None:
-        async with Hosted("n1", "n2", "n3") as hosted:
-            leader = await hosted.leader()
-            gone = next(name for name in hosted.nodes if name not in (leader, "n1"))
-            answers: list[Answer] = []
-            hosted.nodes[leader].request(RemoveServer(gone), answers.append)
+async def test_leader_refuses_the_id_of_a_removed_server_and_its_join_ends() -> None:
+    async with Hosted("n1", "n2", "n3") as hosted:
+        leader = await hosted.leader()
+        gone = next(name for name in hosted.nodes if name not in (leader, "n1"))
+        answers: list[Answer] = []
+        hosted.nodes[leader].request(RemoveServer(gone), answers.append)
 
-            async def answered() -> bool:
-                return bool(answers)
+        async def answered() -> bool:
+            return bool(answers)
 
-            await until(answered)
-            assert answers[0].status is AnswerStatus.OK
-            with pytest.raises(SettingError, match="its id cannot be reused"):
-                await joining(hosted, gone).run()
-
-    run(main())
+        await until(answered)
+        assert answers[0].status is AnswerStatus.OK
+        with pytest.raises(SettingError, match="its id cannot be reused"):
+            await joining(hosted, gone).run()
 
 
-def test_only_a_later_committed_configuration_proves_a_removal() -> None:
-    async def main() -> None:
-        async with Hosted("n1", "n2", "n3") as hosted:
-            raft = hosted.nodes["n3"].raft.state
-            later = replace(LEADER, learners={}, configuration_index=5, commit_index=5, current_term=9)
-            assert excludes(later, raft)
-            assert not excludes(replace(later, commit_index=4), raft)
-            assert not excludes(replace(later, configuration_index=0), raft)
-            assert not excludes(replace(later, current_term=-1), raft)
-            assert not excludes(replace(later, learners={"n3": "a:3"}), raft)
-
-    run(main())
+async def test_only_a_later_committed_configuration_proves_a_removal() -> None:
+    async with Hosted("n1", "n2", "n3") as hosted:
+        raft = hosted.nodes["n3"].raft.state
+        later = replace(LEADER, learners={}, configuration_index=5, commit_index=5, current_term=9)
+        assert excludes(later, raft)
+        assert not excludes(replace(later, commit_index=4), raft)
+        assert not excludes(replace(later, configuration_index=0), raft)
+        assert not excludes(replace(later, current_term=-1), raft)
+        assert not excludes(replace(later, learners={"n3": "a:3"}), raft)
 
 
-def test_server_in_contact_with_its_leader_is_not_removed() -> None:
-    async def main() -> None:
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            raft = hosted.nodes["n1"].raft.state
-            assert raft.configuration == Configuration.of({"n1": hosted.address("n1")})
-            assert not await removed_while_away(raft, CLUSTER)
-
-    run(main())
+async def test_server_in_contact_with_its_leader_is_not_removed() -> None:
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        raft = hosted.nodes["n1"].raft.state
+        assert raft.configuration == Configuration.of({"n1": hosted.address("n1")})
+        assert not await removed_while_away(raft, CLUSTER)
 
 
-def test_returning_server_learns_from_the_leader_that_it_was_removed(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_returning_server_learns_from_the_leader_that_it_was_removed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tfraft.server.joining.join.ASK_AFTER_TIMEOUTS", 0.1)
 
-    async def main() -> None:
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            await hosted.start("n2")
-            await joining(hosted, "n2").run()
-            answers: list[Answer] = []
-            hosted.nodes["n1"].request(RemoveServer("n2", force=True), answers.append)
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        await hosted.start("n2")
+        await joining(hosted, "n2").run()
+        answers: list[Answer] = []
+        hosted.nodes["n1"].request(RemoveServer("n2", force=True), answers.append)
 
-            async def is_removed() -> bool:
-                return any(event.kind is EventKind.REMOVED for event in hosted.events)
+        async def is_removed() -> bool:
+            return any(event.kind is EventKind.REMOVED for event in hosted.events)
 
-            await until(is_removed)
-            both = Configuration.of({name: hosted.address(name) for name in ("n1", "n9")})
-            await hosted.start("n9", both)
-            hosted.nodes["n9"].halt()
-            assert await removed_while_away(hosted.nodes["n9"].raft.state, CLUSTER)
-
-    run(main())
+        await until(is_removed)
+        both = Configuration.of({name: hosted.address(name) for name in ("n1", "n9")})
+        await hosted.start("n9", both)
+        hosted.nodes["n9"].halt()
+        assert await removed_while_away(hosted.nodes["n9"].raft.state, CLUSTER)
 
 
-def test_answer_of_another_cluster_at_the_same_address_is_ignored() -> None:
-    async def main() -> None:
-        async with Hosted("n1") as hosted:
-            assert await belongs_to_cluster(CLUSTER, hosted.address("n1"))
-            assert not await belongs_to_cluster("d" * 32, hosted.address("n1"))
-            assert not await belongs_to_cluster(CLUSTER, hosted.address("unknown"))
-
-    run(main())
+async def test_answer_of_another_cluster_at_the_same_address_is_ignored() -> None:
+    async with Hosted("n1") as hosted:
+        assert await belongs_to_cluster(CLUSTER, hosted.address("n1"))
+        assert not await belongs_to_cluster("d" * 32, hosted.address("n1"))
+        assert not await belongs_to_cluster(CLUSTER, hosted.address("unknown"))

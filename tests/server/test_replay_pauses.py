@@ -30,24 +30,18 @@ def test_other_work_gets_many_iterations_of_the_loop_after_a_slow_turn(monkeypat
     assert len(turns) == 1
 
 
-def test_a_node_that_is_up_to_date_schedules_its_turns_directly():
-    async def story():
-        node = SimpleNamespace(lag=SimpleNamespace(was_up_to_date=True))
-        ReplayPauses(node).start()
-        node.call_turn(lambda: None)
-        assert node.call_turn == asyncio.get_running_loop().call_soon
-
-    run(story())
+async def test_a_node_that_is_up_to_date_schedules_its_turns_directly():
+    node = SimpleNamespace(lag=SimpleNamespace(was_up_to_date=True))
+    ReplayPauses(node).start()
+    node.call_turn(lambda: None)
+    assert node.call_turn == asyncio.get_running_loop().call_soon
 
 
-def test_doctor_does_not_count_a_server_that_replays_its_log():
-    async def story():
-        async with make("memory", 3) as cluster:
-            await cluster.set("a", "1")
-            facts = await facts_of(cluster)
-        statuses = facts.cluster.statuses
-        statuses["n3"] = replace(statuses["n3"], catching_up=True, commit_index=9, last_applied=4)
-        assert "n3" not in facts.available_voters
-        assert "It is replaying its log, and has applied 4 of 9 entries." in [one.why for one in down(facts)]
-
-    run(story())
+async def test_doctor_does_not_count_a_server_that_replays_its_log():
+    async with make("memory", 3) as cluster:
+        await cluster.set("a", "1")
+        facts = await facts_of(cluster)
+    statuses = facts.cluster.statuses
+    statuses["n3"] = replace(statuses["n3"], catching_up=True, commit_index=9, last_applied=4)
+    assert "n3" not in facts.available_voters
+    assert "It is replaying its log, and has applied 4 of 9 entries." in [one.why for one in down(facts)]

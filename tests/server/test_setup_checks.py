@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from tests.support import people
 from tests.support.certificates import DAYS, HERE, authority, long_ago, of_client, write
 from tests.support.project import ROOT
-from tests.support.recorder import DEADLINE_S, run
+from tests.support.recorder import DEADLINE_S
 from tests.support.servers import server
 from tests.support.systems import TAKES_SECONDS, needs_unix
 from tfraft.adapters.network.access import trust_watch
@@ -118,21 +118,18 @@ def test_http_port_keeps_the_previous_certificate_after_a_wrong_renewal(tmp_path
     assert current_context() is before
 
 
-def test_removal_of_an_authority_ends_the_connections_with_certificates(tmp_path, monkeypatch):
+async def test_removal_of_an_authority_ends_the_connections_with_certificates(tmp_path, monkeypatch):
     monkeypatch.setattr(trust_watch, "CHECK_INTERVAL_S", 0.01)
 
-    async def story():
-        machine = Machine(tmp_path)
-        listener, port = await listen(asyncio.Protocol, "127.0.0.1", 0, machine.guards.servers)
-        reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=of_client(tmp_path).client())
-        write(tmp_path, "n1", authority("other").server("n1", HERE, DAYS), authority("other"))
-        with suppress(OSError):
-            assert await reader.read() == b""
-        writer.close()
-        listener.close()
-        await listener.wait_closed()
-
-    run(story())
+    machine = Machine(tmp_path)
+    listener, port = await listen(asyncio.Protocol, "127.0.0.1", 0, machine.guards.servers)
+    reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=of_client(tmp_path).client())
+    write(tmp_path, "n1", authority("other").server("n1", HERE, DAYS), authority("other"))
+    with suppress(OSError):
+        assert await reader.read() == b""
+    writer.close()
+    listener.close()
+    await listener.wait_closed()
 
 
 def test_correct_renewal_ends_the_problem(tmp_path):

@@ -7,7 +7,6 @@ import sys
 
 import pytest
 
-from tests.support.cluster_lab import run
 from tests.support.recorder import DEADLINE_S
 from tests.support.systems import needs_unix
 from tfraft.errors import StorageFailed
@@ -15,28 +14,22 @@ from tfraft.server.shutdown import Shutdown
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_signal_causes_a_clean_shutdown(number: signal.Signals) -> None:
-    async def main() -> None:
-        shutdown = Shutdown()
-        signal.raise_signal(number)
+async def test_signal_causes_a_clean_shutdown(number: signal.Signals) -> None:
+    shutdown = Shutdown()
+    signal.raise_signal(number)
+    await shutdown.wait()
+
+
+async def test_first_cause_of_a_shutdown_is_raised() -> None:
+    shutdown = Shutdown()
+    shutdown.fail(StorageFailed("full"))
+    shutdown.request()
+    shutdown.fail(StorageFailed("again"))
+    with pytest.raises(StorageFailed, match="full"):
         await shutdown.wait()
 
-    run(main())
 
-
-def test_first_cause_of_a_shutdown_is_raised() -> None:
-    async def main() -> None:
-        shutdown = Shutdown()
-        shutdown.fail(StorageFailed("full"))
-        shutdown.request()
-        shutdown.fail(StorageFailed("again"))
-        with pytest.raises(StorageFailed, match="full"):
-            await shutdown.wait()
-
-    run(main())
-
-
-def test_background_work_is_cancelled_at_shutdown_and_its_failure_causes_one() -> None:
+async def test_background_work_is_cancelled_at_shutdown_and_its_failure_causes_one() -> None:
     async def for_ever(cancelled: list[bool]) -> None:
         try:
             await asyncio.get_running_loop().create_future()
@@ -46,19 +39,16 @@ def test_background_work_is_cancelled_at_shutdown_and_its_failure_causes_one() -
     async def fail() -> None:
         raise StorageFailed("beside")
 
-    async def main() -> None:
-        shutdown, cancelled = Shutdown(), list[bool]()
-        shutdown.run_in_background(for_ever(cancelled))
-        await asyncio.sleep(0)
-        shutdown.run_in_background(fail())
-        with pytest.raises(StorageFailed, match="beside"):
-            await shutdown.wait()
-        assert cancelled == [True]
-
-    run(main())
+    shutdown, cancelled = Shutdown(), list[bool]()
+    shutdown.run_in_background(for_ever(cancelled))
+    await asyncio.sleep(0)
+    shutdown.run_in_background(fail())
+    with pytest.raises(StorageFailed, match="beside"):
+        await shutdown.wait()
+    assert cancelled == [True]
 
 
-def test_startup_work_is_cancelled_by_a_shutdown() -> None:
+async def test_startup_work_is_cancelled_by_a_shutdown() -> None:
     async def give() -> int:
         return 7
 
@@ -69,15 +59,12 @@ def test_startup_work_is_cancelled_by_a_shutdown() -> None:
     async def fail() -> int:
         raise StorageFailed("first")
 
-    async def main() -> None:
-        shutdown = Shutdown()
-        assert await shutdown.run_unless_requested(give()) == 7
-        with pytest.raises(StorageFailed, match="first"):
-            await shutdown.run_unless_requested(fail())
-        asyncio.get_running_loop().call_soon(shutdown.request)
-        assert await shutdown.run_unless_requested(for_ever()) is None
-
-    run(main())
+    shutdown = Shutdown()
+    assert await shutdown.run_unless_requested(give()) == 7
+    with pytest.raises(StorageFailed, match="first"):
+        await shutdown.run_unless_requested(fail())
+    asyncio.get_running_loop().call_soon(shutdown.request)
+    assert await shutdown.run_unless_requested(for_ever()) is None
 
 
 @pytest.mark.process

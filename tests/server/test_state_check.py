@@ -41,30 +41,27 @@ def statuses(**fingerprints: dict[int, str]) -> dict[str, NodeStatus]:
 
 
 @pytest.mark.ci
-def test_server_that_applied_a_command_differently_is_detected_and_stopped() -> None:
-    async def story() -> None:
-        async with Hosted("n1", "n2", "n3", settings=NodeSettings(mark_every=8)) as hosted:
-            await hosted.leader()
-            async with RemoteCluster(hosted.addresses) as cluster:
-                await cluster.set("a", "1")
-                await until(lambda: has_applied(hosted, 2))
-                hosted.nodes["n2"].machine.apply(codec.encode([b"SET", b"a", b"2"]))
-                for number in range(8):
-                    await cluster.set("b", str(number))
+async def test_server_that_applied_a_command_differently_is_detected_and_stopped() -> None:
+    async with Hosted("n1", "n2", "n3", settings=NodeSettings(mark_every=8)) as hosted:
+        await hosted.leader()
+        async with RemoteCluster(hosted.addresses) as cluster:
+            await cluster.set("a", "1")
+            await until(lambda: has_applied(hosted, 2))
+            hosted.nodes["n2"].machine.apply(codec.encode([b"SET", b"a", b"2"]))
+            for number in range(8):
+                await cluster.set("b", str(number))
 
-            async def all_have_one() -> bool:
-                return all(node.status().fingerprints for node in hosted.nodes.values())
+        async def all_have_one() -> bool:
+            return all(node.status().fingerprints for node in hosted.nodes.values())
 
-            await until(all_have_one)
-            with pytest.raises(Outvoted, match=r"the state of n2 after entry 8 differs from that of the majority"):
-                await asyncio.wait_for(compare_states(hosted.nodes["n2"], CLUSTER, every_s=0.01), 30)
-            with pytest.raises(TimeoutError):
-                await asyncio.wait_for(compare_states(hosted.nodes["n1"], CLUSTER, every_s=0.01), 0.3)
-            async with FactCollector(hosted.addresses) as collector:
-                found = {one.name: one for one in examine(await collector.collect())}
-            assert found["diverged"].servers == ("n2",)
-
-    run(story())
+        await until(all_have_one)
+        with pytest.raises(Outvoted, match=r"the state of n2 after entry 8 differs from that of the majority"):
+            await asyncio.wait_for(compare_states(hosted.nodes["n2"], CLUSTER, every_s=0.01), 30)
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(compare_states(hosted.nodes["n1"], CLUSTER, every_s=0.01), 0.3)
+        async with FactCollector(hosted.addresses) as collector:
+            found = {one.name: one for one in examine(await collector.collect())}
+        assert found["diverged"].servers == ("n2",)
 
 
 async def has_applied(hosted: Hosted, index: int) -> bool:

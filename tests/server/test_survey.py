@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.node_lab import Lab, heartbeat
-from tests.support.recorder import run, run_virtually
+from tests.support.recorder import run_virtually
 from tfraft.errors import Unavailable
 from tfraft.server.health.survey import STATUS_TIMEOUT_S, Survey
 
@@ -31,12 +31,9 @@ def test_only_a_server_that_others_follow_gets_more_time(slow, answered):
     assert sorted(run_virtually(SurveyWithSlowServer(slow).first_query()).statuses) == answered
 
 
-def test_connection_to_an_address_that_no_member_has_is_closed():
-    async def story():
-        survey = SurveyWithSlowServer(slow="")
-        removed = survey.admin("127.0.0.1:1")
-        await survey.query()
-        with pytest.raises(Unavailable, match="was closed"):
-            await removed.status()
-
-    run(story())
+async def test_connection_to_an_address_that_no_member_has_is_closed():
+    survey = SurveyWithSlowServer(slow="")
+    removed = survey.admin("127.0.0.1:1")
+    await survey.query()
+    with pytest.raises(Unavailable, match="was closed"):
+        await removed.status()

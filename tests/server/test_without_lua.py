@@ -9,7 +9,7 @@ import redis
 
 import tfraft
 from tests.resp.resp_lab import Client, request
-from tests.support.cluster_lab import caught_up, make, run
+from tests.support.cluster_lab import caught_up, make
 from tests.support.server_processes import CALM, Site
 from tfraft.node.settings import NodeSettings
 
@@ -19,34 +19,27 @@ LIBRARY = "#!lua name=one\nredis.register_function('one', function() return 1 en
 
 @pytest.mark.parametrize("version", [2, 0], ids=["scripts in the log", "newest"])
 @pytest.mark.parametrize("words", [("EVAL", ADD, "0"), ("EVAL_RO", "return 1", "0"), ("SCRIPT", "LOAD", ADD)])
-def test_script_gets_the_remedy_at_every_node_and_the_cluster_continues(without_lua, version, words):
-    async def story():
-        async with make("memory", settings=NodeSettings(max_cluster_version=version), redis_port=0) as cluster:
-            for member in cluster.members:
-                client = Client(*await asyncio.open_connection(*member.redis.split(":")))
-                assert b"pip install lupa" in await client.replies_to(request(*words))
-                await client.ask(request("SET", "a", "1"), b"+OK\r\n")
-                await client.close()
-
-    run(story())
+async def test_script_gets_the_remedy_at_every_node_and_the_cluster_continues(without_lua, version, words):
+    async with make("memory", settings=NodeSettings(max_cluster_version=version), redis_port=0) as cluster:
+        for member in cluster.members:
+            client = Client(*await asyncio.open_connection(*member.redis.split(":")))
+            assert b"pip install lupa" in await client.replies_to(request(*words))
+            await client.ask(request("SET", "a", "1"), b"+OK\r\n")
+            await client.close()
 
 
 @pytest.mark.lua
-def test_repeated_script_gets_its_stored_reply_from_a_leader_without_lua(monkeypatch):
+async def test_repeated_script_gets_its_stored_reply_from_a_leader_without_lua(monkeypatch):
     """A refusal would say that the script was not executed. The leader may have the reply from a snapshot."""
-
-    async def story():
-        async with make("memory", settings=NodeSettings(max_cluster_version=2), redis_port=0) as cluster:
-            client = Client(*await asyncio.open_connection(*cluster.members[0].redis.split(":")))
-            await client.replies_to(request("SESSION", "OPEN"))
-            script = request("SESSION", "RUN", "1", "EVAL", ADD, "0")
-            await client.ask(script, b":1\r\n")
-            await caught_up(cluster)
-            monkeypatch.setitem(sys.modules, "lupa", None)
-            assert await client.replies_to(script) == b":1\r\n"
-            await client.close()
-
-    run(story())
+    async with make("memory", settings=NodeSettings(max_cluster_version=2), redis_port=0) as cluster:
+        client = Client(*await asyncio.open_connection(*cluster.members[0].redis.split(":")))
+        await client.replies_to(request("SESSION", "OPEN"))
+        script = request("SESSION", "RUN", "1", "EVAL", ADD, "0")
+        await client.ask(script, b":1\r\n")
+        await caught_up(cluster)
+        monkeypatch.setitem(sys.modules, "lupa", None)
+        assert await client.replies_to(script) == b":1\r\n"
+        await client.close()
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ import socket
 import pytest
 
 from tests.support.certificates import of_client, of_server
-from tests.support.recorder import eventually, run
+from tests.support.recorder import eventually
 from tfraft.adapters.network.access import tls_listener
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
@@ -35,33 +35,32 @@ def fail_next_accept(monkeypatch, number):
 
 @pytest.mark.parametrize("number", [errno.ECONNRESET, errno.EHOSTUNREACH], ids=["reset", "unreachable"])
 @pytest.mark.parametrize("has_tls", [False, True], ids=["plain", "tls"])
-def test_port_serves_the_next_client_without_a_pause_or_a_log_line(tmp_path, monkeypatch, caplog, has_tls, number):
+async def test_port_serves_the_next_client_without_a_pause_or_a_log_line(
+    tmp_path, monkeypatch, caplog, has_tls, number
+):
     monkeypatch.setattr(tls_listener, "_PAUSE_S", 3_600)
     guard = Guard(of_server(tmp_path)) if has_tls else NO_GUARD
 
-    async def story():
-        served = []
+    served = []
 
-        class Served(asyncio.Protocol):
-            def connection_made(self, transport):
-                served.append(transport)
+    class Served(asyncio.Protocol):
+        def connection_made(self, transport):
+            served.append(transport)
 
-        listener, port = await listen(Served, "127.0.0.1", 0, guard)
-        try:
-            failures = fail_next_accept(monkeypatch, number)
-            with socket.create_connection(("127.0.0.1", port)):
-                await eventually(lambda: failures)
-            assert not caplog.records
-            tls = Credentials(of_client(tmp_path)).tls_arguments(f"127.0.0.1:{port}", "n1") if has_tls else {}
-            client, _ = await asyncio.get_running_loop().create_connection(asyncio.Protocol, "127.0.0.1", port, **tls)
-            await eventually(lambda: served)
-            client.abort()
-            served[0].abort()
-        finally:
-            listener.close()
-            await listener.wait_closed()
-
-    run(story())
+    listener, port = await listen(Served, "127.0.0.1", 0, guard)
+    try:
+        failures = fail_next_accept(monkeypatch, number)
+        with socket.create_connection(("127.0.0.1", port)):
+            await eventually(lambda: failures)
+        assert not caplog.records
+        tls = Credentials(of_client(tmp_path)).tls_arguments(f"127.0.0.1:{port}", "n1") if has_tls else {}
+        client, _ = await asyncio.get_running_loop().create_connection(asyncio.Protocol, "127.0.0.1", port, **tls)
+        await eventually(lambda: served)
+        client.abort()
+        served[0].abort()
+    finally:
+        listener.close()
+        await listener.wait_closed()
 
 
 def test_lack_of_files_is_still_reported(monkeypatch):

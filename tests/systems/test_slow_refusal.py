@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 from grpc import ChannelConnectivity
 
-from tests.support.recorder import Recorder, eventually, run, vote
+from tests.support.recorder import Recorder, eventually, vote
 from tfraft.adapters.network import sockets
 from tfraft.adapters.network.grpc import refusal_probe
 from tfraft.adapters.network.grpc import server as grpc
@@ -93,46 +93,37 @@ async def copy(reader, writer):
 @pytest.mark.parametrize(
     ("new_server", "connect"), [(tcp.TcpServer, tcp.connect), (grpc.GrpcServer, grpc.connect)], ids=["tcp", "grpc"]
 )
-def test_server_that_has_ended_is_reported(monkeypatch, new_server, connect):
-    async def story():
-        reports = []
-        async with WindowsPort(monkeypatch).leading_to(new_server("127.0.0.1", 0)) as port:
-            peer = connect("b", port.address)
-            peer.notify_when_gone(lambda: reports.append("gone"))
-            try:
-                peer.send(vote())
-                await eventually(lambda: port.recorder.messages)
-                assert not reports
-                port.end()
-                await eventually(lambda: reports)
-            finally:
-                await peer.close()
-
-    run(story())
+async def test_server_that_has_ended_is_reported(monkeypatch, new_server, connect):
+    reports = []
+    async with WindowsPort(monkeypatch).leading_to(new_server("127.0.0.1", 0)) as port:
+        peer = connect("b", port.address)
+        peer.notify_when_gone(lambda: reports.append("gone"))
+        try:
+            peer.send(vote())
+            await eventually(lambda: port.recorder.messages)
+            assert not reports
+            port.end()
+            await eventually(lambda: reports)
+        finally:
+            await peer.close()
 
 
-def test_grpc_call_does_not_wait_for_a_server_that_has_ended(monkeypatch):
-    async def story():
-        async with WindowsPort(monkeypatch).leading_to(grpc.GrpcServer("127.0.0.1", 0)) as port:
-            channel = GrpcChannel(port.address)
-            try:
-                assert await channel.connect()
-                assert port.own_attempts == 0
-                port.end()
-                await eventually(lambda: channel._channel.get_state() is not ChannelConnectivity.READY)
-                assert not await channel.connect()
-            finally:
-                await channel.close()
-
-    run(story())
+async def test_grpc_call_does_not_wait_for_a_server_that_has_ended(monkeypatch):
+    async with WindowsPort(monkeypatch).leading_to(grpc.GrpcServer("127.0.0.1", 0)) as port:
+        channel = GrpcChannel(port.address)
+        try:
+            assert await channel.connect()
+            assert port.own_attempts == 0
+            port.end()
+            await eventually(lambda: channel._channel.get_state() is not ChannelConnectivity.READY)
+            assert not await channel.connect()
+        finally:
+            await channel.close()
 
 
-def test_lost_packet_does_not_fail_an_attempt_to_connect(monkeypatch):
-    async def story():
-        async with WindowsPort(monkeypatch).leading_to(tcp.TcpServer("127.0.0.1", 0)) as port:
-            port.lost_packets = 1
-            with await sockets.connect_socket("127.0.0.1", port.port, HOUR_S):
-                await eventually(lambda: port.relays)
-            assert port.own_attempts == 2
-
-    run(story())
+async def test_lost_packet_does_not_fail_an_attempt_to_connect(monkeypatch):
+    async with WindowsPort(monkeypatch).leading_to(tcp.TcpServer("127.0.0.1", 0)) as port:
+        port.lost_packets = 1
+        with await sockets.connect_socket("127.0.0.1", port.port, HOUR_S):
+            await eventually(lambda: port.relays)
+        assert port.own_attempts == 2

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.adapters.network.tcp_lab import run, serving
+from tests.adapters.network.tcp_lab import serving
 from tests.adapters.network.test_roles import WRITE, credentials_of, guarded_server
 from tests.support.people import cheap, users_file
 from tests.support.recorder import DEADLINE_S, Recorder
@@ -44,33 +44,26 @@ def remove_all_users(directory):
 
 
 @pytest.mark.parametrize("connect", [tcp.connect, connect_grpc], ids=["tcp", "grpc"])
-def test_open_write_of_a_removed_user_ends_with_an_unknown_outcome(connect, tmp_path):
+async def test_open_write_of_a_removed_user_ends_with_an_unknown_outcome(connect, tmp_path):
     """A refusal would say that it is never executed."""
-
-    async def story():
-        node = SilentNode()
-        async with serving(node, guarded_server(tmp_path)) as server:
-            peer = connect("", server.address, credentials=credentials_of("will"))
-            answer = asyncio.ensure_future(peer.request(WRITE, 100 * DEADLINE_S))
-            await node.was_asked.wait()
-            remove_all_users(tmp_path)
-            assert (await answer).status is AnswerStatus.TIMEOUT
-            await peer.close()
-
-    run(story(), None)
+    node = SilentNode()
+    async with serving(node, guarded_server(tmp_path)) as server:
+        peer = connect("", server.address, credentials=credentials_of("will"))
+        answer = asyncio.ensure_future(peer.request(WRITE, 100 * DEADLINE_S))
+        await node.was_asked.wait()
+        remove_all_users(tmp_path)
+        assert (await answer).status is AnswerStatus.TIMEOUT
+        await peer.close()
 
 
-def test_backup_of_a_removed_user_ends(tmp_path):
-    async def story():
-        node, admin = SilentNode(), AdminServer(Links())
-        admin.attach(node)
-        async with serving(node, guarded_server(tmp_path, admin)) as server:
-            client = AdminClient(server.address, credentials_of("ada"))
-            first_part = asyncio.ensure_future(anext(client.backup()))
-            await node.was_asked.wait()
-            remove_all_users(tmp_path)
-            with pytest.raises(Unavailable, match="this user was removed"):
-                await first_part
-            await client.close()
-
-    run(story(), None)
+async def test_backup_of_a_removed_user_ends(tmp_path):
+    node, admin = SilentNode(), AdminServer(Links())
+    admin.attach(node)
+    async with serving(node, guarded_server(tmp_path, admin)) as server:
+        client = AdminClient(server.address, credentials_of("ada"))
+        first_part = asyncio.ensure_future(anext(client.backup()))
+        await node.was_asked.wait()
+        remove_all_users(tmp_path)
+        with pytest.raises(Unavailable, match="this user was removed"):
+            await first_part
+        await client.close()

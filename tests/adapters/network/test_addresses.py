@@ -4,7 +4,7 @@ import socket
 from contextlib import ExitStack
 
 from tests.adapters.network.tcp_lab import OK, serving
-from tests.support.recorder import Recorder, run
+from tests.support.recorder import Recorder
 from tests.support.systems import needs_linux
 from tfraft.adapters.network.tcp.server import connect
 from tfraft.core.requests import ClientQuery
@@ -22,7 +22,7 @@ def unresponsive(stack, address):
 
 
 @needs_linux("a full backlog that leaves connections waiting")
-def test_unresponsive_address_of_a_host_does_not_prevent_trying_the_next(monkeypatch):
+async def test_unresponsive_address_of_a_host_does_not_prevent_trying_the_next(monkeypatch):
     resolve = socket.getaddrinfo
 
     def two_addresses(host, port, *args, **options):
@@ -32,13 +32,10 @@ def test_unresponsive_address_of_a_host_does_not_prevent_trying_the_next(monkeyp
 
     monkeypatch.setattr(socket, "getaddrinfo", two_addresses)
 
-    async def main():
-        async with serving(Recorder(answer=lambda _: OK)) as server:
-            port = int(server.address.rpartition(":")[2])
-            with ExitStack() as stack:
-                unresponsive(stack, ("127.0.0.2", port))
-                peer = connect("n1", f"two.example:{port}")
-                assert await peer.request(ClientQuery(b""), 20.0) == OK
-                await peer.close()
-
-    run(main())
+    async with serving(Recorder(answer=lambda _: OK)) as server:
+        port = int(server.address.rpartition(":")[2])
+        with ExitStack() as stack:
+            unresponsive(stack, ("127.0.0.2", port))
+            peer = connect("n1", f"two.example:{port}")
+            assert await peer.request(ClientQuery(b""), 20.0) == OK
+            await peer.close()

@@ -7,7 +7,7 @@ from contextlib import aclosing, asynccontextmanager
 import pytest
 
 from tests.adapters.network.admin_lab import Node, administered
-from tests.support.recorder import Recorder, eventually, run
+from tests.support.recorder import Recorder, eventually
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
 from tfraft.adapters.network.grpc.server import GrpcServer
@@ -60,23 +60,17 @@ async def all_parts(client: AdminClient, patience_s: float = 30.0) -> list[Snaps
         return [part async for part in parts]
 
 
-def test_backup_sends_the_snapshot_header_before_its_data() -> None:
-    async def story() -> None:
-        async with client_of(NodeWithSnapshot()) as client:
-            snapshot, *pieces = await all_parts(client)
-            assert snapshot == SNAPSHOT
-            assert b"".join(piece for piece in pieces if isinstance(piece, bytes)) == b"".join(PIECES)
-
-    run(story())
+async def test_backup_sends_the_snapshot_header_before_its_data() -> None:
+    async with client_of(NodeWithSnapshot()) as client:
+        snapshot, *pieces = await all_parts(client)
+        assert snapshot == SNAPSHOT
+        assert b"".join(piece for piece in pieces if isinstance(piece, bytes)) == b"".join(PIECES)
 
 
-def test_backup_of_an_empty_snapshot_is_received() -> None:
-    async def story() -> None:
-        empty = Snapshot(BASE, 0, 0)
-        async with client_of(NodeWithSnapshot(snapshot=empty, pieces=lambda: iter([]))) as client:
-            assert await all_parts(client) == [empty]
-
-    run(story())
+async def test_backup_of_an_empty_snapshot_is_received() -> None:
+    empty = Snapshot(BASE, 0, 0)
+    async with client_of(NodeWithSnapshot(snapshot=empty, pieces=lambda: iter([]))) as client:
+        assert await all_parts(client) == [empty]
 
 
 def unreadable() -> Iterator[bytes]:
@@ -95,58 +89,45 @@ def unreadable() -> Iterator[bytes]:
         (NodeWithSnapshot(pieces=lambda: iter([*PIECES, b"z"])), "received 1,000,258 of 1,000,257 bytes"),
     ],
 )
-def test_incomplete_backup_is_reported_as_unavailable(node: Node | None, told: str) -> None:
-    async def story() -> None:
-        async with client_of(node) as client:
-            with pytest.raises(Unavailable, match=told):
-                await all_parts(client)
-
-    run(story())
+async def test_incomplete_backup_is_reported_as_unavailable(node: Node | None, told: str) -> None:
+    async with client_of(node) as client:
+        with pytest.raises(Unavailable, match=told):
+            await all_parts(client)
 
 
-def test_backup_times_out_if_the_node_sends_nothing() -> None:
-    async def story() -> None:
-        async with client_of(NodeWithSnapshot(snapshot=None)) as client:
-            with pytest.raises(Unavailable, match=r"no data received for 0\.1 s"):
-                await all_parts(client, patience_s=0.1)
-
-    run(story())
+async def test_backup_times_out_if_the_node_sends_nothing() -> None:
+    async with client_of(NodeWithSnapshot(snapshot=None)) as client:
+        with pytest.raises(Unavailable, match=r"no data received for 0\.1 s"):
+            await all_parts(client, patience_s=0.1)
 
 
-def test_backup_fails_if_the_node_stops_meanwhile() -> None:
-    async def story() -> None:
-        admin, node = AdminServer(Links()), NodeWithSnapshot(snapshot=None)
-        admin.attach(node)
-        server = GrpcServer(admin=admin)
-        await server.start(Recorder())
-        client = AdminClient(server.address)
-        waiting = asyncio.create_task(all_parts(client))
-        await eventually(lambda: node.waiting)
-        await server.stop()
-        with pytest.raises(Unavailable):
-            await waiting
-        await client.close()
-
-    run(story())
+async def test_backup_fails_if_the_node_stops_meanwhile() -> None:
+    admin, node = AdminServer(Links()), NodeWithSnapshot(snapshot=None)
+    admin.attach(node)
+    server = GrpcServer(admin=admin)
+    await server.start(Recorder())
+    client = AdminClient(server.address)
+    waiting = asyncio.create_task(all_parts(client))
+    await eventually(lambda: node.waiting)
+    await server.stop()
+    with pytest.raises(Unavailable):
+        await waiting
+    await client.close()
 
 
-def test_cancelled_backup_closes_the_snapshot() -> None:
+async def test_cancelled_backup_closes_the_snapshot() -> None:
     """It must neither be read to its end nor stay open."""
+    closed: list[bool] = []
 
-    async def story() -> None:
-        closed: list[bool] = []
+    def endless() -> Iterator[bytes]:
+        try:
+            while True:
+                yield PIECES[0]
+        finally:
+            closed.append(True)
 
-        def endless() -> Iterator[bytes]:
-            try:
-                while True:
-                    yield PIECES[0]
-            finally:
-                closed.append(True)
-
-        async with client_of(NodeWithSnapshot(pieces=endless)) as client:
-            async with aclosing(client.backup()) as parts:
-                assert await anext(parts) == SNAPSHOT
-                assert await anext(parts) == PIECES[0]
-            await eventually(lambda: closed)
-
-    run(story())
+    async with client_of(NodeWithSnapshot(pieces=endless)) as client:
+        async with aclosing(client.backup()) as parts:
+            assert await anext(parts) == SNAPSHOT
+            assert await anext(parts) == PIECES[0]
+        await eventually(lambda: closed)

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.support.recorder import Recorder, eventually, run, run_virtually, vote
+from tests.support.recorder import Recorder, eventually, run_virtually, vote
 from tfraft.adapters.network.gone_watch import REPEAT_S, SKIP_EVERY_S, GoneWatch
 from tfraft.adapters.network.grpc import server as grpc
 from tfraft.adapters.network.links import Links
@@ -15,25 +15,22 @@ from tfraft.trace.step import Network
 
 
 @pytest.mark.parametrize(("new_server", "connect"), [(tcp.TcpServer, tcp.connect), (grpc.GrpcServer, grpc.connect)])
-def test_a_server_is_reported_when_it_has_stopped(new_server, connect):
-    async def story():
-        reports = []
-        recorder = Recorder()
-        server = new_server("127.0.0.1", 0)
-        await server.start(recorder)
-        peer = Links().wrap(MovedMembers().wrap(connect))("b", server.address)
-        notify_when_gone(peer, lambda: reports.append("gone"))
-        try:
-            peer.send(vote())
-            await eventually(lambda: recorder.messages)
-            assert not reports
-            await server.stop()
-            await eventually(lambda: reports)
-        finally:
-            await server.stop()
-            await peer.close()
-
-    run(story())
+async def test_a_server_is_reported_when_it_has_stopped(new_server, connect):
+    reports = []
+    recorder = Recorder()
+    server = new_server("127.0.0.1", 0)
+    await server.start(recorder)
+    peer = Links().wrap(MovedMembers().wrap(connect))("b", server.address)
+    notify_when_gone(peer, lambda: reports.append("gone"))
+    try:
+        peer.send(vote())
+        await eventually(lambda: recorder.messages)
+        assert not reports
+        await server.stop()
+        await eventually(lambda: reports)
+    finally:
+        await server.stop()
+        await peer.close()
 
 
 def reports_after(*steps):
@@ -63,16 +60,14 @@ def test_a_report_is_not_repeated_if_the_server_is_back():
     assert reports_after(GoneWatch.note_opened, GoneWatch.note_refused, GoneWatch.note_opened) == 1
 
 
-def test_links_that_end_in_quick_succession_are_reopened_after_a_pause():
-    async def story():
-        watch = GoneWatch()
-        watch.on_gone = print
-        assert watch.try_skip_pause()
-        assert not watch.try_skip_pause()
-        await asyncio.sleep(2 * SKIP_EVERY_S)
-        assert watch.try_skip_pause()
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_links_that_end_in_quick_succession_are_reopened_after_a_pause():
+    watch = GoneWatch()
+    watch.on_gone = print
+    assert watch.try_skip_pause()
+    assert not watch.try_skip_pause()
+    await asyncio.sleep(2 * SKIP_EVERY_S)
+    assert watch.try_skip_pause()
 
 
 class Reporting:

@@ -24,28 +24,22 @@ from tfraft.core.messages import AppendEntries
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 
 
-def test_request_to_an_unresponsive_port_is_reported_as_not_delivered() -> None:
-    async def story() -> None:
-        with socket.create_server(("127.0.0.1", 0)) as mute:
-            peer = connect("n2", f"127.0.0.1:{mute.getsockname()[1]}")
-            peer.send(vote(1))
-            assert await peer.request(ClientRequest(b""), 0.3) == Answer(AnswerStatus.NOT_LEADER)
-            await peer.close()
-            assert asyncio.all_tasks() == {asyncio.current_task()}
-
-    run(story())
+async def test_request_to_an_unresponsive_port_is_reported_as_not_delivered() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as mute:
+        peer = connect("n2", f"127.0.0.1:{mute.getsockname()[1]}")
+        peer.send(vote(1))
+        assert await peer.request(ClientRequest(b""), 0.3) == Answer(AnswerStatus.NOT_LEADER)
+        await peer.close()
+        assert asyncio.all_tasks() == {asyncio.current_task()}
 
 
-def test_grpc_channel_can_be_closed_while_a_task_starts_waiting_for_it() -> None:
-    async def story() -> None:
-        connection = GrpcChannel("127.0.0.1:1")
-        waiting = asyncio.create_task(connection.connect())
-        # The callback for state changes is registered now, and runs in the next turn of the loop.
-        await asyncio.sleep(0)
-        await connection.close()
-        assert not await waiting
-
-    run(story())
+async def test_grpc_channel_can_be_closed_while_a_task_starts_waiting_for_it() -> None:
+    connection = GrpcChannel("127.0.0.1:1")
+    waiting = asyncio.create_task(connection.connect())
+    # The callback for state changes is registered now, and runs in the next turn of the loop.
+    await asyncio.sleep(0)
+    await connection.close()
+    assert not await waiting
 
 
 class ChannelThatIsIdleAgain:
@@ -66,14 +60,11 @@ class ChannelThatIsIdleAgain:
         await self._changed.wait()
 
 
-def test_channel_that_is_idle_again_before_it_is_watched_connects_again():
-    async def story():
-        connection = GrpcChannel("127.0.0.1:1")
-        with patch.object(connection, "_channel", ChannelThatIsIdleAgain()):
-            assert await connection.connect()
-        await connection.close()
-
-    run(story())
+async def test_channel_that_is_idle_again_before_it_is_watched_connects_again():
+    connection = GrpcChannel("127.0.0.1:1")
+    with patch.object(connection, "_channel", ChannelThatIsIdleAgain()):
+        assert await connection.connect()
+    await connection.close()
 
 
 class RefusedStub:
@@ -120,112 +111,92 @@ def test_peer_connection_can_be_closed_while_its_stream_is_refused(monkeypatch: 
 
 
 @pytest.mark.ci
-def test_connection_to_an_unresponsive_peer_is_detected_and_replaced() -> None:
-    async def story() -> None:
-        handler = Recorder()
-        async with serving(handler) as server:
-            relay = Relay(server.address)
-            peer = connect("n2", await relay.start())
-            peer.send(vote(1))
-            await handler.until(lambda: handler.messages)
-            await relay.freeze()
-            await eventually(lambda: vote(2) in handler.messages, meanwhile=lambda: peer.send(vote(2)))
-            assert relay.made == 2
-            await peer.close()
-            await relay.stop()
-
-    run(story())
+async def test_connection_to_an_unresponsive_peer_is_detected_and_replaced() -> None:
+    handler = Recorder()
+    async with serving(handler) as server:
+        relay = Relay(server.address)
+        peer = connect("n2", await relay.start())
+        peer.send(vote(1))
+        await handler.until(lambda: handler.messages)
+        await relay.freeze()
+        await eventually(lambda: vote(2) in handler.messages, meanwhile=lambda: peer.send(vote(2)))
+        assert relay.made == 2
+        await peer.close()
+        await relay.stop()
 
 
 @pytest.mark.slow
-def test_request_to_a_busy_server_outlasts_connections_for_messages():
-    async def story():
-        handler = Recorder()
-        async with serving(handler) as server:
-            address = await (relay := Relay(server.address)).start()
-            client, peer = connect("n2", address), connect("n2", address)
-            request = asyncio.create_task(client.request(ClientRequest(b""), 600))
-            await handler.until(lambda: handler.requests)
-            for message in map(vote, range(3)):
-                await eventually(partial(handler.messages.count, message), meanwhile=partial(peer.send, message))
-                await relay.freeze()
-            assert not request.done()
-            await asyncio.gather(client.close(), peer.close(), request)
-            await relay.stop()
-
-    run(story())
+async def test_request_to_a_busy_server_outlasts_connections_for_messages():
+    handler = Recorder()
+    async with serving(handler) as server:
+        address = await (relay := Relay(server.address)).start()
+        client, peer = connect("n2", address), connect("n2", address)
+        request = asyncio.create_task(client.request(ClientRequest(b""), 600))
+        await handler.until(lambda: handler.requests)
+        for message in map(vote, range(3)):
+            await eventually(partial(handler.messages.count, message), meanwhile=partial(peer.send, message))
+            await relay.freeze()
+        assert not request.done()
+        await asyncio.gather(client.close(), peer.close(), request)
+        await relay.stop()
 
 
-def test_outbox_is_also_limited_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_outbox_is_also_limited_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(outbox, "MAX_WAITING_BYTES", 1_500)
 
-    async def story() -> None:
-        handler = Recorder()
-        async with serving(handler) as server:
-            peer = connect("n2", server.address)
-            large = AppendEntries(1, "n1", 0, 0, Entries.of(Entry(1, EntryKind.COMMAND, bytes(600))))
-            for _ in range(5):
-                peer.send(large)
-            await eventually(lambda: vote(9) in handler.messages, meanwhile=lambda: peer.send(vote(9)))
-            assert handler.messages.count(large) == 2
-            await peer.close()
-
-    run(story())
+    handler = Recorder()
+    async with serving(handler) as server:
+        peer = connect("n2", server.address)
+        large = AppendEntries(1, "n1", 0, 0, Entries.of(Entry(1, EntryKind.COMMAND, bytes(600))))
+        for _ in range(5):
+            peer.send(large)
+        await eventually(lambda: vote(9) in handler.messages, meanwhile=lambda: peer.send(vote(9)))
+        assert handler.messages.count(large) == 2
+        await peer.close()
 
 
-def test_ended_stream_is_reopened_without_waiting_for_a_message() -> None:
+async def test_ended_stream_is_reopened_without_waiting_for_a_message() -> None:
     """The first message to a restarted leader should not have to wait for the connection."""
+    streams: list[None] = []
 
-    async def story() -> None:
-        streams: list[None] = []
+    async def exchange(requests: AsyncIterator[pb.Batch], context: Context) -> AsyncIterator[pb.Batch]:
+        streams.append(None)
+        yield pb.Batch()
+        await anext(requests)
+        await asyncio.sleep(0.05)  # Long enough for the sender to become idle.
 
-        async def exchange(requests: AsyncIterator[pb.Batch], context: Context) -> AsyncIterator[pb.Batch]:
-            streams.append(None)
-            yield pb.Batch()
-            await anext(requests)
-            await asyncio.sleep(0.05)  # Long enough for the sender to become idle.
-
-        async with foreign_server(exchange=streaming(exchange)) as address:
-            peer = connect("n2", address)
-            peer.send(vote(1))
-            await eventually(lambda: len(streams) == 2)
-            await peer.close()
-
-    run(story())
+    async with foreign_server(exchange=streaming(exchange)) as address:
+        peer = connect("n2", address)
+        peer.send(vote(1))
+        await eventually(lambda: len(streams) == 2)
+        await peer.close()
 
 
-def test_open_stream_does_not_delay_the_stop_of_its_server(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_open_stream_does_not_delay_the_stop_of_its_server(monkeypatch: pytest.MonkeyPatch) -> None:
     """The grace period is for pending answers, not for streams without an end."""
     monkeypatch.setattr(running_server, "_GRACE_S", 3_600.0)
 
-    async def story() -> None:
-        handler = Recorder()
-        async with serving(handler) as server:
-            peer = connect("n2", server.address)
-            peer.send(vote(1))
-            await handler.until(lambda: handler.messages)
-        await peer.close()
-
-    run(story())
+    handler = Recorder()
+    async with serving(handler) as server:
+        peer = connect("n2", server.address)
+        peer.send(vote(1))
+        await handler.until(lambda: handler.messages)
+    await peer.close()
 
 
-def test_waiting_messages_are_sent_in_one_batch() -> None:
+async def test_waiting_messages_are_sent_in_one_batch() -> None:
     """Messages that accumulate during a write are sent together in the next one, which makes a stream fast."""
+    batches: list[int] = []
 
-    async def story() -> None:
-        batches: list[int] = []
+    async def exchange(requests: AsyncIterator[pb.Batch], context: Context) -> None:
+        await context.write(pb.Batch())
+        while (batch := await context.read()) is not grpc.aio.EOF:
+            batches.append(len(batch.messages))
 
-        async def exchange(requests: AsyncIterator[pb.Batch], context: Context) -> None:
-            await context.write(pb.Batch())
-            while (batch := await context.read()) is not grpc.aio.EOF:
-                batches.append(len(batch.messages))
-
-        async with foreign_server(exchange=streaming(exchange)) as address:
-            peer = GrpcPeerConnection("n2", address)
-            for term in range(100):
-                peer.send(vote(term))
-            await eventually(lambda: sum(batches) == 100)
-            assert batches == [100]
-            await peer.close()
-
-    run(story())
+    async with foreign_server(exchange=streaming(exchange)) as address:
+        peer = GrpcPeerConnection("n2", address)
+        for term in range(100):
+            peer.send(vote(term))
+        await eventually(lambda: sum(batches) == 100)
+        assert batches == [100]
+        await peer.close()

@@ -64,18 +64,15 @@ def test_server_without_a_cluster_id_accepts_any_claim() -> None:
 # --- over real connections ------------------------------------------------------------------------
 
 
-def test_nodes_of_one_cluster_accept_each_other() -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of()) as server:
-            peer = connector("ours", "n1")("n2", server.address)
-            peer.send(vote())
-            await handler.until(lambda: handler.messages)
-            assert await peer.request(ClientRequest(b"x"), 20) == OK
-            assert peer.refusal == ""
-            await peer.close()
-
-    run(story())
+async def test_nodes_of_one_cluster_accept_each_other() -> None:
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of()) as server:
+        peer = connector("ours", "n1")("n2", server.address)
+        peer.send(vote())
+        await handler.until(lambda: handler.messages)
+        assert await peer.request(ClientRequest(b"x"), 20) == OK
+        assert peer.refusal == ""
+        await peer.close()
 
 
 @pytest.mark.parametrize(
@@ -109,96 +106,80 @@ def test_message_from_another_cluster_or_for_another_server_is_refused(
         run(story())
 
 
-def test_two_clusters_refuse_each_other_in_both_directions() -> None:
-    async def story() -> None:
-        handlers = Recorder(), Recorder()
-        servers = server_of("one", "n1"), server_of("two", "n2")
-        async with serving(handlers[0], servers[0]), serving(handlers[1], servers[1]):
-            there = connector("one", "n1")("n2", servers[1].address)
-            back = connector("two", "n2")("n1", servers[0].address)
-            there.send(vote())
-            back.send(vote())
-            await eventually(lambda: there.refusal and back.refusal)
-            assert there.refusal == "this is a server of cluster two, not of one"
-            assert back.refusal == "this is a server of cluster one, not of two"
-            assert handlers[0].messages == handlers[1].messages == []
-            await there.close()
-            await back.close()
-
-    run(story())
+async def test_two_clusters_refuse_each_other_in_both_directions() -> None:
+    handlers = Recorder(), Recorder()
+    servers = server_of("one", "n1"), server_of("two", "n2")
+    async with serving(handlers[0], servers[0]), serving(handlers[1], servers[1]):
+        there = connector("one", "n1")("n2", servers[1].address)
+        back = connector("two", "n2")("n1", servers[0].address)
+        there.send(vote())
+        back.send(vote())
+        await eventually(lambda: there.refusal and back.refusal)
+        assert there.refusal == "this is a server of cluster two, not of one"
+        assert back.refusal == "this is a server of cluster one, not of two"
+        assert handlers[0].messages == handlers[1].messages == []
+        await there.close()
+        await back.close()
 
 
 @pytest.mark.parametrize("metadata", [Claim("ours", "n1", "n2", "2").as_metadata()])
-def test_node_with_another_protocol_version_is_refused_in_every_call(metadata: Metadata) -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of()) as server, raw_client(server.address) as stub:
-            told = tuple(metadata)
-            stream = stub.exchange(metadata=told)
-            assert await stream.code() is StatusCode.FAILED_PRECONDITION
-            assert await stream.details() == "this server uses protocol version 1, not 2"
-            for call in (
-                stub.requestVote(pb.RequestVote(), metadata=told),
-                stub.preVote(pb.PreVote(), metadata=told),
-                stub.appendEntries(pb.AppendEntries(), metadata=told),
-                stub.installSnapshot(pb.InstallSnapshot(), metadata=told),
-                stub.timeoutNow(pb.TimeoutNow(), metadata=told),
-                stub.addServer(pb.AddServer(), metadata=told),
-                stub.removeServer(pb.RemoveServer(), metadata=told),
-                stub.updateServer(pb.UpdateServer(), metadata=told),
-                stub.changeServers(pb.ChangeServers(), metadata=told),
-                stub.transferLeadership(pb.TransferLeadership(), metadata=told),
-                stub.registerClient(pb.RegisterClient(), metadata=told),
-                stub.clientRequest(pb.ClientRequest(), metadata=told),
-                stub.clientQuery(pb.ClientQuery(), metadata=told),
-            ):
-                assert await status_of(call) is StatusCode.FAILED_PRECONDITION
-            assert (handler.messages, handler.requests) == ([], [])
-
-    run(story())
+async def test_node_with_another_protocol_version_is_refused_in_every_call(metadata: Metadata) -> None:
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of()) as server, raw_client(server.address) as stub:
+        told = tuple(metadata)
+        stream = stub.exchange(metadata=told)
+        assert await stream.code() is StatusCode.FAILED_PRECONDITION
+        assert await stream.details() == "this server uses protocol version 1, not 2"
+        for call in (
+            stub.requestVote(pb.RequestVote(), metadata=told),
+            stub.preVote(pb.PreVote(), metadata=told),
+            stub.appendEntries(pb.AppendEntries(), metadata=told),
+            stub.installSnapshot(pb.InstallSnapshot(), metadata=told),
+            stub.timeoutNow(pb.TimeoutNow(), metadata=told),
+            stub.addServer(pb.AddServer(), metadata=told),
+            stub.removeServer(pb.RemoveServer(), metadata=told),
+            stub.updateServer(pb.UpdateServer(), metadata=told),
+            stub.changeServers(pb.ChangeServers(), metadata=told),
+            stub.transferLeadership(pb.TransferLeadership(), metadata=told),
+            stub.registerClient(pb.RegisterClient(), metadata=told),
+            stub.clientRequest(pb.ClientRequest(), metadata=told),
+            stub.clientQuery(pb.ClientQuery(), metadata=told),
+        ):
+            assert await status_of(call) is StatusCode.FAILED_PRECONDITION
+        assert (handler.messages, handler.requests) == ([], [])
 
 
-def test_each_server_accepts_clients() -> None:
+async def test_each_server_accepts_clients() -> None:
     """A client uses the address of the leader, and does not know ids for certain."""
-
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of()) as server:
-            client = connect("any name", server.address)
-            assert await client.request(ClientQuery(b"x"), 20) == OK
-            await client.close()
-
-    run(story())
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of()) as server:
+        client = connect("any name", server.address)
+        assert await client.request(ClientQuery(b"x"), 20) == OK
+        await client.close()
 
 
-def test_server_that_learns_its_cluster_id_closes_connections_of_other_clusters() -> None:
-    async def story() -> None:
-        handler = Recorder()
-        async with serving(handler, server_of(cluster_id="")) as server:
-            assert server.cluster_id == ""
-            peer = connector("theirs", "n1")("n2", server.address)
-            peer.send(vote(1))
-            await handler.until(lambda: handler.messages)
-            server.cluster_id = "ours"
-            peer.send(vote(2))
-            await eventually(lambda: peer.refusal)
-            assert handler.messages == [vote(1)]
-            await peer.close()
-
-    run(story())
+async def test_server_that_learns_its_cluster_id_closes_connections_of_other_clusters() -> None:
+    handler = Recorder()
+    async with serving(handler, server_of(cluster_id="")) as server:
+        assert server.cluster_id == ""
+        peer = connector("theirs", "n1")("n2", server.address)
+        peer.send(vote(1))
+        await handler.until(lambda: handler.messages)
+        server.cluster_id = "ours"
+        peer.send(vote(2))
+        await eventually(lambda: peer.refusal)
+        assert handler.messages == [vote(1)]
+        await peer.close()
 
 
-def test_node_that_learns_its_cluster_id_sends_it_from_then_on() -> None:
-    async def story() -> None:
-        async with serving(Recorder(answer=lambda _: OK), server_of()) as server:
-            ways = connector("", "n1")
-            peer = ways("n2", server.address)
-            assert await peer.request(ClientQuery(b"x"), 20) == OK
-            ways.cluster_id = "theirs"
-            assert (await peer.request(ClientQuery(b"x"), 20)).status is AnswerStatus.REFUSED
-            await peer.close()
-
-    run(story())
+async def test_node_that_learns_its_cluster_id_sends_it_from_then_on() -> None:
+    async with serving(Recorder(answer=lambda _: OK), server_of()) as server:
+        ways = connector("", "n1")
+        peer = ways("n2", server.address)
+        assert await peer.request(ClientQuery(b"x"), 20) == OK
+        ways.cluster_id = "theirs"
+        assert (await peer.request(ClientQuery(b"x"), 20)).status is AnswerStatus.REFUSED
+        await peer.close()
 
 
 def test_refused_node_retries_after_a_long_pause_and_drops_messages_meanwhile(
@@ -250,15 +231,12 @@ def test_refused_node_retries_after_a_long_pause_and_drops_messages_meanwhile(
     assert len([text for text in caplog.messages if "not you" in text]) == 1, "told once, not at every try"
 
 
-def test_foreign_service_at_the_port_counts_as_a_refusal() -> None:
-    async def story() -> None:
-        async with foreign_server() as address:
-            peer = connector("ours", "n1")("n2", address)
-            peer.send(vote())
-            await eventually(lambda: peer.refusal)
-            await peer.close()
-
-    run(story())
+async def test_foreign_service_at_the_port_counts_as_a_refusal() -> None:
+    async with foreign_server() as address:
+        peer = connector("ours", "n1")("n2", address)
+        peer.send(vote())
+        await eventually(lambda: peer.refusal)
+        await peer.close()
 
 
 @pytest.mark.parametrize(("cluster_id", "server_id"), [("c" * 1_025, "n1"), ("c", "n" * 1_025), ("c", "n\udcff")])
@@ -269,69 +247,53 @@ def test_ids_that_cannot_be_sent_are_refused_immediately(cluster_id: str, server
         GrpcServer(cluster_id=cluster_id, server_id=server_id)
 
 
-def test_longest_ids_can_be_sent() -> None:
-    async def story() -> None:
-        cluster_id, own_id, server_id = "c" * 1_024, "n" * 1_024, "ñ" * 512
-        async with serving(Recorder(answer=lambda _: OK), server_of(cluster_id, server_id)) as server:
-            peer = connector(cluster_id, own_id)(server_id, server.address)
-            assert await peer.request(ClientQuery(b"x"), 20) == OK
-            await peer.close()
-
-    run(story())
+async def test_longest_ids_can_be_sent() -> None:
+    cluster_id, own_id, server_id = "c" * 1_024, "n" * 1_024, "ñ" * 512
+    async with serving(Recorder(answer=lambda _: OK), server_of(cluster_id, server_id)) as server:
+        peer = connector(cluster_id, own_id)(server_id, server.address)
+        assert await peer.request(ClientQuery(b"x"), 20) == OK
+        await peer.close()
 
 
 # --- Identification -------------------------------------------------------------------------------
 
 
-def test_node_identifies_itself_its_leader_and_the_members() -> None:
+async def test_node_identifies_itself_its_leader_and_the_members() -> None:
     """A new server knows only one address, and needs the cluster id and the leader."""
-
-    async def story() -> None:
-        async with serving(Recorder(), server_of()) as server:
-            assert await identify(server.address, 20) == Identification("ours", "n2")
-            configuration = Configuration.of({"n1": "host:1", "n2": "host:2"}, {"n3": "host:3"})
-            server.show(lambda: LeaderInfo("n1", configuration))
-            members = ("n1", "host:1"), ("n2", "host:2"), ("n3", "host:3")
-            assert await identify(server.address, 20) == Identification("ours", "n2", "n1", "host:1", members)
-
-    run(story())
+    async with serving(Recorder(), server_of()) as server:
+        assert await identify(server.address, 20) == Identification("ours", "n2")
+        configuration = Configuration.of({"n1": "host:1", "n2": "host:2"}, {"n3": "host:3"})
+        server.show(lambda: LeaderInfo("n1", configuration))
+        members = ("n1", "host:1"), ("n2", "host:2"), ("n3", "host:3")
+        assert await identify(server.address, 20) == Identification("ours", "n2", "n1", "host:1", members)
 
 
-def test_identify_fails_if_no_node_runs_at_the_address() -> None:
-    async def story() -> None:
-        async with serving(Recorder()) as server:
-            address = server.address
-        with pytest.raises(Unavailable, match=f"no node answers at {address}"):
-            await identify(address, 20)
-
-    run(story())
+async def test_identify_fails_if_no_node_runs_at_the_address() -> None:
+    async with serving(Recorder()) as server:
+        address = server.address
+    with pytest.raises(Unavailable, match=f"no node answers at {address}"):
+        await identify(address, 20)
 
 
-def test_identify_fails_for_a_foreign_server_and_for_an_unresponsive_one() -> None:
+async def test_identify_fails_for_a_foreign_server_and_for_an_unresponsive_one() -> None:
     async def hang(request: bytes, context: Context) -> bytes:
         await asyncio.Event().wait()
         return b""
 
-    async def story() -> None:
-        async with foreign_server() as stranger, foreign_server(identify=unary(hang)) as mute:
-            with pytest.raises(Unavailable, match="is not a tf-raft node"):
-                await identify(stranger, 20)
-            with pytest.raises(Unavailable, match="does not answer"):
-                await identify(mute, 0.2)
-
-    run(story())
+    async with foreign_server() as stranger, foreign_server(identify=unary(hang)) as mute:
+        with pytest.raises(Unavailable, match="is not a tf-raft node"):
+            await identify(stranger, 20)
+        with pytest.raises(Unavailable, match="does not answer"):
+            await identify(mute, 0.2)
 
 
-def test_identify_reports_a_node_with_another_protocol_version() -> None:
+async def test_identify_reports_a_node_with_another_protocol_version() -> None:
     async def newer(request: bytes, context: Context) -> bytes:
         return pb.Identification(version=2, cluster_id="ours").SerializeToString()
 
-    async def story() -> None:
-        async with foreign_server(identify=unary(newer)) as address:
-            with pytest.raises(Unavailable, match="uses protocol version 2, but this client uses 1"):
-                await identify(address, 20)
-
-    run(story())
+    async with foreign_server(identify=unary(newer)) as address:
+        with pytest.raises(Unavailable, match="uses protocol version 2, but this client uses 1"):
+            await identify(address, 20)
 
 
 # --- Cluster versions ---

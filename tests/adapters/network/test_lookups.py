@@ -79,25 +79,19 @@ async def ask_admin(address):
 
 
 @pytest.mark.parametrize("ask", [ask_client, ask_identity, ask_admin])
-def test_lookup_of_5_s_does_not_end_an_attempt_to_connect(names, ask):
-    async def story():
-        async with Hosted("n1", cluster_id="a" * 32) as hosted:
-            await hosted.leader()
-            hosted._deadlines.stop()  # They would include the lookup.
-            address = hosted.address("n1").replace("127.0.0.1", names.host)
-            assert await names.answer_after(5.0, ask(address)) == "a" * 32
-
-    run(story())
+async def test_lookup_of_5_s_does_not_end_an_attempt_to_connect(names, ask):
+    async with Hosted("n1", cluster_id="a" * 32) as hosted:
+        await hosted.leader()
+        hosted._deadlines.stop()  # They would include the lookup.
+        address = hosted.address("n1").replace("127.0.0.1", names.host)
+        assert await names.answer_after(5.0, ask(address)) == "a" * 32
 
 
-def test_previous_answer_is_used_during_a_slow_lookup(names):
-    async def story():
-        names.is_answering.set()
-        first = await look_up(names.host)
-        names.is_answering.clear()
-        assert await look_up(names.host) == first
-
-    run(story())
+async def test_previous_answer_is_used_during_a_slow_lookup(names):
+    names.is_answering.set()
+    first = await look_up(names.host)
+    names.is_answering.clear()
+    assert await look_up(names.host) == first
 
 
 def test_new_address_of_a_host_replaces_the_previous_one(names, monkeypatch):
@@ -111,12 +105,9 @@ def test_new_address_of_a_host_replaces_the_previous_one(names, monkeypatch):
     run(story())
 
 
-def test_callers_share_a_lookup(names):
-    async def story():
-        await names.answer_after(0, asyncio.gather(look_up(names.host), look_up(names.host)))
-        assert names.questions == 1
-
-    run(story())
+async def test_callers_share_a_lookup(names):
+    await names.answer_after(0, asyncio.gather(look_up(names.host), look_up(names.host)))
+    assert names.questions == 1
 
 
 def test_grpc_gets_its_addresses_from_us_in_our_own_processes(names, monkeypatch):
@@ -175,28 +166,22 @@ def test_member_reaches_another_at_its_last_address_while_lookups_fail(names, ne
     run(story())
 
 
-def test_new_client_does_not_share_an_earlier_lookup(names):
-    async def story():
-        earlier = asyncio.create_task(look_up(names.host))
-        await eventually(lambda: names.questions)
-        forget_names([f"{names.host}:1"])
-        await names.answer_after(0, asyncio.gather(earlier, look_up(names.host)))
-        assert names.questions == 2
-
-    run(story())
+async def test_new_client_does_not_share_an_earlier_lookup(names):
+    earlier = asyncio.create_task(look_up(names.host))
+    await eventually(lambda: names.questions)
+    forget_names([f"{names.host}:1"])
+    await names.answer_after(0, asyncio.gather(earlier, look_up(names.host)))
+    assert names.questions == 2
 
 
 @pytest.mark.ci
 @pytest.mark.parametrize("has_late_answer", [False, True], ids=["first attempt", "after an earlier attempt"])
-def test_error_of_a_client_names_a_slow_lookup(names, has_late_answer):
-    async def story():
-        async with Hosted("n1") as hosted:
-            address = hosted.address("n1").replace("127.0.0.1", names.host)
-            connecting = asyncio.ensure_future(aconnect(address, timeout_s=0.1))
-            await eventually(lambda: names.questions)
-            if has_late_answer:
-                lookups._answered[names.host] = lookups._start_lookup("127.0.0.1")
-            with pytest.raises(Unavailable, match=f"the name lookup for {address} has not finished"):
-                await connecting
-
-    run(story())
+async def test_error_of_a_client_names_a_slow_lookup(names, has_late_answer):
+    async with Hosted("n1") as hosted:
+        address = hosted.address("n1").replace("127.0.0.1", names.host)
+        connecting = asyncio.ensure_future(aconnect(address, timeout_s=0.1))
+        await eventually(lambda: names.questions)
+        if has_late_answer:
+            lookups._answered[names.host] = lookups._start_lookup("127.0.0.1")
+        with pytest.raises(Unavailable, match=f"the name lookup for {address} has not finished"):
+            await connecting

@@ -2,8 +2,9 @@
 
 import asyncio
 
+import pytest
+
 from tests.adapters.network.tcp_lab import OK
-from tests.support.recorder import run_virtually
 from tfraft.adapters.network.reply_budget import BUDGET_BYTES, COUNTS_FOR_S, PostponedRead, ReplyBudget
 
 SOON_S = COUNTS_FOR_S / 10
@@ -34,33 +35,27 @@ def three_reads():
     return readers
 
 
-def test_next_read_is_repeated_when_the_earlier_reply_is_read():
-    async def story():
-        first, second, third = three_reads()
-        await asyncio.sleep(SOON_S)
-        assert (second.unread_bytes, third.unread_bytes) == (0, 0)
-        first.unread_bytes = 0
-        await asyncio.sleep(SOON_S)
-        assert (second.unread_bytes, third.unread_bytes) == (BUDGET_BYTES, 0)
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_next_read_is_repeated_when_the_earlier_reply_is_read():
+    first, second, third = three_reads()
+    await asyncio.sleep(SOON_S)
+    assert (second.unread_bytes, third.unread_bytes) == (0, 0)
+    first.unread_bytes = 0
+    await asyncio.sleep(SOON_S)
+    assert (second.unread_bytes, third.unread_bytes) == (BUDGET_BYTES, 0)
 
 
-def test_client_that_does_not_read_delays_others_only_briefly():
-    async def story():
-        _, second, _ = three_reads()
-        await asyncio.sleep(COUNTS_FOR_S + SOON_S)
-        assert second.unread_bytes
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_client_that_does_not_read_delays_others_only_briefly():
+    _, second, _ = three_reads()
+    await asyncio.sleep(COUNTS_FOR_S + SOON_S)
+    assert second.unread_bytes
 
 
-def test_read_of_a_closed_connection_is_not_repeated():
-    async def story():
-        first, second, third = three_reads()
-        first.unread_bytes = 0
-        second.budget.forget(second)
-        await asyncio.sleep(SOON_S)
-        assert (second.unread_bytes, third.unread_bytes) == (0, BUDGET_BYTES)
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_read_of_a_closed_connection_is_not_repeated():
+    first, second, third = three_reads()
+    first.unread_bytes = 0
+    second.budget.forget(second)
+    await asyncio.sleep(SOON_S)
+    assert (second.unread_bytes, third.unread_bytes) == (0, BUDGET_BYTES)

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from tests.support.recorder import run_virtually
 from tfraft.adapters.network.request_budget import (
     BUDGET_BYTES,
@@ -74,96 +76,82 @@ def test_crowd_holds_the_budget_and_one_request_besides_its_first_reads():
     run_virtually(story(), limit_s=100)
 
 
-def test_requests_above_the_budget_arrive_in_the_order_of_their_beginnings():
-    async def story():
-        budget = RequestBudget()
-        order = []
+@pytest.mark.virtual_time
+async def test_requests_above_the_budget_arrive_in_the_order_of_their_beginnings():
+    budget = RequestBudget()
+    order = []
 
-        async def write(number):
-            connection = Connection(budget)
-            await connection.receive(MAX_BYTES + MIB)
-            order.append(number)
-            connection.answer()
+    async def write(number):
+        connection = Connection(budget)
+        await connection.receive(MAX_BYTES + MIB)
+        order.append(number)
+        connection.answer()
 
-        await asyncio.gather(*map(write, range(4)))
-        assert order == [0, 1, 2, 3]
-
-    run_virtually(story())
+    await asyncio.gather(*map(write, range(4)))
+    assert order == [0, 1, 2, 3]
 
 
-def test_endless_pipeline_gives_way_once_it_has_an_answer():
-    async def story():
-        budget = RequestBudget()
-        pipeline = Connection(budget)
-        await pipeline.receive(BUDGET_BYTES + GRANT_BYTES)
-        pipeline.execute()
-        other = Share(lambda: None, lambda: None)
-        budget.update(other, MIB, is_executing=False)
-        pipeline.share.count_received(GRANT_BYTES)
-        budget.update(pipeline.share, BUDGET_BYTES, is_executing=False)
-        await asyncio.sleep(0)
-        assert pipeline.share.is_waiting
-        assert not other.is_waiting
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_endless_pipeline_gives_way_once_it_has_an_answer():
+    budget = RequestBudget()
+    pipeline = Connection(budget)
+    await pipeline.receive(BUDGET_BYTES + GRANT_BYTES)
+    pipeline.execute()
+    other = Share(lambda: None, lambda: None)
+    budget.update(other, MIB, is_executing=False)
+    pipeline.share.count_received(GRANT_BYTES)
+    budget.update(pipeline.share, BUDGET_BYTES, is_executing=False)
+    await asyncio.sleep(0)
+    assert pipeline.share.is_waiting
+    assert not other.is_waiting
 
 
-def test_request_that_is_being_executed_keeps_its_memory_however_long_that_takes():
-    async def story():
-        budget = RequestBudget()
-        first = Connection(budget)
-        await first.receive(MAX_BYTES)
-        first.execute()
-        asyncio.get_running_loop().call_later(2 * STALLED_S, first.answer)
-        assert await duration_of(Connection(budget).receive(MIB)) >= 2 * STALLED_S - CHECK_INTERVAL_S
-        assert not first.is_dropped
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_request_that_is_being_executed_keeps_its_memory_however_long_that_takes():
+    budget = RequestBudget()
+    first = Connection(budget)
+    await first.receive(MAX_BYTES)
+    first.execute()
+    asyncio.get_running_loop().call_later(2 * STALLED_S, first.answer)
+    assert await duration_of(Connection(budget).receive(MIB)) >= 2 * STALLED_S - CHECK_INTERVAL_S
+    assert not first.is_dropped
 
 
-def test_stalled_client_delays_others_briefly_and_keeps_its_request():
-    async def story():
-        budget = RequestBudget()
-        stalled = Connection(budget)
-        await stalled.receive(2 * BUDGET_BYTES)
-        assert await duration_of(Connection(budget).receive(8 * MIB)) < SLOW_S
-        assert not stalled.is_dropped
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_stalled_client_delays_others_briefly_and_keeps_its_request():
+    budget = RequestBudget()
+    stalled = Connection(budget)
+    await stalled.receive(2 * BUDGET_BYTES)
+    assert await duration_of(Connection(budget).receive(8 * MIB)) < SLOW_S
+    assert not stalled.is_dropped
 
 
-def test_stalled_client_loses_its_request_if_others_need_the_memory():
-    async def story():
-        budget = RequestBudget()
-        stalled = Connection(budget)
-        await stalled.receive(MAX_BYTES)
-        assert await duration_of(Connection(budget).receive(MIB)) < STALLED_S
-        assert stalled.is_dropped
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_stalled_client_loses_its_request_if_others_need_the_memory():
+    budget = RequestBudget()
+    stalled = Connection(budget)
+    await stalled.receive(MAX_BYTES)
+    assert await duration_of(Connection(budget).receive(MIB)) < STALLED_S
+    assert stalled.is_dropped
 
 
-def test_stalled_client_keeps_its_request_while_no_other_waits():
-    async def story():
-        stalled = Connection(RequestBudget())
-        await stalled.receive(MAX_BYTES)
-        await asyncio.sleep(2 * STALLED_S)
-        assert not stalled.is_dropped
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_stalled_client_keeps_its_request_while_no_other_waits():
+    stalled = Connection(RequestBudget())
+    await stalled.receive(MAX_BYTES)
+    await asyncio.sleep(2 * STALLED_S)
+    assert not stalled.is_dropped
 
 
-def test_slow_client_keeps_its_request_although_others_wait():
-    async def story():
-        budget = RequestBudget()
-        slow = Connection(budget)
-        await slow.receive(MAX_BYTES)
-        other = asyncio.create_task(Connection(budget).receive(MIB))
-        for _ in range(4):
-            await asyncio.sleep(STALLED_S / 2)
-            slow.share.count_received(1000)
-        assert not slow.is_dropped
-        slow.answer()
-        await other
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_slow_client_keeps_its_request_although_others_wait():
+    budget = RequestBudget()
+    slow = Connection(budget)
+    await slow.receive(MAX_BYTES)
+    other = asyncio.create_task(Connection(budget).receive(MIB))
+    for _ in range(4):
+        await asyncio.sleep(STALLED_S / 2)
+        slow.share.count_received(1000)
+    assert not slow.is_dropped
+    slow.answer()
+    await other

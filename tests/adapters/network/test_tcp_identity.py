@@ -40,19 +40,16 @@ def port_of(server: TcpServer) -> int:
 
 
 @on_each_loop
-def test_nodes_of_one_cluster_accept_each_other(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of()) as server:
-            ways = connector("ours", "n1")
-            peer = ways("n2", server.address)
-            peer.send(vote())
-            await handler.until(lambda: handler.messages)
-            assert await peer.request(ClientRequest(b"x"), 20) == OK
-            assert (peer.refusal, ways.refusals()) == ("", {})
-            await peer.close()
-
-    run(story(), loop_factory)
+async def test_nodes_of_one_cluster_accept_each_other(loop_factory: LoopFactory | None) -> None:
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of()) as server:
+        ways = connector("ours", "n1")
+        peer = ways("n2", server.address)
+        peer.send(vote())
+        await handler.until(lambda: handler.messages)
+        assert await peer.request(ClientRequest(b"x"), 20) == OK
+        assert (peer.refusal, ways.refusals()) == ("", {})
+        await peer.close()
 
 
 @on_each_loop
@@ -89,36 +86,30 @@ def test_message_from_another_cluster_or_for_another_server_is_refused(
 
 
 @on_each_loop
-def test_first_request_on_a_refused_connection_gets_the_reason(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        async with serving(Recorder(), server_of()) as server:
-            peer = connector("theirs", "n1")("n2", server.address)
-            answer = await peer.request(ClientRequest(b"x"), 20)
-            reason = "this is a server of cluster ours, not of theirs"
-            assert answer == Answer(AnswerStatus.REFUSED, reason=reason)
-            await peer.close()
-
-    run(story(), loop_factory)
+async def test_first_request_on_a_refused_connection_gets_the_reason(loop_factory: LoopFactory | None) -> None:
+    async with serving(Recorder(), server_of()) as server:
+        peer = connector("theirs", "n1")("n2", server.address)
+        answer = await peer.request(ClientRequest(b"x"), 20)
+        reason = "this is a server of cluster ours, not of theirs"
+        assert answer == Answer(AnswerStatus.REFUSED, reason=reason)
+        await peer.close()
 
 
 @on_each_loop
-def test_two_clusters_refuse_each_other_in_both_directions(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        handlers = Recorder(), Recorder()
-        servers = server_of("one", "n1"), server_of("two", "n2")
-        async with serving(handlers[0], servers[0]), serving(handlers[1], servers[1]):
-            there = connector("one", "n1")("n2", servers[1].address)
-            back = connector("two", "n2")("n1", servers[0].address)
-            there.send(vote())
-            back.send(vote())
-            await eventually(lambda: there.refusal and back.refusal)
-            assert there.refusal == "this is a server of cluster two, not of one"
-            assert back.refusal == "this is a server of cluster one, not of two"
-            assert handlers[0].messages == handlers[1].messages == []
-            await there.close()
-            await back.close()
-
-    run(story(), loop_factory)
+async def test_two_clusters_refuse_each_other_in_both_directions(loop_factory: LoopFactory | None) -> None:
+    handlers = Recorder(), Recorder()
+    servers = server_of("one", "n1"), server_of("two", "n2")
+    async with serving(handlers[0], servers[0]), serving(handlers[1], servers[1]):
+        there = connector("one", "n1")("n2", servers[1].address)
+        back = connector("two", "n2")("n1", servers[0].address)
+        there.send(vote())
+        back.send(vote())
+        await eventually(lambda: there.refusal and back.refusal)
+        assert there.refusal == "this is a server of cluster two, not of one"
+        assert back.refusal == "this is a server of cluster one, not of two"
+        assert handlers[0].messages == handlers[1].messages == []
+        await there.close()
+        await back.close()
 
 
 @on_each_loop
@@ -139,60 +130,52 @@ def test_node_with_another_protocol_version_is_refused_whatever_it_sends(loop_fa
 
 
 @on_each_loop
-def test_each_server_accepts_clients(loop_factory: LoopFactory | None) -> None:
+async def test_each_server_accepts_clients(loop_factory: LoopFactory | None) -> None:
     """A client uses the address of the leader, and does not know ids for certain."""
-
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of()) as server:
-            client = connect("any name", server.address)
-            assert await client.request(ClientQuery(b"x"), 20) == OK
-            await client.close()
-
-    run(story(), loop_factory)
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of()) as server:
+        client = connect("any name", server.address)
+        assert await client.request(ClientQuery(b"x"), 20) == OK
+        await client.close()
 
 
 @on_each_loop
-def test_server_that_learns_its_cluster_id_closes_connections_of_other_clusters(
+async def test_server_that_learns_its_cluster_id_closes_connections_of_other_clusters(
     loop_factory: LoopFactory | None,
 ) -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of(cluster_id="")) as server, raw_connection(server.address) as client:
-            await client.send_all(hello())
-            assert await client.receive_frame() == MET
-            peer = connector("theirs", "n1")("n2", server.address)
-            peer.send(vote(1))
-            await handler.until(lambda: handler.messages)
-            server.cluster_id = "ours"
-            peer.send(vote(2))
-            await eventually(lambda: peer.refusal)
-            assert handler.messages == [vote(1)]
-            answer = await peer.request(ClientRequest(b"x"), 20)
-            assert (answer.status, answer.reason) == (AnswerStatus.REFUSED, peer.refusal)
-            await peer.close()
-            await client.send_all(frame(FrameKind.MESSAGE, encode(vote(3))))  # Clients are still accepted.
-            await handler.until(lambda: handler.messages == [vote(1), vote(3)])
-
-    run(story(), loop_factory)
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of(cluster_id="")) as server, raw_connection(server.address) as client:
+        await client.send_all(hello())
+        assert await client.receive_frame() == MET
+        peer = connector("theirs", "n1")("n2", server.address)
+        peer.send(vote(1))
+        await handler.until(lambda: handler.messages)
+        server.cluster_id = "ours"
+        peer.send(vote(2))
+        await eventually(lambda: peer.refusal)
+        assert handler.messages == [vote(1)]
+        answer = await peer.request(ClientRequest(b"x"), 20)
+        assert (answer.status, answer.reason) == (AnswerStatus.REFUSED, peer.refusal)
+        await peer.close()
+        await client.send_all(frame(FrameKind.MESSAGE, encode(vote(3))))  # Clients are still accepted.
+        await handler.until(lambda: handler.messages == [vote(1), vote(3)])
 
 
 @on_each_loop
-def test_node_that_learns_its_cluster_id_sends_it_with_its_next_connection(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of()) as server:
-            ways = connector("", "n1")
-            peer = ways("n2", server.address)
-            peer.stays_connected = True
-            assert await peer.request(ClientQuery(b"x"), 20) == OK
-            ways.cluster_id = "theirs"
-            await server.stop()
-            await server.start(handler)
-            await eventually(lambda: peer.refusal)
-            await peer.close()
-
-    run(story(), loop_factory)
+async def test_node_that_learns_its_cluster_id_sends_it_with_its_next_connection(
+    loop_factory: LoopFactory | None,
+) -> None:
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of()) as server:
+        ways = connector("", "n1")
+        peer = ways("n2", server.address)
+        peer.stays_connected = True
+        assert await peer.request(ClientQuery(b"x"), 20) == OK
+        ways.cluster_id = "theirs"
+        await server.stop()
+        await server.start(handler)
+        await eventually(lambda: peer.refusal)
+        await peer.close()
 
 
 @on_each_loop
@@ -247,26 +230,23 @@ def test_refused_node_retries_after_a_long_pause_and_drops_messages_meanwhile(
 
 
 @on_each_loop
-def test_refused_node_is_accepted_after_the_address_is_corrected(
+async def test_refused_node_is_accepted_after_the_address_is_corrected(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(requester, "_REFUSED_PAUSE_S", 0.02)
 
-    async def story() -> None:
-        async with serving(Recorder(), server_of("theirs")) as wrong:
-            port = port_of(wrong)
-            ways = connector("ours", "n1")
-            peer = ways("n2", wrong.address)
-            peer.send(vote(1))
-            await eventually(lambda: peer.refusal)
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, server_of(port=port)):
-            await eventually(lambda: handler.messages, meanwhile=lambda: peer.send(vote(2)))
-            assert (peer.refusal, ways.refusals()) == ("", {})
-            assert await peer.request(ClientRequest(b"x"), 20) == OK
-            await peer.close()
-
-    run(story(), loop_factory)
+    async with serving(Recorder(), server_of("theirs")) as wrong:
+        port = port_of(wrong)
+        ways = connector("ours", "n1")
+        peer = ways("n2", wrong.address)
+        peer.send(vote(1))
+        await eventually(lambda: peer.refusal)
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, server_of(port=port)):
+        await eventually(lambda: handler.messages, meanwhile=lambda: peer.send(vote(2)))
+        assert (peer.refusal, ways.refusals()) == ("", {})
+        assert await peer.request(ClientRequest(b"x"), 20) == OK
+        await peer.close()
 
 
 @pytest.mark.parametrize(
@@ -280,15 +260,12 @@ def test_ids_that_cannot_be_sent_are_refused_immediately(cluster_id: str, server
 
 
 @on_each_loop
-def test_longest_ids_can_be_sent(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        cluster_id, own_id, server_id = '"' * 1_024, "\1" * 1_024, "ñ" * 512
-        async with serving(Recorder(answer=lambda _: OK), server_of(cluster_id, server_id)) as server:
-            peer = connector(cluster_id, own_id)(server_id, server.address)
-            assert await peer.request(ClientQuery(b"x"), 20) == OK
-            await peer.close()
-            stranger = connector("\1" * 1_024, own_id)(server_id, server.address)
-            assert (await stranger.request(ClientQuery(b"x"), 20)).status is AnswerStatus.REFUSED
-            await stranger.close()
-
-    run(story(), loop_factory)
+async def test_longest_ids_can_be_sent(loop_factory: LoopFactory | None) -> None:
+    cluster_id, own_id, server_id = '"' * 1_024, "\1" * 1_024, "ñ" * 512
+    async with serving(Recorder(answer=lambda _: OK), server_of(cluster_id, server_id)) as server:
+        peer = connector(cluster_id, own_id)(server_id, server.address)
+        assert await peer.request(ClientQuery(b"x"), 20) == OK
+        await peer.close()
+        stranger = connector("\1" * 1_024, own_id)(server_id, server.address)
+        assert (await stranger.request(ClientQuery(b"x"), 20)).status is AnswerStatus.REFUSED
+        await stranger.close()

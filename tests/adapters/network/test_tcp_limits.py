@@ -16,7 +16,6 @@ from tests.adapters.network.tcp_lab import (
     hello,
     on_each_loop,
     raw_connection,
-    run,
     serving,
 )
 from tests.support.recorder import Recorder, eventually, vote
@@ -53,75 +52,65 @@ def long_user_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.ci
 @on_each_loop
-def test_request_above_the_size_limit_is_refused_immediately_and_not_sent(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        nowhere = connect("n2", "127.0.0.1:1")
-        answer = await nowhere.request(ClientRequest(bytes(requester._MAX_REQUEST_BYTES)), 20)
-        assert answer.status is AnswerStatus.REFUSED
-        assert str(requester._MAX_REQUEST_BYTES) in answer.reason
-        await nowhere.close()
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler) as server:
-            peer = connect("n2", server.address)
-            assert await peer.request(ClientRequest(bytes(requester._MAX_REQUEST_BYTES - 100)), 20) == OK
-            assert len(handler.requests) == 1
-            await peer.close()
-
-    run(story(), loop_factory)
-
-
-def test_invalid_request_is_refused_with_a_reason_and_not_sent() -> None:
-    async def story() -> None:
-        peer = connect("n2", "127.0.0.1:1")
-        for request, reason in (
-            (AddServer("n\udcff"), "an id is not valid Unicode"),
-            (AddServer("n4", "host"), "an address must be host:port"),
-            (ClientRequest(b"", client_id=-1), "-1"),
-            (ClientQuery(b"", max_staleness_s=float("nan")), "not nan"),
-        ):
-            answer = await peer.request(request, 20)
-            assert answer.status is AnswerStatus.REFUSED
-            assert reason in answer.reason
+async def test_request_above_the_size_limit_is_refused_immediately_and_not_sent(
+    loop_factory: LoopFactory | None,
+) -> None:
+    nowhere = connect("n2", "127.0.0.1:1")
+    answer = await nowhere.request(ClientRequest(bytes(requester._MAX_REQUEST_BYTES)), 20)
+    assert answer.status is AnswerStatus.REFUSED
+    assert str(requester._MAX_REQUEST_BYTES) in answer.reason
+    await nowhere.close()
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler) as server:
+        peer = connect("n2", server.address)
+        assert await peer.request(ClientRequest(bytes(requester._MAX_REQUEST_BYTES - 100)), 20) == OK
+        assert len(handler.requests) == 1
         await peer.close()
 
-    run(story(), None)
+
+async def test_invalid_request_is_refused_with_a_reason_and_not_sent() -> None:
+    peer = connect("n2", "127.0.0.1:1")
+    for request, reason in (
+        (AddServer("n\udcff"), "an id is not valid Unicode"),
+        (AddServer("n4", "host"), "an address must be host:port"),
+        (ClientRequest(b"", client_id=-1), "-1"),
+        (ClientQuery(b"", max_staleness_s=float("nan")), "not nan"),
+    ):
+        answer = await peer.request(request, 20)
+        assert answer.status is AnswerStatus.REFUSED
+        assert reason in answer.reason
+    await peer.close()
 
 
 @pytest.mark.ci
 @on_each_loop
-def test_answer_larger_than_a_frame_arrives_and_the_connection_stays_usable(
+async def test_answer_larger_than_a_frame_arrives_and_the_connection_stays_usable(
     loop_factory: LoopFactory | None,
 ) -> None:
-    async def story() -> None:
-        large = Answer(AnswerStatus.OK, bytes(34 * MIB))
-        handler = Recorder()
-        async with serving(handler) as server:
-            peer = connect("n2", server.address)
-            asked = [asyncio.create_task(peer.request(ClientRequest(b"x"), 20)) for _ in range(2)]
-            await handler.until(lambda: len(handler.requests) == 2)
-            handler.on_answers[0](large)
-            assert await asked[0] == large
-            handler.on_answers[1](OK)
-            assert await asked[1] == OK
-            await peer.close()
-
-    run(story(), loop_factory)
+    large = Answer(AnswerStatus.OK, bytes(34 * MIB))
+    handler = Recorder()
+    async with serving(handler) as server:
+        peer = connect("n2", server.address)
+        asked = [asyncio.create_task(peer.request(ClientRequest(b"x"), 20)) for _ in range(2)]
+        await handler.until(lambda: len(handler.requests) == 2)
+        handler.on_answers[0](large)
+        assert await asked[0] == large
+        handler.on_answers[1](OK)
+        assert await asked[1] == OK
+        await peer.close()
 
 
 @on_each_loop
-def test_largest_entry_can_be_sent(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        handler = Recorder()
-        async with serving(handler) as server:
-            peer = connect("n2", server.address)
-            sent = [batch(1, tcp_peer._WRITE_BYTES - 100), batch(2, MAX_ENTRY_BYTES), batch(3, 1)]
-            for message in sent:
-                peer.send(message)
-            await handler.until(lambda: len(handler.messages) == 3)
-            assert handler.messages == sent
-            await peer.close()
-
-    run(story(), loop_factory)
+async def test_largest_entry_can_be_sent(loop_factory: LoopFactory | None) -> None:
+    handler = Recorder()
+    async with serving(handler) as server:
+        peer = connect("n2", server.address)
+        sent = [batch(1, tcp_peer._WRITE_BYTES - 100), batch(2, MAX_ENTRY_BYTES), batch(3, 1)]
+        for message in sent:
+            peer.send(message)
+        await handler.until(lambda: len(handler.messages) == 3)
+        assert handler.messages == sent
+        await peer.close()
 
 
 # --- Limits for connections and requests ----------------------------------------------------------
@@ -152,87 +141,75 @@ async def connect_silently(stack, address, count):
 @on_each_loop
 @pytest.mark.parametrize("connector", [tcp_connector, grpc_connector], ids=["tcp", "grpc"])
 @pytest.mark.parametrize("crowd", [connect_clients, connect_grpc_clients, connect_silently])
-def test_peer_gets_and_keeps_a_place_at_a_full_port(loop_factory, connector, crowd):
-    async def story():
-        held = []
-        handler = Recorder(answer=lambda request: OK)
-        async with serving(handler, TcpServer(max_connections=8)) as server, AsyncExitStack() as stack:
-            await crowd(stack, server.address, 12)
-            peer = connector("cluster", "n1")("n2", server.address)
-            stack.push_async_callback(peer.close)
-            await eventually(lambda: handler.messages, meanwhile=lambda: peer.send(vote(1)))
-            answer_at_once, handler.request = handler.request, lambda request, on_answer: held.append(on_answer)
-            waiting = asyncio.create_task(peer.request(ClientRequest(b"1"), 20))
-            await eventually(lambda: held)
-            handler.request = answer_at_once
-            await crowd(stack, server.address, 12)
-            held[0](OK)
-            assert await waiting == OK
-
-    run(story(), loop_factory)
+async def test_peer_gets_and_keeps_a_place_at_a_full_port(loop_factory, connector, crowd):
+    held = []
+    handler = Recorder(answer=lambda request: OK)
+    async with serving(handler, TcpServer(max_connections=8)) as server, AsyncExitStack() as stack:
+        await crowd(stack, server.address, 12)
+        peer = connector("cluster", "n1")("n2", server.address)
+        stack.push_async_callback(peer.close)
+        await eventually(lambda: handler.messages, meanwhile=lambda: peer.send(vote(1)))
+        answer_at_once, handler.request = handler.request, lambda request, on_answer: held.append(on_answer)
+        waiting = asyncio.create_task(peer.request(ClientRequest(b"1"), 20))
+        await eventually(lambda: held)
+        handler.request = answer_at_once
+        await crowd(stack, server.address, 12)
+        held[0](OK)
+        assert await waiting == OK
 
 
 @on_each_loop
-def test_new_connection_displaces_only_a_client_beyond_three_quarters_of_the_places(loop_factory):
-    async def story():
-        async with (
-            serving(Recorder(answer=lambda _: OK), TcpServer(max_connections=4)) as server,
-            AsyncExitStack() as stack,
-        ):
-            clients = await connect_clients(stack, server.address, 5)
-            assert await clients.pop(3).receive_frame() is None
-            for client in clients:
-                await client.send_all(frame(FrameKind.REQUEST, write_request(1, ClientRequest(b"1"))))
-                assert (await client.receive_frame())[0] == FrameKind.ANSWER
-
-    run(story(), loop_factory)
+async def test_new_connection_displaces_only_a_client_beyond_three_quarters_of_the_places(loop_factory):
+    async with (
+        serving(Recorder(answer=lambda _: OK), TcpServer(max_connections=4)) as server,
+        AsyncExitStack() as stack,
+    ):
+        clients = await connect_clients(stack, server.address, 5)
+        assert await clients.pop(3).receive_frame() is None
+        for client in clients:
+            await client.send_all(frame(FrameKind.REQUEST, write_request(1, ClientRequest(b"1"))))
+            assert (await client.receive_frame())[0] == FrameKind.ANSWER
 
 
 @on_each_loop
-def test_connection_is_closed_if_peers_have_all_places(loop_factory):
-    async def story():
-        async with serving(Recorder(), TcpServer(max_connections=2)) as server, AsyncExitStack() as stack:
-            await connect_clients(stack, server.address, 2, Claim("", "n1", ""))
-            async with raw_connection(server.address) as one_more:
-                await one_more.send_all(hello())
-                assert await one_more.receive_frame() is None
-
-    run(story(), loop_factory)
+async def test_connection_is_closed_if_peers_have_all_places(loop_factory):
+    async with serving(Recorder(), TcpServer(max_connections=2)) as server, AsyncExitStack() as stack:
+        await connect_clients(stack, server.address, 2, Claim("", "n1", ""))
+        async with raw_connection(server.address) as one_more:
+            await one_more.send_all(hello())
+            assert await one_more.receive_frame() is None
 
 
 @on_each_loop
-def test_server_stops_reading_at_the_limit_of_open_requests_until_some_are_answered(
+async def test_server_stops_reading_at_the_limit_of_open_requests_until_some_are_answered(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sessions, "MAX_OPEN_REQUESTS", 10)
 
-    async def story() -> None:
-        handler = Recorder()
+    handler = Recorder()
 
-        def heard() -> list[bytes]:
-            return [request.command for request in handler.requests if isinstance(request, ClientRequest)]
+    def heard() -> list[bytes]:
+        return [request.command for request in handler.requests if isinstance(request, ClientRequest)]
 
-        async with (
-            serving(handler) as server,
-            raw_connection(server.address) as busy,
-            raw_connection(server.address) as other,
-        ):
-            for wire in (busy, other):
-                await wire.send_all(hello())
-                assert await wire.receive_frame() == MET
-            for number in range(10):
-                await busy.send_all(frame(FrameKind.REQUEST, write_request(number, ClientRequest(b"%d" % number))))
-                await handler.until(lambda number=number: len(handler.requests) == number + 1)  # type: ignore[misc]
-            await busy.send_all(frame(FrameKind.REQUEST, write_request(10, ClientRequest(b"10"))))
-            for turn in range(3):  # If the server had read it, it would have arrived before these.
-                await other.send_all(frame(FrameKind.REQUEST, write_request(turn, ClientRequest(b"other"))))
-                await handler.until(lambda turn=turn: heard().count(b"other") == turn + 1)  # type: ignore[misc]
-            assert b"10" not in heard()
-            handler.on_answers[4](OK)
-            await handler.until(lambda: b"10" in heard())
-            assert (await busy.receive_frame() or (0, b""))[0] == FrameKind.ANSWER
-
-    run(story(), loop_factory)
+    async with (
+        serving(handler) as server,
+        raw_connection(server.address) as busy,
+        raw_connection(server.address) as other,
+    ):
+        for wire in (busy, other):
+            await wire.send_all(hello())
+            assert await wire.receive_frame() == MET
+        for number in range(10):
+            await busy.send_all(frame(FrameKind.REQUEST, write_request(number, ClientRequest(b"%d" % number))))
+            await handler.until(lambda number=number: len(handler.requests) == number + 1)  # type: ignore[misc]
+        await busy.send_all(frame(FrameKind.REQUEST, write_request(10, ClientRequest(b"10"))))
+        for turn in range(3):  # If the server had read it, it would have arrived before these.
+            await other.send_all(frame(FrameKind.REQUEST, write_request(turn, ClientRequest(b"other"))))
+            await handler.until(lambda turn=turn: heard().count(b"other") == turn + 1)  # type: ignore[misc]
+        assert b"10" not in heard()
+        handler.on_answers[4](OK)
+        await handler.until(lambda: b"10" in heard())
+        assert (await busy.receive_frame() or (0, b""))[0] == FrameKind.ANSWER
 
 
 # --- Slow readers ---------------------------------------------------------------------------------
@@ -278,7 +255,7 @@ class SlowServer:
 
 @on_each_loop
 @pytest.mark.usefixtures("long_user_timeout")
-def test_server_that_does_not_read_uses_limited_memory_and_small_messages_are_sent_first(
+async def test_server_that_does_not_read_uses_limited_memory_and_small_messages_are_sent_first(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(outbox, "MAX_WAITING_BYTES", 8 * MIB)
@@ -287,83 +264,71 @@ def test_server_that_does_not_read_uses_limited_memory_and_small_messages_are_se
     # buffered.
     in_system = (6 + 16 + 2) * 2
 
-    async def story() -> None:
-        deaf = SlowServer()
-        peer = connect("n2", deaf.address)
-        peer.send(vote(5))
-        await deaf.welcome()
-        await deaf.read_until(5)
-        for number in range(100):
-            peer.send(batch(number, MIB))
-            await asyncio.sleep(0)  # Lets the loop write what fits.
-        for _ in range(100):
-            peer.send(vote(7))
-        peer.send(vote(9))
-        await deaf.read_until(9)
-        before = sum(isinstance(message, AppendEntries) for message in deaf.messages)
-        await eventually(lambda: True)
-        peer.send(AppendEntries(8, "n1", 0, 0))
-        await deaf.read_until(8)
-        arrived = [message for message in deaf.messages if isinstance(message, AppendEntries) and message.term == 1]
-        assert in_outbox <= len(arrived) <= in_outbox + in_system
-        assert [message.prev_log_index for message in arrived] == list(range(len(arrived))), "in order, and no gap"
-        assert len(arrived) - before >= in_outbox - 1, "the votes passed all that was not handed on yet"
-        await peer.close()
-        deaf.close()
-
-    run(story(), loop_factory)
+    deaf = SlowServer()
+    peer = connect("n2", deaf.address)
+    peer.send(vote(5))
+    await deaf.welcome()
+    await deaf.read_until(5)
+    for number in range(100):
+        peer.send(batch(number, MIB))
+        await asyncio.sleep(0)  # Lets the loop write what fits.
+    for _ in range(100):
+        peer.send(vote(7))
+    peer.send(vote(9))
+    await deaf.read_until(9)
+    before = sum(isinstance(message, AppendEntries) for message in deaf.messages)
+    await eventually(lambda: True)
+    peer.send(AppendEntries(8, "n1", 0, 0))
+    await deaf.read_until(8)
+    arrived = [message for message in deaf.messages if isinstance(message, AppendEntries) and message.term == 1]
+    assert in_outbox <= len(arrived) <= in_outbox + in_system
+    assert [message.prev_log_index for message in arrived] == list(range(len(arrived))), "in order, and no gap"
+    assert len(arrived) - before >= in_outbox - 1, "the votes passed all that was not handed on yet"
+    await peer.close()
+    deaf.close()
 
 
 @pytest.mark.ci
 @on_each_loop
 @pytest.mark.usefixtures("long_user_timeout")
-def test_server_stops_reading_from_a_client_that_does_not_read_its_answers(
+async def test_server_stops_reading_from_a_client_that_does_not_read_its_answers(
     loop_factory: LoopFactory | None,
 ) -> None:
     size, total = 128 * 1024, 800  # 100 MiB in each direction: more than any system buffers.
 
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: Answer(AnswerStatus.OK, bytes(size)))
-        async with serving(handler) as server, raw_connection(server.address) as wire:
-            await wire.send_all(hello())
-            assert await wire.receive_frame() == MET
-            wire.writer.transport.pause_reading()  # type: ignore[attr-defined]
-            requests = (frame(FrameKind.REQUEST, write_request(n, ClientRequest(bytes(size)))) for n in range(total))
-            asking = asyncio.create_task(wire.send_all(*requests))
-            heard = -1
-            while heard != len(handler.requests):  # Until the server stops reading; ending too early is harmless.
-                heard = len(handler.requests)
-                await asyncio.sleep(0.2)
-            assert heard < total
-            wire.writer.transport.resume_reading()  # type: ignore[attr-defined]
-            answers = [await wire.receive_frame() for _ in range(total)]
-            await asking
-            assert [int.from_bytes(answer[1][:8], "little") for answer in answers if answer] == list(range(total))
-
-    run(story(), loop_factory)
+    handler = Recorder(answer=lambda _: Answer(AnswerStatus.OK, bytes(size)))
+    async with serving(handler) as server, raw_connection(server.address) as wire:
+        await wire.send_all(hello())
+        assert await wire.receive_frame() == MET
+        wire.writer.transport.pause_reading()  # type: ignore[attr-defined]
+        requests = (frame(FrameKind.REQUEST, write_request(n, ClientRequest(bytes(size)))) for n in range(total))
+        asking = asyncio.create_task(wire.send_all(*requests))
+        heard = -1
+        while heard != len(handler.requests):  # Until the server stops reading; ending too early is harmless.
+            heard = len(handler.requests)
+            await asyncio.sleep(0.2)
+        assert heard < total
+        wire.writer.transport.resume_reading()  # type: ignore[attr-defined]
+        answers = [await wire.receive_frame() for _ in range(total)]
+        await asking
+        assert [int.from_bytes(answer[1][:8], "little") for answer in answers if answer] == list(range(total))
 
 
 @on_each_loop
-def test_node_learns_that_a_frame_of_a_peer_is_still_arriving(loop_factory):
-    async def story():
-        handler = Recorder()
-        async with serving(handler) as server, raw_connection(server.address) as wire:
-            await wire.send_all(hello(Claim("", "n1", "")))
-            assert await wire.receive_frame() == (FrameKind.WELCOME, b"")
-            await wire.send_all(frame(FrameKind.MESSAGE, bytes(MIB))[:100])
-            await eventually(lambda: handler.slow_senders, lambda: wire.writer.write(b"\0"))
-            assert handler.slow_senders[0] == "n1"
-
-    run(story(), loop_factory)
+async def test_node_learns_that_a_frame_of_a_peer_is_still_arriving(loop_factory):
+    handler = Recorder()
+    async with serving(handler) as server, raw_connection(server.address) as wire:
+        await wire.send_all(hello(Claim("", "n1", "")))
+        assert await wire.receive_frame() == (FrameKind.WELCOME, b"")
+        await wire.send_all(frame(FrameKind.MESSAGE, bytes(MIB))[:100])
+        await eventually(lambda: handler.slow_senders, lambda: wire.writer.write(b"\0"))
+        assert handler.slow_senders[0] == "n1"
 
 
-def test_time_in_which_a_request_was_not_sent_is_taken_off_its_timeout() -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler) as server:
-            peer = connect("n2", server.address)
-            await peer.request(ClientRequest(b"waits for the connection", timeout_s=20.0), 20)
-            await peer.close()
-        assert 0 < handler.requests[0].timeout_s < 20
-
-    run(story(), None)
+async def test_time_in_which_a_request_was_not_sent_is_taken_off_its_timeout() -> None:
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler) as server:
+        peer = connect("n2", server.address)
+        await peer.request(ClientRequest(b"waits for the connection", timeout_s=20.0), 20)
+        await peer.close()
+    assert 0 < handler.requests[0].timeout_s < 20

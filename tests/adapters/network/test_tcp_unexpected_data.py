@@ -14,7 +14,6 @@ from tests.adapters.network.tcp_lab import (
     hello,
     on_each_loop,
     raw_connection,
-    run,
     serving,
 )
 from tests.support.recorder import Recorder, vote
@@ -81,111 +80,93 @@ async def unaffected_server() -> AsyncIterator[tuple[TcpServer, Recorder]]:
     ],
     ids=lambda garbage: repr(garbage[:16]),
 )
-def test_garbage_at_the_port_does_not_affect_other_connections(
+async def test_garbage_at_the_port_does_not_affect_other_connections(
     loop_factory: LoopFactory | None, garbage: bytes
 ) -> None:
-    async def story() -> None:
-        async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
-            wire.writer.write(garbage)
-            with suppress(OSError):  # The connection may be closed already.
-                wire.writer.write_eof()
-            async with asyncio.timeout(20):
-                with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):
-                    await wire.reader.readexactly(2**20)
-
-    run(story(), loop_factory)
+    async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
+        wire.writer.write(garbage)
+        with suppress(OSError):  # The connection may be closed already.
+            wire.writer.write_eof()
+        async with asyncio.timeout(20):
+            with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):
+                await wire.reader.readexactly(2**20)
 
 
 @on_each_loop
 @pytest.mark.parametrize("garbage", [b"POST", b"tf-raft2", b"\xff"], ids=repr)
-def test_client_with_a_foreign_protocol_is_disconnected_immediately(
+async def test_client_with_a_foreign_protocol_is_disconnected_immediately(
     loop_factory: LoopFactory | None, garbage: bytes
 ) -> None:
-    async def story() -> None:
-        async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
-            await wire.send_all(garbage)
-            assert await wire.receive_frame() is None
-
-    run(story(), loop_factory)
+    async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
+        await wire.send_all(garbage)
+        assert await wire.receive_frame() is None
 
 
 @on_each_loop
 @pytest.mark.parametrize("said", [b"", b"P", GREETING[:3], GREETING, hello()[:-1]], ids=repr)
-def test_client_without_a_complete_hello_is_disconnected_after_a_timeout(
+async def test_client_without_a_complete_hello_is_disconnected_after_a_timeout(
     loop_factory: LoopFactory | None, said: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def story() -> None:
-        async with unaffected_server() as (server, _):
-            with monkeypatch.context() as patch:  # The ordinary client of the server keeps the usual timeout.
-                patch.setattr(sessions, "IDENTIFICATION_TIMEOUT_S", 0.1)
-                async with raw_connection(server.address) as wire:
-                    await wire.send_all(said)
-                    assert await wire.receive_frame() is None
-
-    run(story(), loop_factory)
+    async with unaffected_server() as (server, _):
+        with monkeypatch.context() as patch:  # The ordinary client of the server keeps the usual timeout.
+            patch.setattr(sessions, "IDENTIFICATION_TIMEOUT_S", 0.1)
+            async with raw_connection(server.address) as wire:
+                await wire.send_all(said)
+                assert await wire.receive_frame() is None
 
 
 @on_each_loop
-def test_idle_connection_stays_open_after_hello_or_with_grpc(
+async def test_idle_connection_stays_open_after_hello_or_with_grpc(
     loop_factory: LoopFactory | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sessions, "IDENTIFICATION_TIMEOUT_S", 0.1)
 
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with (
-            serving(handler) as server,
-            raw_connection(server.address) as ours,
-            raw_connection(server.address) as grpc,
-        ):
-            await ours.send_all(hello())
-            assert await ours.receive_frame() == MET
-            await grpc.send_all(PREFACE, SETTINGS)
-            await grpc.reader.readexactly(9)
-            # Connected last, and is disconnected: the timeout of the others had expired before.
-            async with raw_connection(server.address) as silent:
-                assert await silent.receive_frame() is None
-            await ours.send_all(frame(FrameKind.MESSAGE, encode(vote())))
-            await handler.until(lambda: handler.messages)
-            ping = b"\0\0\x08\6\0\0\0\0\0" + b"8 bytes!"
-            await grpc.send_all(ping)
-            async with asyncio.timeout(20):
-                await grpc.reader.readuntil(b"8 bytes!")
-
-    run(story(), loop_factory)
+    handler = Recorder(answer=lambda _: OK)
+    async with (
+        serving(handler) as server,
+        raw_connection(server.address) as ours,
+        raw_connection(server.address) as grpc,
+    ):
+        await ours.send_all(hello())
+        assert await ours.receive_frame() == MET
+        await grpc.send_all(PREFACE, SETTINGS)
+        await grpc.reader.readexactly(9)
+        # Connected last, and is disconnected: the timeout of the others had expired before.
+        async with raw_connection(server.address) as silent:
+            assert await silent.receive_frame() is None
+        await ours.send_all(frame(FrameKind.MESSAGE, encode(vote())))
+        await handler.until(lambda: handler.messages)
+        ping = b"\0\0\x08\6\0\0\0\0\0" + b"8 bytes!"
+        await grpc.send_all(ping)
+        async with asyncio.timeout(20):
+            await grpc.reader.readuntil(b"8 bytes!")
 
 
 @on_each_loop
-def test_greeting_can_arrive_in_any_pieces(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        handler = Recorder()
-        async with serving(handler) as server:
-            async with raw_connection(server.address) as wire:
-                for byte in hello():
-                    await wire.send_all(bytes([byte]))
-                    await asyncio.sleep(0.001)
-                assert await wire.receive_frame() == MET
-            async with raw_connection(server.address) as wire:
-                for byte in PREFACE + SETTINGS:
-                    await wire.send_all(bytes([byte]))
-                    await asyncio.sleep(0.001)
-                assert (await wire.reader.readexactly(9))[3] == 4, "SETTINGS of HTTP/2"
-
-    run(story(), loop_factory)
+async def test_greeting_can_arrive_in_any_pieces(loop_factory: LoopFactory | None) -> None:
+    handler = Recorder()
+    async with serving(handler) as server:
+        async with raw_connection(server.address) as wire:
+            for byte in hello():
+                await wire.send_all(bytes([byte]))
+                await asyncio.sleep(0.001)
+            assert await wire.receive_frame() == MET
+        async with raw_connection(server.address) as wire:
+            for byte in PREFACE + SETTINGS:
+                await wire.send_all(bytes([byte]))
+                await asyncio.sleep(0.001)
+            assert (await wire.reader.readexactly(9))[3] == 4, "SETTINGS of HTTP/2"
 
 
 @on_each_loop
-def test_grpc_is_accepted_at_the_same_port(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler, TcpServer(cluster_id="ours", server_id="n2")) as server:
-            assert await identify(server.address, 20) == Identification("ours", "n2")
-            async with raw_client(server.address) as stub:
-                assert await stub.clientQuery(pb.ClientQuery(query=b"x")) == pb.Answer(response=b"answer")
-                assert await stub.timeoutNow(pb.TimeoutNow(term=7)) == pb.TimeoutNowReply()
-            assert handler.messages[0].term == 7
-
-    run(story(), loop_factory)
+async def test_grpc_is_accepted_at_the_same_port(loop_factory: LoopFactory | None) -> None:
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler, TcpServer(cluster_id="ours", server_id="n2")) as server:
+        assert await identify(server.address, 20) == Identification("ours", "n2")
+        async with raw_client(server.address) as stub:
+            assert await stub.clientQuery(pb.ClientQuery(query=b"x")) == pb.Answer(response=b"answer")
+            assert await stub.timeoutNow(pb.TimeoutNow(term=7)) == pb.TimeoutNowReply()
+        assert handler.messages[0].term == 7
 
 
 # --- Protocol errors ------------------------------------------------------------------------------
@@ -212,72 +193,59 @@ def test_grpc_is_accepted_at_the_same_port(loop_factory: LoopFactory | None) -> 
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_client_with_a_protocol_error_gets_the_reason_and_is_disconnected(
+async def test_client_with_a_protocol_error_gets_the_reason_and_is_disconnected(
     loop_factory: LoopFactory | None, said: bytes, heard: list[Frame], why: str
 ) -> None:
-    async def story() -> None:
-        async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
-            await wire.send_all(said)
-            *before, (kind, text) = await wire.receive_until_closed()
-            assert (before, kind) == (heard, FrameKind.REFUSED)
-            assert why in text.decode()
-
-    run(story(), loop_factory)
+    async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
+        await wire.send_all(said)
+        *before, (kind, text) = await wire.receive_until_closed()
+        assert (before, kind) == (heard, FrameKind.REFUSED)
+        assert why in text.decode()
 
 
 @on_each_loop
-def test_frame_above_the_size_limit_is_refused_before_it_arrives(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
+async def test_frame_above_the_size_limit_is_refused_before_it_arrives(loop_factory: LoopFactory | None) -> None:
+    async with unaffected_server() as (server, _), raw_connection(server.address) as wire:
+        await wire.send_all(hello())
+        assert await wire.receive_frame() == MET
+        await wire.send_all(header(FrameKind.MESSAGE, MAX_FRAME_BYTES))
+        why = f"a frame must have 1 to {MAX_FRAME_BYTES} bytes, not {MAX_FRAME_BYTES + 1}".encode()
+        assert await wire.receive_until_closed() == [(FrameKind.REFUSED, why)]
+
+
+@on_each_loop
+async def test_malformed_message_ends_only_its_own_connection(loop_factory: LoopFactory | None) -> None:
+    handler = Recorder()
+    async with (
+        serving(handler) as server,
+        raw_connection(server.address) as good,
+        raw_connection(server.address) as bad,
+    ):
+        for wire in (good, bad):
             await wire.send_all(hello())
             assert await wire.receive_frame() == MET
-            await wire.send_all(header(FrameKind.MESSAGE, MAX_FRAME_BYTES))
-            why = f"a frame must have 1 to {MAX_FRAME_BYTES} bytes, not {MAX_FRAME_BYTES + 1}".encode()
-            assert await wire.receive_until_closed() == [(FrameKind.REFUSED, why)]
-
-    run(story(), loop_factory)
-
-
-@on_each_loop
-def test_malformed_message_ends_only_its_own_connection(loop_factory: LoopFactory | None) -> None:
-    async def story() -> None:
-        handler = Recorder()
-        async with (
-            serving(handler) as server,
-            raw_connection(server.address) as good,
-            raw_connection(server.address) as bad,
-        ):
-            for wire in (good, bad):
-                await wire.send_all(hello())
-                assert await wire.receive_frame() == MET
-            bodies = encode(vote(1)), b"\xffgarbage", encode(vote(2))
-            await bad.send_all(*(frame(FrameKind.MESSAGE, body) for body in bodies))
-            assert [kind for kind, _ in await bad.receive_until_closed()] == [FrameKind.REFUSED]
-            await good.send_all(frame(FrameKind.MESSAGE, encode(vote(3))))
-            await handler.until(lambda: vote(3) in handler.messages)
-            assert handler.messages == [vote(1), vote(3)]
-
-    run(story(), loop_factory)
+        bodies = encode(vote(1)), b"\xffgarbage", encode(vote(2))
+        await bad.send_all(*(frame(FrameKind.MESSAGE, body) for body in bodies))
+        assert [kind for kind, _ in await bad.receive_until_closed()] == [FrameKind.REFUSED]
+        await good.send_all(frame(FrameKind.MESSAGE, encode(vote(3))))
+        await handler.until(lambda: vote(3) in handler.messages)
+        assert handler.messages == [vote(1), vote(3)]
 
 
 @on_each_loop
-def test_request_of_an_unknown_kind_is_refused_and_the_connection_stays_open(
+async def test_request_of_an_unknown_kind_is_refused_and_the_connection_stays_open(
     loop_factory: LoopFactory | None,
 ) -> None:
     """It comes from a newer client."""
-
-    async def story() -> None:
-        handler = Recorder(answer=lambda _: OK)
-        async with serving(handler) as server, raw_connection(server.address) as wire:
-            unknown = (7).to_bytes(8, "little") + b"\x63" + b"whatever"
-            known = write_request(8, ClientRequest(b"x"))
-            await wire.send_all(hello(), frame(FrameKind.REQUEST, unknown), frame(FrameKind.REQUEST, known))
-            assert await wire.receive_frame() == MET
-            answers = [await wire.receive_frame(), await wire.receive_frame()]
-            refused = Answer(AnswerStatus.REFUSED, reason="unknown request kind 99")
-            bodies = [*write_answer(7, refused), *write_answer(8, OK)]
-            assert answers == [(FrameKind.ANSWER, body) for body in bodies]
-            assert read_part(bodies[1])[1], "in one part"
-            assert handler.requests == [ClientRequest(b"x")]
-
-    run(story(), loop_factory)
+    handler = Recorder(answer=lambda _: OK)
+    async with serving(handler) as server, raw_connection(server.address) as wire:
+        unknown = (7).to_bytes(8, "little") + b"\x63" + b"whatever"
+        known = write_request(8, ClientRequest(b"x"))
+        await wire.send_all(hello(), frame(FrameKind.REQUEST, unknown), frame(FrameKind.REQUEST, known))
+        assert await wire.receive_frame() == MET
+        answers = [await wire.receive_frame(), await wire.receive_frame()]
+        refused = Answer(AnswerStatus.REFUSED, reason="unknown request kind 99")
+        bodies = [*write_answer(7, refused), *write_answer(8, OK)]
+        assert answers == [(FrameKind.ANSWER, body) for body in bodies]
+        assert read_part(bodies[1])[1], "in one part"
+        assert handler.requests == [ClientRequest(b"x")]

@@ -73,18 +73,15 @@ def connectors_for(credentials: Credentials) -> list[PeerFactory]:
 
 
 @on_each_loop
-def test_nodes_accept_each_other_by_certificate(loop_factory: LoopFactory | None, tmp_path: Path) -> None:
-    async def story() -> None:
-        async with serving(Guard(of_server(tmp_path))) as (server, handler):
-            for connect in connectors_for(Credentials(of_server(tmp_path, "n2"), server_id="n2")):
-                peer = connect("n1", server.address)
-                peer.send(vote())
-                await handler.until(lambda: handler.messages)
-                handler.messages.clear()
-                await peer.close()
-                assert await is_answered(connect, server.address)
-
-    run(story(), loop_factory)
+async def test_nodes_accept_each_other_by_certificate(loop_factory: LoopFactory | None, tmp_path: Path) -> None:
+    async with serving(Guard(of_server(tmp_path))) as (server, handler):
+        for connect in connectors_for(Credentials(of_server(tmp_path, "n2"), server_id="n2")):
+            peer = connect("n1", server.address)
+            peer.send(vote())
+            await handler.until(lambda: handler.messages)
+            handler.messages.clear()
+            await peer.close()
+            assert await is_answered(connect, server.address)
 
 
 def without_tls(directory: Path) -> Credentials:
@@ -117,16 +114,13 @@ def of_a_client(directory: Path) -> Credentials:
 @pytest.mark.parametrize(
     "credentials", [without_tls, without_certificate, of_another_authority, expired, of_another_server, of_a_client]
 )
-def test_connection_without_a_valid_server_certificate_is_refused(
+async def test_connection_without_a_valid_server_certificate_is_refused(
     credentials: Callable[[Path], Credentials], tmp_path: Path
 ) -> None:
-    async def story() -> None:
-        async with serving(Guard(of_server(tmp_path))) as (server, handler):
-            for connect in connectors_for(credentials(tmp_path)):
-                assert not await is_answered(connect, server.address)
-            assert (handler.requests, handler.messages) == ([], [])
-
-    run(story(), None)
+    async with serving(Guard(of_server(tmp_path))) as (server, handler):
+        for connect in connectors_for(credentials(tmp_path)):
+            assert not await is_answered(connect, server.address)
+        assert (handler.requests, handler.messages) == ([], [])
 
 
 @pytest.mark.parametrize("who", ["n3", "n1-ended", "n1-theirs"])
@@ -151,14 +145,11 @@ def test_no_data_are_sent_to_a_server_with_a_wrong_certificate(
     assert any("has an untrusted certificate" in message for message in caplog.messages)
 
 
-def test_client_requires_the_address_of_the_server_in_its_certificate(tmp_path: Path) -> None:
-    async def story() -> None:
-        for hosts, expected in ((HERE, True), (["10.0.0.1"], False)):
-            async with serving(Guard(of_server(tmp_path, hosts=hosts))) as (server, _):
-                for connect in connectors_for(Credentials(of_client(tmp_path))):
-                    assert await is_answered(connect, server.address, "whoever") is expected
-
-    run(story(), None)
+async def test_client_requires_the_address_of_the_server_in_its_certificate(tmp_path: Path) -> None:
+    for hosts, expected in ((HERE, True), (["10.0.0.1"], False)):
+        async with serving(Guard(of_server(tmp_path, hosts=hosts))) as (server, _):
+            for connect in connectors_for(Credentials(of_client(tmp_path))):
+                assert await is_answered(connect, server.address, "whoever") is expected
 
 
 def test_old_tls_versions_are_refused(tmp_path: Path) -> None:
@@ -178,49 +169,43 @@ def test_old_tls_versions_are_refused(tmp_path: Path) -> None:
 
 
 @on_each_loop
-def test_replaced_certificates_apply_to_new_connections(loop_factory: LoopFactory | None, tmp_path: Path) -> None:
+async def test_replaced_certificates_apply_to_new_connections(loop_factory: LoopFactory | None, tmp_path: Path) -> None:
     new = authority("new")
 
-    async def story() -> None:
-        ours, theirs = of_server(tmp_path), of_server(tmp_path, "n2")
-        async with serving(Guard(ours)) as (server, _):
-            connects = connectors_for(Credentials(theirs, server_id="n2"))
-            lasting = [connect("n1", server.address) for connect in connects]
-            for peer in lasting:
-                assert await peer.request(ASKED, 20) == OK
-            write(tmp_path, "n1", new.server("n1", HERE, DAYS), new)
-            assert [await is_answered(connect, server.address) for connect in connects] == [False, False]
-            write(tmp_path, "n2", new.server("n2", HERE, DAYS), new)
-            assert [await is_answered(connect, server.address) for connect in connects] == [True, True]
-            for peer in lasting:  # Existing connections are not affected.
-                assert await peer.request(ASKED, 20) == OK
-            await server.stop()
-            await server.start(Recorder(answer=lambda _: OK))
-            for peer in lasting:
-                await until_answered(lambda peer=peer: peer.request(ASKED, SHORT_S))  # type: ignore[misc]
-                await peer.close()
-
-    run(story(), loop_factory)
+    ours, theirs = of_server(tmp_path), of_server(tmp_path, "n2")
+    async with serving(Guard(ours)) as (server, _):
+        connects = connectors_for(Credentials(theirs, server_id="n2"))
+        lasting = [connect("n1", server.address) for connect in connects]
+        for peer in lasting:
+            assert await peer.request(ASKED, 20) == OK
+        write(tmp_path, "n1", new.server("n1", HERE, DAYS), new)
+        assert [await is_answered(connect, server.address) for connect in connects] == [False, False]
+        write(tmp_path, "n2", new.server("n2", HERE, DAYS), new)
+        assert [await is_answered(connect, server.address) for connect in connects] == [True, True]
+        for peer in lasting:  # Existing connections are not affected.
+            assert await peer.request(ASKED, 20) == OK
+        await server.stop()
+        await server.start(Recorder(answer=lambda _: OK))
+        for peer in lasting:
+            await until_answered(lambda peer=peer: peer.request(ASKED, SHORT_S))  # type: ignore[misc]
+            await peer.close()
 
 
 @on_each_loop
-def test_client_without_a_tls_handshake_is_disconnected(
+async def test_client_without_a_tls_handshake_is_disconnected(
     loop_factory: LoopFactory | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tls_listener, "HANDSHAKE_TIMEOUT_S", 0.2)
 
-    async def story() -> None:
-        async with serving(Guard(of_server(tmp_path))) as (server, _):
-            host, _, port = server.address.rpartition(":")
-            for said in (b"", b"\x16\x03\x01", hello(), b"GET / HTTP/1.1\r\n\r\n"):
-                reader, writer = await asyncio.open_connection(host, int(port))
-                writer.write(said)
-                async with asyncio.timeout(20):
-                    with suppress(ConnectionError):
-                        await reader.read()
-                writer.close()
-
-    run(story(), loop_factory)
+    async with serving(Guard(of_server(tmp_path))) as (server, _):
+        host, _, port = server.address.rpartition(":")
+        for said in (b"", b"\x16\x03\x01", hello(), b"GET / HTTP/1.1\r\n\r\n"):
+            reader, writer = await asyncio.open_connection(host, int(port))
+            writer.write(said)
+            async with asyncio.timeout(20):
+                with suppress(ConnectionError):
+                    await reader.read()
+            writer.close()
 
 
 @on_each_loop
@@ -246,21 +231,18 @@ def test_failed_handshake_is_logged_with_a_reason(loop_factory, sent, reason, tm
 
 
 @on_each_loop
-def test_silent_connections_lose_their_tls_handshakes_to_a_new_client(loop_factory, tmp_path, monkeypatch):
+async def test_silent_connections_lose_their_tls_handshakes_to_a_new_client(loop_factory, tmp_path, monkeypatch):
     monkeypatch.setattr(tls_listener, "MAX_HANDSHAKES", 2)
     monkeypatch.setattr(tls_listener, "HANDSHAKE_TIMEOUT_S", 1000)
 
-    async def story() -> None:
-        async with (
-            serving(Guard(of_server(tmp_path))) as (server, _),
-            raw_connection(server.address) as oldest,
-            raw_connection(server.address),
-        ):
-            connect = connectors_for(Credentials(of_client(tmp_path)))[0]
-            await until_answered(lambda: answer_to(connect, server.address))
-            assert await oldest.receive_frame() is None
-
-    run(story(), loop_factory)
+    async with (
+        serving(Guard(of_server(tmp_path))) as (server, _),
+        raw_connection(server.address) as oldest,
+        raw_connection(server.address),
+    ):
+        connect = connectors_for(Credentials(of_client(tmp_path)))[0]
+        await until_answered(lambda: answer_to(connect, server.address))
+        assert await oldest.receive_frame() is None
 
 
 @pytest.mark.parametrize(
@@ -274,7 +256,7 @@ def test_the_advice_for_an_untrusted_certificate_fits_its_problem(problem, hint)
 
 @on_each_loop
 @pytest.mark.parametrize("turns", range(1, 6))
-def test_listener_that_closes_at_any_moment_leaves_no_accepted_socket_open(loop_factory, turns, tmp_path):
+async def test_listener_that_closes_at_any_moment_leaves_no_accepted_socket_open(loop_factory, turns, tmp_path):
     accepted, guard = [], Guard(of_server(tmp_path))
 
     class Listening(socket.socket):
@@ -283,15 +265,12 @@ def test_listener_that_closes_at_any_moment_leaves_no_accepted_socket_open(loop_
             accepted.append(sock)
             return sock, address
 
-    async def story():
-        with Listening(fileno=socket.create_server(("127.0.0.1", 0)).detach()) as listening:
-            listening.setblocking(False)
-            listener = tls_listener.TlsListener([listening], asyncio.Protocol, guard.tls_context)
-            with socket.create_connection(listening.getsockname()):
-                for _ in range(turns):
-                    await asyncio.sleep(0)
-                listener.close()
-                await listener.wait_closed()
-                await eventually(lambda: all(sock.fileno() == -1 for sock in accepted))
-
-    run(story(), loop_factory)
+    with Listening(fileno=socket.create_server(("127.0.0.1", 0)).detach()) as listening:
+        listening.setblocking(False)
+        listener = tls_listener.TlsListener([listening], asyncio.Protocol, guard.tls_context)
+        with socket.create_connection(listening.getsockname()):
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            listener.close()
+            await listener.wait_closed()
+            await eventually(lambda: all(sock.fileno() == -1 for sock in accepted))

@@ -10,7 +10,6 @@ from tests.cli.commands.test_commands import no_variables, tf_raft
 from tests.cli.test_main import restored_logging
 from tests.cli.transcript import Shell, lines
 from tests.clusters.stored import FOUNDING, LOG, stored
-from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
@@ -29,19 +28,16 @@ def test_doctor_prints_problems_with_causes_and_remedies(shell: Shell) -> None:
 
 
 @pytest.mark.process
-def test_a_running_cluster_is_examined_from_the_address_of_one_server(state_home: Path) -> None:
-    async def story() -> None:
-        async with Hosted("n1", "n2", "n3") as hosted:
-            await hosted.leader()
-            await hosted.stop("n3")
-            done = await asyncio.to_thread(tf_raft, state_home, "doctor", "--json", "--connect", hosted.address("n1"))
-        answer = json.loads(done.stdout)
-        assert (done.returncode, done.stderr, answer["ok"]) == (ExitCode.UNHEALTHY, "", False)
-        assert {("no-spare", "warning"), ("down", "warning")} <= {
-            (one["name"], one["severity"]) for one in answer["value"]["diagnoses"]
-        }
-
-    run(story())
+async def test_a_running_cluster_is_examined_from_the_address_of_one_server(state_home: Path) -> None:
+    async with Hosted("n1", "n2", "n3") as hosted:
+        await hosted.leader()
+        await hosted.stop("n3")
+        done = await asyncio.to_thread(tf_raft, state_home, "doctor", "--json", "--connect", hosted.address("n1"))
+    answer = json.loads(done.stdout)
+    assert (done.returncode, done.stderr, answer["ok"]) == (ExitCode.UNHEALTHY, "", False)
+    assert {("no-spare", "warning"), ("down", "warning")} <= {
+        (one["name"], one["severity"]) for one in answer["value"]["diagnoses"]
+    }
 
 
 def test_doctor_checks_data_directories_without_a_running_server(

@@ -18,7 +18,6 @@ from tests.support.cluster_lab import (
     run,
     until,
 )
-from tests.support.recorder import run_virtually
 from tests.support.systems import TAKES_SECONDS
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.clusters.cluster import Member, NodeState
@@ -62,35 +61,29 @@ def member_of(cluster: AnyCluster, server_id: str) -> Member:
         (lambda cluster: cluster.inject("slow", "n1", amount=float("inf")), "a delay must be 0 s or more, not inf"),
     ],
 )
-def test_operation_on_a_missing_node_or_in_the_wrong_state_changes_nothing(verb: Verb, why: str) -> None:
-    async def main() -> None:
-        async with MemoryCluster() as cluster:
-            await cluster.kill_node("n3")
-            with pytest.raises(SettingError, match=why):
-                await verb(cluster)
-            assert [member.state for member in cluster.members] == ["running", "running", "killed"]
-            await cluster.set("k", "v")
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_operation_on_a_missing_node_or_in_the_wrong_state_changes_nothing(verb: Verb, why: str) -> None:
+    async with MemoryCluster() as cluster:
+        await cluster.kill_node("n3")
+        with pytest.raises(SettingError, match=why):
+            await verb(cluster)
+        assert [member.state for member in cluster.members] == ["running", "running", "killed"]
+        await cluster.set("k", "v")
 
 
-def test_operation_on_a_cluster_that_is_not_started_is_refused() -> None:
-    async def main() -> None:
-        with pytest.raises(SettingError, match="async with"):
-            await MemoryCluster().heal()
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_operation_on_a_cluster_that_is_not_started_is_refused() -> None:
+    with pytest.raises(SettingError, match="async with"):
+        await MemoryCluster().heal()
 
 
-def test_cluster_can_be_started_only_once() -> None:
-    async def main() -> None:
-        cluster = MemoryCluster()
-        async with cluster:
-            pass
-        with pytest.raises(SettingError, match="started once"):
-            await cluster.__aenter__()
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_cluster_can_be_started_only_once() -> None:
+    cluster = MemoryCluster()
+    async with cluster:
+        pass
+    with pytest.raises(SettingError, match="started once"):
+        await cluster.__aenter__()
 
 
 def test_observer_that_raises_does_not_affect_the_cluster(caplog: pytest.LogCaptureFixture) -> None:
@@ -110,25 +103,22 @@ def test_observer_that_raises_does_not_affect_the_cluster(caplog: pytest.LogCapt
     assert "an observer of the cluster failed" in caplog.text
 
 
-def test_node_is_removed_again_if_it_could_not_be_added(tmp_path: Path) -> None:
-    async def main() -> None:
-        async with MemoryCluster(data=tmp_path) as cluster:
-            for server_id in others(cluster):
-                await cluster.stop_node(server_id)
-            lonely, _ = leader_of(cluster)
+async def test_node_is_removed_again_if_it_could_not_be_added(tmp_path: Path) -> None:
+    async with MemoryCluster(data=tmp_path) as cluster:
+        for server_id in others(cluster):
+            await cluster.stop_node(server_id)
+        lonely, _ = leader_of(cluster)
 
-            async def follows() -> bool:
-                status = await cluster.status(lonely)
-                return status is not None and status.role != "leader"
+        async def follows() -> bool:
+            status = await cluster.status(lonely)
+            return status is not None and status.role != "leader"
 
-            await until(follows)
-            server_id, answer = await cluster.add(timeout_s=0.2)
-            assert (server_id, answer.status) == ("n4", AnswerStatus.NOT_LEADER)
-            assert "2 of 4 left: no quorum" in answer.reason
-            assert [member.server_id for member in cluster.members] == ["n1", "n2", "n3"]
-        assert "n4" not in (tmp_path / "cluster.toml").read_text()
-
-    run(main())
+        await until(follows)
+        server_id, answer = await cluster.add(timeout_s=0.2)
+        assert (server_id, answer.status) == ("n4", AnswerStatus.NOT_LEADER)
+        assert "2 of 4 left: no quorum" in answer.reason
+        assert [member.server_id for member in cluster.members] == ["n1", "n2", "n3"]
+    assert "n4" not in (tmp_path / "cluster.toml").read_text()
 
 
 def test_new_node_is_removed_again_if_it_cannot_start(tmp_path: Path) -> None:
@@ -146,86 +136,73 @@ def test_new_node_is_removed_again_if_it_cannot_start(tmp_path: Path) -> None:
     run(main())
 
 
-def test_cluster_without_a_leader_in_time_starts_with_a_remark(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.virtual_time
+async def test_cluster_without_a_leader_in_time_starts_with_a_remark(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(managed_cluster, "LEADER_TIMEOUT_S", 0.01)
 
-    async def main() -> None:
-        async with MemoryCluster() as cluster:
-            assert cluster.info.remarks == ("there is no leader after 0.01 s",)
-            await cluster.set("k", "v")
-
-    run_virtually(main())
+    async with MemoryCluster() as cluster:
+        assert cluster.info.remarks == ("there is no leader after 0.01 s",)
+        await cluster.set("k", "v")
 
 
-def test_names_of_new_nodes_are_never_reused() -> None:
-    async def main() -> None:
-        async with MemoryCluster() as cluster:
-            assert (await cluster.add())[0] == "n4"
-            assert (await cluster.remove("n4")).status is AnswerStatus.OK
-            assert (await cluster.add())[0] == "n5"
-            assert (await cluster.add("extra"))[1].status is AnswerStatus.OK
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_names_of_new_nodes_are_never_reused() -> None:
+    async with MemoryCluster() as cluster:
+        assert (await cluster.add())[0] == "n4"
+        assert (await cluster.remove("n4")).status is AnswerStatus.OK
+        assert (await cluster.add())[0] == "n5"
+        assert (await cluster.add("extra"))[1].status is AnswerStatus.OK
 
 
-def test_restarted_nodes_are_still_partitioned() -> None:
+@pytest.mark.virtual_time
+async def test_restarted_nodes_are_still_partitioned() -> None:
     """A partition is a fault of the network, not of the nodes."""
-
-    async def main() -> None:
-        async with MemoryCluster() as cluster:
-            await cluster.set("k", "v")
-            await cluster.partition([["n1"], ["n2"], ["n3"]])
-            for server_id in ("n1", "n2", "n3"):
-                await cluster.kill_node(server_id)
-                await cluster.start_node(server_id)
-            with pytest.raises(Unavailable):
-                await cluster.execute([b"GET", b"k"], timeout_s=1.0)
-            await cluster.heal()
-            assert await cluster.get("k") == b"v"
-
-    run_virtually(main())
+    async with MemoryCluster() as cluster:
+        await cluster.set("k", "v")
+        await cluster.partition([["n1"], ["n2"], ["n3"]])
+        for server_id in ("n1", "n2", "n3"):
+            await cluster.kill_node(server_id)
+            await cluster.start_node(server_id)
+        with pytest.raises(Unavailable):
+            await cluster.execute([b"GET", b"k"], timeout_s=1.0)
+        await cluster.heal()
+        assert await cluster.get("k") == b"v"
 
 
-def test_node_added_during_a_partition_belongs_to_the_group_of_unnamed_nodes() -> None:
-    async def main() -> None:
-        async with MemoryCluster() as cluster:
-            await cluster.partition([["n1", "n2", "n3"]])
-            server_id, answer = await cluster.add(timeout_s=0.3)
-            assert answer.status is AnswerStatus.TIMEOUT
-            status = await cluster.status(server_id)
-            assert status is not None
-            assert status.current_term == 0
-            await cluster.heal()
-            await caught_up(cluster, server_id)
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_node_added_during_a_partition_belongs_to_the_group_of_unnamed_nodes() -> None:
+    async with MemoryCluster() as cluster:
+        await cluster.partition([["n1", "n2", "n3"]])
+        server_id, answer = await cluster.add(timeout_s=0.3)
+        assert answer.status is AnswerStatus.TIMEOUT
+        status = await cluster.status(server_id)
+        assert status is not None
+        assert status.current_term == 0
+        await cluster.heal()
+        await caught_up(cluster, server_id)
 
 
 @BOTH_KINDS
-def test_node_stops_after_a_disk_failure_and_can_be_restarted(kind: str, tmp_path: Path) -> None:
+async def test_node_stops_after_a_disk_failure_and_can_be_restarted(kind: str, tmp_path: Path) -> None:
     """§3.8: it acknowledges nothing more, and trusts only what it reads from the disk after a restart."""
+    events: list[Event] = []
+    cluster = make(kind, data=tmp_path, state="json")
+    cluster.observe(events.append)
+    async with cluster:
+        await cluster.set("k", "v")
+        node = others(cluster)[0]
+        in_the_way = await make_saves_fail(tmp_path, node)
+        await cluster.set("k", "w")
 
-    async def main() -> None:
-        events: list[Event] = []
-        cluster = make(kind, data=tmp_path, state="json")
-        cluster.observe(events.append)
-        async with cluster:
-            await cluster.set("k", "v")
-            node = others(cluster)[0]
-            in_the_way = await make_saves_fail(tmp_path, node)
-            await cluster.set("k", "w")
+        async def failed() -> bool:
+            return member_of(cluster, node).state is NodeState.FAILED
 
-            async def failed() -> bool:
-                return member_of(cluster, node).state is NodeState.FAILED
-
-            await until(failed)
-            assert f"{node}.json could not be saved: " in member_of(cluster, node).detail
-            assert [event.server_id for event in events if event.kind is EventKind.STOPPED] == [node]
-            in_the_way.rmdir()
-            await cluster.start_node(node)
-            await caught_up(cluster, node)
-
-    run(main())
+        await until(failed)
+        assert f"{node}.json could not be saved: " in member_of(cluster, node).detail
+        assert [event.server_id for event in events if event.kind is EventKind.STOPPED] == [node]
+        in_the_way.rmdir()
+        await cluster.start_node(node)
+        await caught_up(cluster, node)
 
 
 def test_cluster_lacks_only_the_client_methods_that_the_docs_name():
@@ -235,64 +212,51 @@ def test_cluster_lacks_only_the_client_methods_that_the_docs_name():
     assert missing == {"pipeline", "transact", "transaction", "execute_command", "close", "borrowed", *locks, *settings}
 
 
-def test_cluster_sees_the_transaction_of_its_client_after_that_was_closed():
-    async def story():
-        async with MemoryCluster(3) as cluster:
-            async with cluster.as_client() as client, client.transaction() as transaction:
-                transaction.set("a", 1)
-            assert [key async for key in cluster.scan_iter()] == [b"a"]
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_cluster_sees_the_transaction_of_its_client_after_that_was_closed():
+    async with MemoryCluster(3) as cluster:
+        async with cluster.as_client() as client, client.transaction() as transaction:
+            transaction.set("a", 1)
+        assert [key async for key in cluster.scan_iter()] == [b"a"]
 
 
-def test_client_of_a_cluster_can_return_text():
-    async def story():
-        async with MemoryCluster(1) as cluster:
-            await cluster.set("a", "é")
-            assert await cluster.as_client(decode_responses=True).get("a") == "é"
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_client_of_a_cluster_can_return_text():
+    async with MemoryCluster(1) as cluster:
+        await cluster.set("a", "é")
+        assert await cluster.as_client(decode_responses=True).get("a") == "é"
 
 
 @pytest.mark.parametrize("words", [["SET", "a", "1"], [b"SET", "a", 1], [b"SET", b"a", bytearray(b"1")]])
-def test_execute_accepts_text_and_numbers(words):
-    async def story():
-        async with MemoryCluster(1) as cluster:
-            assert await cluster.client.execute(words) == b"+OK\r\n"
-            assert await cluster.execute(["GET", "a"]) == b"$1\r\n1\r\n"
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_execute_accepts_text_and_numbers(words):
+    async with MemoryCluster(1) as cluster:
+        assert await cluster.client.execute(words) == b"+OK\r\n"
+        assert await cluster.execute(["GET", "a"]) == b"$1\r\n1\r\n"
 
 
-def test_execute_names_the_type_of_an_invalid_argument():
-    async def story():
-        async with MemoryCluster(1) as cluster:
-            with pytest.raises(CommandError, match="not NoneType"):
-                await cluster.client.execute([b"SET", b"a", None])
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_execute_names_the_type_of_an_invalid_argument():
+    async with MemoryCluster(1) as cluster:
+        with pytest.raises(CommandError, match="not NoneType"):
+            await cluster.client.execute([b"SET", b"a", None])
 
 
-def test_blocking_command_given_as_text_waits():
-    async def story():
-        async with MemoryCluster(1) as cluster:
-            popping = asyncio.create_task(cluster.execute(["BLPOP", "jobs", 0]))
-            await cluster.set("earlier", 1)  # The BLPOP has reached the log by now.
-            await cluster.rpush("jobs", "first")
-            assert b"first" in await popping
-
-    run(story())
+async def test_blocking_command_given_as_text_waits():
+    async with MemoryCluster(1) as cluster:
+        popping = asyncio.create_task(cluster.execute(["BLPOP", "jobs", 0]))
+        await cluster.set("earlier", 1)  # The BLPOP has reached the log by now.
+        await cluster.rpush("jobs", "first")
+        assert b"first" in await popping
 
 
-def test_cluster_without_a_majority_stops_without_confirming_a_large_reply():
-    async def main():
-        loop = asyncio.get_running_loop()
-        async with make("memory", 3) as cluster:
-            await cluster.rpush("jobs", bytes(2_000))
-            await cluster.lpop("jobs")
-            for follower in others(cluster):
-                await cluster.kill_node(follower)
-            began_at = loop.time()
-        assert loop.time() - began_at < 0.1
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_cluster_without_a_majority_stops_without_confirming_a_large_reply():
+    loop = asyncio.get_running_loop()
+    async with make("memory", 3) as cluster:
+        await cluster.rpush("jobs", bytes(2_000))
+        await cluster.lpop("jobs")
+        for follower in others(cluster):
+            await cluster.kill_node(follower)
+        began_at = loop.time()
+    assert loop.time() - began_at < 0.1

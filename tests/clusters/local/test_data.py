@@ -52,15 +52,12 @@ def test_default_state_is_json_in_one_process_and_a_write_ahead_log_in_several(k
 
 
 @BOTH_KINDS
-def test_second_cluster_in_a_data_directory_is_refused_and_the_first_continues(kind: str, tmp_path: Path) -> None:
-    async def main() -> None:
-        async with make(kind, data=tmp_path) as cluster:
-            with pytest.raises(DataLocked, match="is in use by"):
-                async with make(kind, data=tmp_path):
-                    pass
-            await cluster.set("k", "v")
-
-    run(main())
+async def test_second_cluster_in_a_data_directory_is_refused_and_the_first_continues(kind: str, tmp_path: Path) -> None:
+    async with make(kind, data=tmp_path) as cluster:
+        with pytest.raises(DataLocked, match="is in use by"):
+            async with make(kind, data=tmp_path):
+                pass
+        await cluster.set("k", "v")
 
 
 @BOTH_KINDS
@@ -189,31 +186,25 @@ def test_directory_with_foreign_files_is_not_changed(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["thesis.txt"]
 
 
-def test_data_directory_with_state_in_memory_stores_only_the_nodes(tmp_path: Path) -> None:
-    async def main() -> None:
-        async with MemoryCluster(5, data=tmp_path, state="memory") as cluster:
-            await cluster.set("k", "v")
-            assert cluster.info.data_dir is None
-            assert any("only stores the nodes" in remark for remark in cluster.info.remarks)
-        async with MemoryCluster(data=tmp_path) as cluster:
-            assert len(cluster.members) == 5
-            assert await cluster.get("k") is None
-
-    run(main())
+async def test_data_directory_with_state_in_memory_stores_only_the_nodes(tmp_path: Path) -> None:
+    async with MemoryCluster(5, data=tmp_path, state="memory") as cluster:
+        await cluster.set("k", "v")
+        assert cluster.info.data_dir is None
+        assert any("only stores the nodes" in remark for remark in cluster.info.remarks)
+    async with MemoryCluster(data=tmp_path) as cluster:
+        assert len(cluster.members) == 5
+        assert await cluster.get("k") is None
 
 
-def test_json_state_without_a_directory_lasts_as_long_as_the_cluster() -> None:
-    async def main() -> None:
-        async with MemoryCluster(state="json") as cluster:
-            assert cluster.info.data_dir is None
-            await cluster.set("k", "v")
-            for server_id in ("n1", "n2", "n3"):
-                await cluster.kill_node(server_id)
-            for server_id in ("n1", "n2", "n3"):
-                await cluster.start_node(server_id)
-            assert await cluster.get("k") == b"v"
-
-    run(main())
+async def test_json_state_without_a_directory_lasts_as_long_as_the_cluster() -> None:
+    async with MemoryCluster(state="json") as cluster:
+        assert cluster.info.data_dir is None
+        await cluster.set("k", "v")
+        for server_id in ("n1", "n2", "n3"):
+            await cluster.kill_node(server_id)
+        for server_id in ("n1", "n2", "n3"):
+            await cluster.start_node(server_id)
+        assert await cluster.get("k") == b"v"
 
 
 @pytest.mark.parametrize(

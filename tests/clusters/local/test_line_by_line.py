@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.support.cluster_lab import QuickCluster, run
+from tests.support.cluster_lab import QuickCluster
 from tests.support.recorder import run_virtually
 from tfraft import Dashboard, MemoryCluster, SettingError, TransferLeadership, Unavailable
 from tfraft.errors import ClientClosed
@@ -58,130 +58,105 @@ def test_cluster_that_is_not_started_in_time_is_unavailable():
 
 
 @pytest.mark.parametrize("name", [*COMMANDS, "ask"])
-def test_request_waits_for_another_task_to_start_the_cluster(name):
-    async def main():
-        cluster = MemoryCluster(1)
-        request = asyncio.ensure_future(OPERATIONS[name](cluster))
-        await asyncio.wait([request], timeout=2)
-        async with cluster:
-            await cluster.rpush("list", 1)
-            await request
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_request_waits_for_another_task_to_start_the_cluster(name):
+    cluster = MemoryCluster(1)
+    request = asyncio.ensure_future(OPERATIONS[name](cluster))
+    await asyncio.wait([request], timeout=2)
+    async with cluster:
+        await cluster.rpush("list", 1)
+        await request
 
 
 @pytest.mark.parametrize("name", OPERATIONS)
-def test_operation_says_at_once_that_the_cluster_has_been_stopped(name):
-    async def main():
-        async with MemoryCluster(1) as cluster:
-            pass
-        with pytest.raises((SettingError, ClientClosed), match="the cluster has been stopped"):
-            await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_operation_says_at_once_that_the_cluster_has_been_stopped(name):
+    async with MemoryCluster(1) as cluster:
+        pass
+    with pytest.raises((SettingError, ClientClosed), match="the cluster has been stopped"):
+        await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
 
 
 @pytest.mark.parametrize("name", OPERATIONS)
-def test_operation_of_a_stopped_cluster_can_be_cancelled(name):
-    async def main():
-        async with MemoryCluster(1) as cluster:
-            pass
-        with pytest.raises(TimeoutError):
-            async with asyncio.timeout(0):
-                await OPERATIONS[name](cluster)
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_operation_of_a_stopped_cluster_can_be_cancelled(name):
+    async with MemoryCluster(1) as cluster:
+        pass
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0):
+            await OPERATIONS[name](cluster)
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_command_of_a_stopped_cluster_raises_client_closed(name):
-    async def main():
-        async with MemoryCluster(1) as cluster:
-            pass
-        with pytest.raises(ClientClosed):
-            await OPERATIONS[name](cluster)
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_command_of_a_stopped_cluster_raises_client_closed(name):
+    async with MemoryCluster(1) as cluster:
+        pass
+    with pytest.raises(ClientClosed):
+        await OPERATIONS[name](cluster)
 
 
-def test_nodes_of_a_stopped_cluster_have_no_status():
-    async def main():
-        async with MemoryCluster(1) as cluster:
-            pass
-        assert await cluster.status("n1") is None
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_nodes_of_a_stopped_cluster_have_no_status():
+    async with MemoryCluster(1) as cluster:
+        pass
+    assert await cluster.status("n1") is None
 
 
-def test_start_and_stop_can_be_repeated():
-    async def main():
-        cluster = MemoryCluster(1)
-        await cluster.stop()
-        assert repr(cluster) == "<MemoryCluster: not started>"
-        await asyncio.gather(cluster.start(), cluster.start())
-        assert repr(cluster) == "<MemoryCluster: n1, n1 leads term 1>"
-        await asyncio.gather(cluster.stop(), cluster.stop())
-        assert repr(cluster) == "<MemoryCluster: stopped>"
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_start_and_stop_can_be_repeated():
+    cluster = MemoryCluster(1)
+    await cluster.stop()
+    assert repr(cluster) == "<MemoryCluster: not started>"
+    await asyncio.gather(cluster.start(), cluster.start())
+    assert repr(cluster) == "<MemoryCluster: n1, n1 leads term 1>"
+    await asyncio.gather(cluster.stop(), cluster.stop())
+    assert repr(cluster) == "<MemoryCluster: stopped>"
 
 
-def test_wait_for_leader_ignores_a_leader_that_is_cut_off():
-    async def main():
-        async with MemoryCluster(3) as cluster:
-            old = await cluster.wait_for_leader()
-            await cluster.partition([[old]])
-            assert await cluster.wait_for_leader() != old
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_wait_for_leader_ignores_a_leader_that_is_cut_off():
+    async with MemoryCluster(3) as cluster:
+        old = await cluster.wait_for_leader()
+        await cluster.partition([[old]])
+        assert await cluster.wait_for_leader() != old
 
 
-def test_wait_for_leader_says_why_there_is_none():
-    async def main():
-        async with MemoryCluster(2) as cluster:
-            await cluster.kill_node("n1")
-            with pytest.raises(Unavailable, match="n1 not running"):
-                await cluster.wait_for_leader(1)
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_wait_for_leader_says_why_there_is_none():
+    async with MemoryCluster(2) as cluster:
+        await cluster.kill_node("n1")
+        with pytest.raises(Unavailable, match="n1 not running"):
+            await cluster.wait_for_leader(1)
 
 
-def test_picture_separates_the_sides_of_a_partition():
-    async def main():
-        async with MemoryCluster(3) as cluster:
-            await cluster.partition([["n2"]])
-            lines = str(await cluster.picture()).splitlines()
-            assert [line.strip("-").split()[0] for line in lines[1:-1]] == ["n1", "n3", "partition", "n2"]
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_picture_separates_the_sides_of_a_partition():
+    async with MemoryCluster(3) as cluster:
+        await cluster.partition([["n2"]])
+        lines = str(await cluster.picture()).splitlines()
+        assert [line.strip("-").split()[0] for line in lines[1:-1]] == ["n1", "n3", "partition", "n2"]
 
 
-def test_picture_shows_the_last_log_of_a_killed_node_as_text():
-    async def main():
-        async with MemoryCluster(1) as cluster:
-            await cluster.set("a", "<script>")
-            await cluster.kill_node("n1")
-            assert "SET a &lt;script&gt;" in cluster._repr_html_()
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_picture_shows_the_last_log_of_a_killed_node_as_text():
+    async with MemoryCluster(1) as cluster:
+        await cluster.set("a", "<script>")
+        await cluster.kill_node("n1")
+        assert "SET a &lt;script&gt;" in cluster._repr_html_()
 
 
-def test_picture_links_to_a_dashboard_while_that_runs():
-    async def main():
-        async with QuickCluster(1) as cluster:
-            dashboard = await Dashboard(cluster, "127.0.0.1:0").start()
-            await dashboard.start()
-            assert cluster._repr_html_().count(f'href="{dashboard.url}"') == 1
-            await dashboard.stop()
-            await dashboard.stop()
-            assert "href" not in cluster._repr_html_()
-
-    run(main())
+async def test_picture_links_to_a_dashboard_while_that_runs():
+    async with QuickCluster(1) as cluster:
+        dashboard = await Dashboard(cluster, "127.0.0.1:0").start()
+        await dashboard.start()
+        assert cluster._repr_html_().count(f'href="{dashboard.url}"') == 1
+        await dashboard.stop()
+        await dashboard.stop()
+        assert "href" not in cluster._repr_html_()
 
 
-def test_status_prints_briefly():
-    async def main():
-        async with MemoryCluster(1) as cluster:
-            assert len(repr(await cluster.status("n1"))) < 150
-
-    run_virtually(main())
+@pytest.mark.virtual_time
+async def test_status_prints_briefly():
+    async with MemoryCluster(1) as cluster:
+        assert len(repr(await cluster.status("n1"))) < 150

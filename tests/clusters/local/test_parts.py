@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 import tfraft
-from tests.support.cluster_lab import run
 from tests.support.systems import not_under_wine
 from tfraft.adapters.network.links import LinkFaults, link_faults
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
@@ -227,11 +226,8 @@ def test_peer_factory_creates_peers_in_a_memory_network(protocol: str) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["rpc", "TCP"])
-def test_peer_factory_creates_peers_for_other_processes(protocol: str) -> None:
-    async def main() -> None:
-        await peer_factory(protocol)("a", "127.0.0.1:1").close()
-
-    run(main())
+async def test_peer_factory_creates_peers_for_other_processes(protocol: str) -> None:
+    await peer_factory(protocol)("a", "127.0.0.1:1").close()
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,6 @@ from time import sleep
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, leader_after, leader_of, others, run, until
-from tests.support.recorder import run_virtually
 from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters.cluster import Cluster, NodeState
 from tfraft.clusters.local.memory import MemoryCluster
@@ -28,70 +27,59 @@ def state_of(cluster: Cluster, server_id: str) -> NodeState:
 
 
 @BOTH_KINDS
-def test_paused_leader_is_replaced_and_becomes_follower_after_it_resumes(kind: str) -> None:
-    async def story() -> None:
-        async with make(kind) as cluster:
-            leader, term = leader_of(cluster)
-            await cluster.pause_node(leader)
-            assert await cluster.status(leader) is None
-            await leader_after(cluster, term)
-            await cluster.resume_node(leader)
+async def test_paused_leader_is_replaced_and_becomes_follower_after_it_resumes(kind: str) -> None:
+    async with make(kind) as cluster:
+        leader, term = leader_of(cluster)
+        await cluster.pause_node(leader)
+        assert await cluster.status(leader) is None
+        await leader_after(cluster, term)
+        await cluster.resume_node(leader)
 
-            async def follows() -> bool:
-                status = await cluster.status(leader)
-                return status is not None and status.current_term > term and status.leader_id is not None
+        async def follows() -> bool:
+            status = await cluster.status(leader)
+            return status is not None and status.current_term > term and status.leader_id is not None
 
-            await until(follows)
-
-    run(story())
+        await until(follows)
 
 
 @BOTH_KINDS
-def test_paused_node_can_be_stopped_and_started(kind: str) -> None:
-    async def story() -> None:
-        async with make(kind) as cluster:
-            node = others(cluster)[0]
+async def test_paused_node_can_be_stopped_and_started(kind: str) -> None:
+    async with make(kind) as cluster:
+        node = others(cluster)[0]
+        await cluster.pause_node(node)
+        with pytest.raises(SettingError, match="is paused; resume it first"):
             await cluster.pause_node(node)
-            with pytest.raises(SettingError, match="is paused; resume it first"):
-                await cluster.pause_node(node)
-            await cluster.stop_node(node)
-            assert state_of(cluster, node) is NodeState.STOPPED
-            await cluster.start_node(node)
-            await cluster.pause_node(others(cluster)[1])
-
-    run(story())
+        await cluster.stop_node(node)
+        assert state_of(cluster, node) is NodeState.STOPPED
+        await cluster.start_node(node)
+        await cluster.pause_node(others(cluster)[1])
 
 
 @BOTH_KINDS
-def test_node_takes_a_snapshot_on_request(kind: str) -> None:
-    async def story() -> None:
-        async with make(kind) as cluster:
-            await cluster.set("a", "1")
-            node, _ = leader_of(cluster)
-            taken = await cluster.take_snapshot(node)
-            status = await cluster.status(node)
-            assert status is not None
-            assert status.snapshot_index == taken.base.index > 0
-
-    run(story())
+async def test_node_takes_a_snapshot_on_request(kind: str) -> None:
+    async with make(kind) as cluster:
+        await cluster.set("a", "1")
+        node, _ = leader_of(cluster)
+        taken = await cluster.take_snapshot(node)
+        status = await cluster.status(node)
+        assert status is not None
+        assert status.snapshot_index == taken.base.index > 0
 
 
-def test_election_takes_proportionally_longer_in_slow_motion() -> None:
-    async def story() -> None:
-        async with make("memory") as cluster:
-            leader, term = leader_of(cluster)
-            await cluster.set_pace(0.1)
-            began = asyncio.get_running_loop().time()
-            await cluster.kill_node(leader)
-            await leader_after(cluster, term)
-            # The minimum election timeout of a cluster in one process, multiplied by ten.
-            assert asyncio.get_running_loop().time() - began > 1.0
-            await cluster.set_pace(1.0)
-            await cluster.set("a", "1")
-            with pytest.raises(SettingError, match=r"0\.001 to 1, not"):
-                await cluster.set_pace(2.0)
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_election_takes_proportionally_longer_in_slow_motion() -> None:
+    async with make("memory") as cluster:
+        leader, term = leader_of(cluster)
+        await cluster.set_pace(0.1)
+        began = asyncio.get_running_loop().time()
+        await cluster.kill_node(leader)
+        await leader_after(cluster, term)
+        # The minimum election timeout of a cluster in one process, multiplied by ten.
+        assert asyncio.get_running_loop().time() - began > 1.0
+        await cluster.set_pace(1.0)
+        await cluster.set("a", "1")
+        with pytest.raises(SettingError, match=r"0\.001 to 1, not"):
+            await cluster.set_pace(2.0)
 
 
 @pytest.mark.ci
@@ -111,62 +99,52 @@ def test_blocking_the_whole_process_causes_no_election(slow_motion) -> None:
     run(story(), asyncio.new_event_loop)  # Its clock shows the pauses.
 
 
-def test_blocking_command_waits_in_a_cluster_that_can_be_paused() -> None:
-    async def story() -> None:
-        async with make("memory") as cluster:
-            assert await cluster.as_client().blpop(["jobs"], 0.05) is None
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_blocking_command_waits_in_a_cluster_that_can_be_paused() -> None:
+    async with make("memory") as cluster:
+        assert await cluster.as_client().blpop(["jobs"], 0.05) is None
 
 
-def test_client_waits_for_a_lock_in_a_cluster_that_can_be_paused() -> None:
-    async def story() -> None:
-        async with make("memory") as cluster, cluster.as_client().lock("report"):
-            with pytest.raises(LockNotAcquired):
-                async with cluster.as_client().lock("report", wait_s=0.5):
-                    pass
-
-    run(story())
+async def test_client_waits_for_a_lock_in_a_cluster_that_can_be_paused() -> None:
+    async with make("memory") as cluster, cluster.as_client().lock("report"):
+        with pytest.raises(LockNotAcquired):
+            async with cluster.as_client().lock("report", wait_s=0.5):
+                pass
 
 
-def test_changing_the_pace_without_slow_motion_is_refused() -> None:
-    async def story() -> None:
-        async with MemoryCluster(3) as cluster:
-            with pytest.raises(SettingError, match="slow_motion=True"):
-                await cluster.set_pace(0.5)
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_changing_the_pace_without_slow_motion_is_refused() -> None:
+    async with MemoryCluster(3) as cluster:
+        with pytest.raises(SettingError, match="slow_motion=True"):
+            await cluster.set_pace(0.5)
 
 
-def test_paused_event_loop_runs_its_callbacks_in_order_after_it_resumes() -> None:
-    async def story() -> None:
-        loop = ScaledLoop(ScaledClock())
-        done: list[int] = []
-        loop.pause()
-        loop.call_soon(done.append, 1)
-        cancelled = loop.call_at(loop.time(), done.append, 9)
-        cancelled.cancel()
-        loop.call_at(loop.time() + 0.001, done.append, 2)
-        await asyncio.sleep(0.05)
-        assert done == []
-        loop.resume()
-        assert done == [1, 2]
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_paused_event_loop_runs_its_callbacks_in_order_after_it_resumes() -> None:
+    loop = ScaledLoop(ScaledClock())
+    done: list[int] = []
+    loop.pause()
+    loop.call_soon(done.append, 1)
+    cancelled = loop.call_at(loop.time(), done.append, 9)
+    cancelled.cancel()
+    loop.call_at(loop.time() + 0.001, done.append, 2)
+    await asyncio.sleep(0.05)
+    assert done == []
+    loop.resume()
+    assert done == [1, 2]
 
 
 @pytest.mark.parametrize("slow_motion", [False, True])
-def test_a_save_that_takes_longer_than_the_election_timeout_causes_no_election(tmp_path, monkeypatch, slow_motion):
+async def test_a_save_that_takes_longer_than_the_election_timeout_causes_no_election(
+    tmp_path, monkeypatch, slow_motion
+):
     def slow_fsync(descriptor: int) -> None:
         sleep(2 * IN_PROCESS.election_timeout_s)
 
-    async def story() -> None:
-        async with MemoryCluster(3, data=tmp_path, slow_motion=slow_motion) as cluster:
-            await cluster.set("a", 1)
-            before = leader_of(cluster)
-            with monkeypatch.context() as patch:
-                patch.setattr(os, "fsync", slow_fsync)
-                await cluster.set("a", 2)
-            assert leader_of(cluster) == before
-
-    run(story())
+    async with MemoryCluster(3, data=tmp_path, slow_motion=slow_motion) as cluster:
+        await cluster.set("a", 1)
+        before = leader_of(cluster)
+        with monkeypatch.context() as patch:
+            patch.setattr(os, "fsync", slow_fsync)
+            await cluster.set("a", 2)
+        assert leader_of(cluster) == before

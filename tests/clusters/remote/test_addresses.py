@@ -3,7 +3,6 @@
 import pytest
 
 from tests.support.bank import Bank
-from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tfraft import SettingError, aconnect, connect
 from tfraft.server.config.addresses import addresses_in
@@ -32,14 +31,11 @@ def test_invalid_address_is_refused(way, given):
         way(given)
 
 
-def test_client_connects_to_members():
-    async def main():
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            async with await aconnect(f"n1={hosted.address('n1')}") as client:
-                assert await client.incr("n") == 1
-
-    run(main())
+async def test_client_connects_to_members():
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        async with await aconnect(f"n1={hosted.address('n1')}") as client:
+            assert await client.incr("n") == 1
 
 
 def test_replicated_class_takes_a_list():

@@ -44,152 +44,119 @@ async def proxied():
             yield hosted, proxies, client
 
 
-def test_client_has_one_connection_per_server_until_it_is_closed():
-    async def main():
-        async with proxied() as (_, proxies, client):
-            await asyncio.gather(*(client.reading(Consistency.FOLLOWER).get("n") for _ in range(30)))
-            assert [proxy.open for proxy in proxies.values()] == [1, 1, 1]
-
-    run(main())
+async def test_client_has_one_connection_per_server_until_it_is_closed():
+    async with proxied() as (_, proxies, client):
+        await asyncio.gather(*(client.reading(Consistency.FOLLOWER).get("n") for _ in range(30)))
+        assert [proxy.open for proxy in proxies.values()] == [1, 1, 1]
 
 
-def test_write_leaves_a_frozen_leader_when_another_is_elected():
-    async def main():
-        async with proxied() as (hosted, proxies, client):
-            leader = await hosted.leader()
-            proxies[leader].flowing.clear()
-            received_bytes = proxies[leader].received_bytes
-            writing = asyncio.create_task(client.incr("n"))
-            await eventually(lambda: proxies[leader].received_bytes > received_bytes)
-            hosted.nodes[leader].request(TransferLeadership(), lambda answer: None)
-            assert await writing == 1
-
-    run(main())
+async def test_write_leaves_a_frozen_leader_when_another_is_elected():
+    async with proxied() as (hosted, proxies, client):
+        leader = await hosted.leader()
+        proxies[leader].flowing.clear()
+        received_bytes = proxies[leader].received_bytes
+        writing = asyncio.create_task(client.incr("n"))
+        await eventually(lambda: proxies[leader].received_bytes > received_bytes)
+        hosted.nodes[leader].request(TransferLeadership(), lambda answer: None)
+        assert await writing == 1
 
 
-def test_timeout_at_a_leader_that_does_not_answer_says_that_it_may_be_busy():
-    async def main():
-        async with Hosted("n1") as hosted, Relay(hosted.address("n1")) as proxy:
-            await hosted.leader()
-            async with await aconnect(proxy.address, timeout_s=FOREVER_S) as client:
-                proxy.flowing.clear()
-                reading = asyncio.create_task(client.get("n"))
-                reason = "there is no leader"
-                while "there is no leader" in reason:  # Until a check has got no answer.
-                    with pytest.raises(Unavailable) as raised:
-                        await client.with_timeout(0.1).get("n")
-                    reason = str(raised.value)
-                assert reason.endswith("the leader n1 does not answer: it may be busy with a long command")
-                proxy.flowing.set()
-                await reading
-
-    run(main())
+async def test_timeout_at_a_leader_that_does_not_answer_says_that_it_may_be_busy():
+    async with Hosted("n1") as hosted, Relay(hosted.address("n1")) as proxy:
+        await hosted.leader()
+        async with await aconnect(proxy.address, timeout_s=FOREVER_S) as client:
+            proxy.flowing.clear()
+            reading = asyncio.create_task(client.get("n"))
+            reason = "there is no leader"
+            while "there is no leader" in reason:  # Until a check has got no answer.
+                with pytest.raises(Unavailable) as raised:
+                    await client.with_timeout(0.1).get("n")
+                reason = str(raised.value)
+            assert reason.endswith("the leader n1 does not answer: it may be busy with a long command")
+            proxy.flowing.set()
+            await reading
 
 
-def test_read_leaves_a_frozen_follower():
-    async def main():
-        async with proxied() as (hosted, proxies, client):
-            leader = await hosted.leader()
-            next(proxy for name, proxy in proxies.items() if name != leader).flowing.clear()
-            anywhere = client.reading(Consistency.FOLLOWER)
-            assert await asyncio.gather(*(anywhere.get("n") for _ in range(3))) == [b"0"] * 3
-
-    run(main())
+async def test_read_leaves_a_frozen_follower():
+    async with proxied() as (hosted, proxies, client):
+        leader = await hosted.leader()
+        next(proxy for name, proxy in proxies.items() if name != leader).flowing.clear()
+        anywhere = client.reading(Consistency.FOLLOWER)
+        assert await asyncio.gather(*(anywhere.get("n") for _ in range(3))) == [b"0"] * 3
 
 
-def test_client_notices_when_a_load_balancer_leads_to_another_server(monkeypatch):
+async def test_client_notices_when_a_load_balancer_leads_to_another_server(monkeypatch):
     monkeypatch.setattr(connection, "FIRST_PAUSE_S", FOREVER_S / 2)
 
-    async def main():
-        async with Hosted("n1", "n2", "n3") as hosted:
-            leader = await hosted.leader()
-            async with (
-                Relay(hosted.address(leader)) as balancer,
-                await aconnect(balancer.address, timeout_s=FOREVER_S) as client,
-            ):
-                await client.set("n", 0)
-                balancer.target = next(hosted.address(name) for name in hosted.nodes if name != leader)
-                client.cluster._peer(leader).disconnect()
-                await eventually(lambda: not balancer.open)
-                assert await client.incr("n") == 1
-
-    run(main())
+    async with Hosted("n1", "n2", "n3") as hosted:
+        leader = await hosted.leader()
+        async with (
+            Relay(hosted.address(leader)) as balancer,
+            await aconnect(balancer.address, timeout_s=FOREVER_S) as client,
+        ):
+            await client.set("n", 0)
+            balancer.target = next(hosted.address(name) for name in hosted.nodes if name != leader)
+            client.cluster._peer(leader).disconnect()
+            await eventually(lambda: not balancer.open)
+            assert await client.incr("n") == 1
 
 
-def test_idle_client_learns_of_new_members():
-    async def main():
-        async with Hosted("n1") as hosted:
-            await hosted.leader()
-            async with await aconnect(hosted.address("n1")) as idle, await aconnect(hosted.address("n1")) as other:
-                await hosted.start("n2")
-                for request in AddServer("n2", hosted.address("n2")), RemoveServer("n1"):
-                    await other.cluster.ask(request, DEADLINE_S)
-                await hosted.stop("n1")
-                await eventually(lambda: idle.cluster.addresses == [hosted.address("n2")])
-                assert await idle.incr("n") == 1
-
-    run(main())
+async def test_idle_client_learns_of_new_members():
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        async with await aconnect(hosted.address("n1")) as idle, await aconnect(hosted.address("n1")) as other:
+            await hosted.start("n2")
+            for request in AddServer("n2", hosted.address("n2")), RemoveServer("n1"):
+                await other.cluster.ask(request, DEADLINE_S)
+            await hosted.stop("n1")
+            await eventually(lambda: idle.cluster.addresses == [hosted.address("n2")])
+            assert await idle.incr("n") == 1
 
 
-def test_connecting_waits_for_a_cluster_that_is_starting():
-    async def main():
-        async with Hosted() as hosted:
-            connecting = asyncio.create_task(aconnect(hosted.address("n1"), timeout_s=FOREVER_S))
-            with pytest.raises(Unavailable, match=f"no server answers at {hosted.address('n1')}"):
-                await aconnect(hosted.address("n1"), timeout_s=0.2)
-            await hosted.start("n1", Configuration.of({"n1": hosted.address("n1")}))
-            async with await connecting as client:
-                assert await client.incr("n") == 1
-
-    run(main())
+async def test_connecting_waits_for_a_cluster_that_is_starting():
+    async with Hosted() as hosted:
+        connecting = asyncio.create_task(aconnect(hosted.address("n1"), timeout_s=FOREVER_S))
+        with pytest.raises(Unavailable, match=f"no server answers at {hosted.address('n1')}"):
+            await aconnect(hosted.address("n1"), timeout_s=0.2)
+        await hosted.start("n1", Configuration.of({"n1": hosted.address("n1")}))
+        async with await connecting as client:
+            assert await client.incr("n") == 1
 
 
-def test_server_that_has_not_joined_is_named():
-    async def main():
-        async with Hosted() as hosted:
-            await hosted.start("n4")
-            with pytest.raises(Unavailable, match="n4 answers, but has not joined a cluster yet"):
-                await aconnect(hosted.address("n4"), timeout_s=0.5)
-
-    run(main())
+async def test_server_that_has_not_joined_is_named():
+    async with Hosted() as hosted:
+        await hosted.start("n4")
+        with pytest.raises(Unavailable, match="n4 answers, but has not joined a cluster yet"):
+            await aconnect(hosted.address("n4"), timeout_s=0.5)
 
 
-def test_client_that_reaches_only_a_follower_is_told_how_to_reach_the_leader():
-    async def main():
-        async with Hosted("n1", "n2", "n3", config=RaftConfig(election_timeout_s=FOREVER_S)) as hosted:
-            await eventually(lambda: hosted.nodes["n2"].status().leader_id == "n1")
-            await hosted.nodes["n1"]._server.stop()  # The others still get its heartbeats.
-            async with await aconnect(hosted.address("n2"), timeout_s=DEADLINE_S) as client:
-                with pytest.raises(Unavailable, match=r"n2 follows the leader n1, .*: list an address for each server"):
-                    await client.with_timeout(0.3).get("a")
-
-    run(main())
+async def test_client_that_reaches_only_a_follower_is_told_how_to_reach_the_leader():
+    async with Hosted("n1", "n2", "n3", config=RaftConfig(election_timeout_s=FOREVER_S)) as hosted:
+        await eventually(lambda: hosted.nodes["n2"].status().leader_id == "n1")
+        await hosted.nodes["n1"]._server.stop()  # The others still get its heartbeats.
+        async with await aconnect(hosted.address("n2"), timeout_s=DEADLINE_S) as client:
+            with pytest.raises(Unavailable, match=r"n2 follows the leader n1, .*: list an address for each server"):
+                await client.with_timeout(0.3).get("a")
 
 
-def test_server_of_another_cluster_among_the_addresses_is_not_used():
-    async def main():
-        async with Hosted("n1") as ours, Hosted("n1", cluster_id="d" * 32) as other:
-            await ours.leader()
-            async with await aconnect(f"{ours.address('n1')},{other.address('n1')}") as client:
-                assert client.cluster.addresses == [ours.address("n1")]
-
-    run(main())
+async def test_server_of_another_cluster_among_the_addresses_is_not_used():
+    async with Hosted("n1") as ours, Hosted("n1", cluster_id="d" * 32) as other:
+        await ours.leader()
+        async with await aconnect(f"{ours.address('n1')},{other.address('n1')}") as client:
+            assert client.cluster.addresses == [ours.address("n1")]
 
 
 @pytest.mark.parametrize("is_forked", [False, True], ids=["gRPC", "forked"])
-def test_client_finds_the_leader_from_servers_that_do_not_list_their_members(monkeypatch, is_forked):
+async def test_client_finds_the_leader_from_servers_that_do_not_list_their_members(monkeypatch, is_forked):
     """Servers up to version 0.1 refuse to identify themselves over TCP."""
     monkeypatch.setattr(sessions, "is_identify", lambda body: False)
     monkeypatch.setattr(connect, "is_grpc_lost", lambda: is_forked)
 
-    async def main():
-        async with Hosted("n1", "n2", "n3") as hosted:
-            leader = await hosted.leader()
-            follower = next(name for name in hosted.nodes if name != leader)
-            async with await aconnect(hosted.address(follower)) as client:
-                assert await client.incr("n") == 1
-
-    run(main())
+    async with Hosted("n1", "n2", "n3") as hosted:
+        leader = await hosted.leader()
+        follower = next(name for name in hosted.nodes if name != leader)
+        async with await aconnect(hosted.address(follower)) as client:
+            assert await client.incr("n") == 1
 
 
 PROGRAM = """
@@ -211,13 +178,10 @@ print([name for name in sys.modules if name.startswith(("grpc", "tfraft.store", 
 @pytest.mark.ci
 @pytest.mark.process
 @needs_linux("/proc")
-def test_client_imports_neither_grpc_nor_the_store_and_leaves_no_thread():
-    async def main():
-        async with Hosted("n1") as hosted:
-            command = [sys.executable, "-c", PROGRAM, hosted.address("n1")]
-            assert await asyncio.to_thread(subprocess.check_output, command, text=True) == "True\n[]\n"
-
-    run(main())
+async def test_client_imports_neither_grpc_nor_the_store_and_leaves_no_thread():
+    async with Hosted("n1") as hosted:
+        command = [sys.executable, "-c", PROGRAM, hosted.address("n1")]
+        assert await asyncio.to_thread(subprocess.check_output, command, text=True) == "True\n[]\n"
 
 
 def test_login_may_take_longer_than_an_attempt_to_connect(tmp_path, monkeypatch):

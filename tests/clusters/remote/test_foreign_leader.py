@@ -4,7 +4,6 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from tests.support.cluster_lab import run
 from tests.support.hosted import CLUSTER, Hosted
 from tfraft import Refused, aconnect
 from tfraft.adapters.network.grpc.server import connector
@@ -34,41 +33,32 @@ async def with_foreign_server_at_n3(name):
 
 
 @pytest.mark.ci
-def test_leader_of_another_cluster_is_not_mistaken_for_the_own_leader():
-    async def story():
-        for name in ("n3", "x1"):
-            async with with_foreign_server_at_n3(name) as (ours, leader), RemoteCluster(ours.addresses) as cluster:
-                now = await health.request_health(cluster)
-                assert now.leader is not None
-                assert (now.leader.server_id, now.voters, now.statuses["n3"]) == (leader, ("n1", "n2", "n3"), None)
-                assert cluster.leader == (leader, now.leader.current_term)
-
-    run(story())
+async def test_leader_of_another_cluster_is_not_mistaken_for_the_own_leader():
+    for name in ("n3", "x1"):
+        async with with_foreign_server_at_n3(name) as (ours, leader), RemoteCluster(ours.addresses) as cluster:
+            now = await health.request_health(cluster)
+            assert now.leader is not None
+            assert (now.leader.server_id, now.voters, now.statuses["n3"]) == (leader, ("n1", "n2", "n3"), None)
+            assert cluster.leader == (leader, now.leader.current_term)
 
 
 @pytest.mark.ci
 @pytest.mark.parametrize("transport", ["tcp", "grpc"])
 @pytest.mark.parametrize(("command", "reply"), [([b"INCR", b"n"], b":1\r\n"), ([b"GET", b"n"], b"_\r\n")])
-def test_search_for_the_leader_passes_over_a_server_of_another_cluster(transport, command, reply):
-    async def story():
-        async with (
-            with_foreign_server_at_n3("n3") as (ours, _),
-            RemoteCluster(ours.addresses) as cluster,
-            await aconnect(ours.addresses[0]) as client,
-        ):
-            routing = client.cluster if transport == "tcp" else cluster.client
-            routing.believe("n3")
-            assert await routing.execute(command) == reply
-
-    run(story())
+async def test_search_for_the_leader_passes_over_a_server_of_another_cluster(transport, command, reply):
+    async with (
+        with_foreign_server_at_n3("n3") as (ours, _),
+        RemoteCluster(ours.addresses) as cluster,
+        await aconnect(ours.addresses[0]) as client,
+    ):
+        routing = client.cluster if transport == "tcp" else cluster.client
+        routing.believe("n3")
+        assert await routing.execute(command) == reply
 
 
-def test_request_is_refused_if_another_cluster_has_all_addresses():
-    async def story():
-        async with Hosted("n1", cluster_id="d" * 32) as theirs:
-            client = ClusterClient(connector(CLUSTER, ""), {"n1": theirs.address("n1")})
-            with pytest.raises(Refused, match="this is a server of cluster d"):
-                await client.execute([b"GET", b"n"])
-            await client.close()
-
-    run(story())
+async def test_request_is_refused_if_another_cluster_has_all_addresses():
+    async with Hosted("n1", cluster_id="d" * 32) as theirs:
+        client = ClusterClient(connector(CLUSTER, ""), {"n1": theirs.address("n1")})
+        with pytest.raises(Refused, match="this is a server of cluster d"):
+            await client.execute([b"GET", b"n"])
+        await client.close()

@@ -5,7 +5,6 @@ from json import loads
 from typing import Any
 
 from tests.adapters.network.admin_lab import status
-from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.clusters.trace.feed import Feed
@@ -37,7 +36,7 @@ def test_server_that_reported_its_own_stop_is_not_reported_as_unreachable() -> N
     assert presence.changes(picture("n1"), 2.0) == []
 
 
-def test_trace_shows_a_stopped_server_as_down_until_it_is_restarted() -> None:
+async def test_trace_shows_a_stopped_server_as_down_until_it_is_restarted() -> None:
     async def roles_of(server_id: ServerId, feed: Feed, last: str) -> list[str]:
         """The roles of a server in the trace, up to the first step with this name."""
         roles = []
@@ -50,16 +49,13 @@ def test_trace_shows_a_stopped_server_as_down_until_it_is_restarted() -> None:
                     return roles
         raise AssertionError("the feed has ended")
 
-    async def main() -> None:
-        async with Hosted("n1", "n2", "n3") as hosted:
-            dead = next(name for name in hosted.nodes if name != "n1")
-            await hosted.stop(dead)
-            await hosted.leader()
-            cluster = RemoteCluster([hosted.address("n1")])
-            feed = Feed(cluster)
-            async with cluster:
-                assert await roles_of(dead, feed, "Stop") == ["down"]
-                await hosted.start(dead)
-                assert (await roles_of(dead, feed, "Look"))[-1] != "down"
-
-    run(main())
+    async with Hosted("n1", "n2", "n3") as hosted:
+        dead = next(name for name in hosted.nodes if name != "n1")
+        await hosted.stop(dead)
+        await hosted.leader()
+        cluster = RemoteCluster([hosted.address("n1")])
+        feed = Feed(cluster)
+        async with cluster:
+            assert await roles_of(dead, feed, "Stop") == ["down"]
+            await hosted.start(dead)
+            assert (await roles_of(dead, feed, "Look"))[-1] != "down"

@@ -134,22 +134,19 @@ async def in_place_of(old, name, cluster_id):
         yield new
 
 
-def test_client_stays_beside_a_copy_until_the_last_old_server_stops(rounds):
-    async def main():
-        async with Hosted("n1", "n2", "n3") as old, await aconnect(old.address("n3"), timeout_s=DEADLINE_S) as client:
-            await client.set("k", "old")
-            async with in_place_of(old, "n3", NEW):
-                await eventually(lambda: len(rounds) > 3)
-                assert await client.get("k") == b"old"
-                await old.stop("n2")
-                rounds.clear()
-                await eventually(lambda: len(rounds) > 3)
-                with pytest.raises(Unavailable, match=f"restored or recovered cluster is at {old.address('n3')}"):
-                    await client.with_timeout(0.1).get("k")
-                await old.stop("n1")
-                assert (await client.get("k"), await client.incr("n")) == (None, 1)
-
-    run(main())
+async def test_client_stays_beside_a_copy_until_the_last_old_server_stops(rounds):
+    async with Hosted("n1", "n2", "n3") as old, await aconnect(old.address("n3"), timeout_s=DEADLINE_S) as client:
+        await client.set("k", "old")
+        async with in_place_of(old, "n3", NEW):
+            await eventually(lambda: len(rounds) > 3)
+            assert await client.get("k") == b"old"
+            await old.stop("n2")
+            rounds.clear()
+            await eventually(lambda: len(rounds) > 3)
+            with pytest.raises(Unavailable, match=f"restored or recovered cluster is at {old.address('n3')}"):
+                await client.with_timeout(0.1).get("k")
+            await old.stop("n1")
+            assert (await client.get("k"), await client.incr("n")) == (None, 1)
 
 
 def test_program_that_starts_passes_over_a_leftover_server(rounds, monkeypatch, caplog):
@@ -168,39 +165,30 @@ def test_program_that_starts_passes_over_a_leftover_server(rounds, monkeypatch, 
     assert "belong to several clusters" in caplog.text
 
 
-def test_client_does_not_follow_an_unrelated_cluster(rounds):
-    async def main():
-        async with (
-            Hosted("n1") as old,
-            await aconnect(old.address("n1"), timeout_s=DEADLINE_S) as client,
-            in_place_of(old, "n1", STRANGER),
-        ):
-            with pytest.raises(Refused, match=f"this is a server of cluster {STRANGER}"):
-                await client.get("k")
-
-    run(main())
+async def test_client_does_not_follow_an_unrelated_cluster(rounds):
+    async with (
+        Hosted("n1") as old,
+        await aconnect(old.address("n1"), timeout_s=DEADLINE_S) as client,
+        in_place_of(old, "n1", STRANGER),
+    ):
+        with pytest.raises(Refused, match=f"this is a server of cluster {STRANGER}"):
+            await client.get("k")
 
 
-def test_forked_client_keeps_the_cluster_of_its_parent_although_its_address_has_a_copy(rounds):
-    async def main():
-        async with (
-            Hosted("n1", "n2", "n3") as old,
-            await aconnect(old.address("n3")) as parent,
-            in_place_of(old, "n3", NEW),
-        ):
-            child, close = await open_connection([old.address("n3")], NO_CREDENTIALS, DEADLINE_S, parent.cluster)
-            await close()
-            assert child.cluster_id == OLD
-
-    run(main())
+async def test_forked_client_keeps_the_cluster_of_its_parent_although_its_address_has_a_copy(rounds):
+    async with (
+        Hosted("n1", "n2", "n3") as old,
+        await aconnect(old.address("n3")) as parent,
+        in_place_of(old, "n3", NEW),
+    ):
+        child, close = await open_connection([old.address("n3")], NO_CREDENTIALS, DEADLINE_S, parent.cluster)
+        await close()
+        assert child.cluster_id == OLD
 
 
-def test_write_does_not_use_the_session_of_another_client_that_has_its_number(rounds):
-    async def main():
-        async with Hosted("n1") as old, await aconnect(old.address("n1"), timeout_s=DEADLINE_S) as client:
-            await client.incr("n")
-            async with in_place_of(old, "n1", NEW), await aconnect(old.address("n1"), timeout_s=DEADLINE_S) as other:
-                await asyncio.gather(*(other.incr("other") for _ in range(5)))
-                assert await client.incr("n") == 1
-
-    run(main())
+async def test_write_does_not_use_the_session_of_another_client_that_has_its_number(rounds):
+    async with Hosted("n1") as old, await aconnect(old.address("n1"), timeout_s=DEADLINE_S) as client:
+        await client.incr("n")
+        async with in_place_of(old, "n1", NEW), await aconnect(old.address("n1"), timeout_s=DEADLINE_S) as other:
+            await asyncio.gather(*(other.incr("other") for _ in range(5)))
+            assert await client.incr("n") == 1

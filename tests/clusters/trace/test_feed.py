@@ -18,7 +18,6 @@ from tests.support.cluster_lab import (
     leader_of,
     make,
     others,
-    run,
     until,
 )
 from tests.support.recorder import run_virtually
@@ -48,51 +47,45 @@ async def follow_until(feed: Feed, action: str, after: int | None = None, count:
 
 
 @BOTH_KINDS
-def test_recording_contains_all_steps_from_the_first_start_to_the_last_stop(kind: str, tmp_path: Path) -> None:
-    async def story() -> None:
-        cluster, path = make(kind, 3), tmp_path / "demo.trace"
-        async with Recording(cluster, path), cluster:
-            await until(lambda: asyncio.sleep(0, path.read_bytes().count(b'"Look"') == 3))
-            await cluster.set("a", "1")
-            # A killed node loses the steps that it has not reported yet.
-            await until(lambda: asyncio.sleep(0, b'"ClientRequest"' in path.read_bytes()))
-            leader, term = leader_of(cluster)
-            await cluster.kill_node(leader)
-            await leader_after(cluster, term)
-            await cluster.partition([["n1"]])
-            await cluster.heal()
-        assert read_header(path).servers == ["n1", "n2", "n3"]
-        _, *steps = steps_in(path.read_bytes().splitlines())
-        assert [step["t"] for step in steps] == sorted(step["t"] for step in steps)
-        actions = [step["action"] for step in steps]
-        assert {"Restart", "BecomeLeader", "ClientRequest", "AdvanceCommitIndex", "Crash", "Heal"} <= set(actions)
-        assert [step["network"]["groups"] for step in steps if step["action"] == "Fault"] == [[["n1"]]]
-        assert actions[-2:] == ["Stop", "Stop"]
-        assert any("SET a 1" in step["log"]["commands"] for step in steps if "log" in step)
-
-    run(story())
+async def test_recording_contains_all_steps_from_the_first_start_to_the_last_stop(kind: str, tmp_path: Path) -> None:
+    cluster, path = make(kind, 3), tmp_path / "demo.trace"
+    async with Recording(cluster, path), cluster:
+        await until(lambda: asyncio.sleep(0, path.read_bytes().count(b'"Look"') == 3))
+        await cluster.set("a", "1")
+        # A killed node loses the steps that it has not reported yet.
+        await until(lambda: asyncio.sleep(0, b'"ClientRequest"' in path.read_bytes()))
+        leader, term = leader_of(cluster)
+        await cluster.kill_node(leader)
+        await leader_after(cluster, term)
+        await cluster.partition([["n1"]])
+        await cluster.heal()
+    assert read_header(path).servers == ["n1", "n2", "n3"]
+    _, *steps = steps_in(path.read_bytes().splitlines())
+    assert [step["t"] for step in steps] == sorted(step["t"] for step in steps)
+    actions = [step["action"] for step in steps]
+    assert {"Restart", "BecomeLeader", "ClientRequest", "AdvanceCommitIndex", "Crash", "Heal"} <= set(actions)
+    assert [step["network"]["groups"] for step in steps if step["action"] == "Fault"] == [[["n1"]]]
+    assert actions[-2:] == ["Stop", "Stop"]
+    assert any("SET a 1" in step["log"]["commands"] for step in steps if "log" in step)
 
 
-def test_nodes_are_traced_only_while_the_feed_has_a_follower() -> None:
-    async def story() -> None:
-        cluster = QuickCluster(3)
-        feed = Feed(cluster)
+async def test_nodes_are_traced_only_while_the_feed_has_a_follower() -> None:
+    cluster = QuickCluster(3)
+    feed = Feed(cluster)
 
-        def watched() -> set[bool]:
-            assert cluster._nodes is not None
-            return {isinstance(node.raft, TracedRaft) for node in cluster._nodes._nodes.values()}  # type: ignore[attr-defined]
+    def watched() -> set[bool]:
+        assert cluster._nodes is not None
+        return {isinstance(node.raft, TracedRaft) for node in cluster._nodes._nodes.values()}  # type: ignore[attr-defined]
 
-        async with cluster:
-            assert watched() == {False}
-            async with aclosing(feed.follow()) as one, aclosing(feed.follow()) as other:
-                await anext(one)
-                await anext(other)
-                assert watched() == {True}
-                await one.aclose()
-                assert watched() == {True}
-            assert watched() == {False}
-
-    run(story())
+    async with cluster:
+        assert watched() == {False}
+        async with aclosing(feed.follow()) as one, aclosing(feed.follow()) as other:
+            await anext(one)
+            await anext(other)
+            assert watched() == {True}
+            await one.aclose()
+            assert watched() == {True}
+        assert watched() == {False}
 
 
 class WatchedCluster:
@@ -126,72 +119,59 @@ def test_nodes_are_traced_for_a_while_after_the_last_follower(linger_s, absences
     run_virtually(story(), limit_s=100_000)
 
 
-def test_closed_feed_does_not_trace_for_an_absent_follower():
-    async def story():
-        cluster = WatchedCluster()
-        feed = Feed(cluster, linger_s=inf)
-        await follow_until(feed, "Look")
-        feed.close()
-        assert not cluster.is_traced
-
-    run_virtually(story())
+@pytest.mark.virtual_time
+async def test_closed_feed_does_not_trace_for_an_absent_follower():
+    cluster = WatchedCluster()
+    feed = Feed(cluster, linger_s=inf)
+    await follow_until(feed, "Look")
+    feed.close()
+    assert not cluster.is_traced
 
 
-def test_late_follower_receives_the_history_then_the_current_states() -> None:
-    async def story() -> None:
-        cluster = QuickCluster(3)
-        feed = Feed(cluster)
-        async with cluster:
-            await caught_up(cluster)
-            batches = await follow_until(feed, "Look", count=3)
-            assert batches[0].header is not None
-            told = [step for batch in batches for step in steps_in(batch.lines)]
-            assert "BecomeLeader" in [step["action"] for step in told]
-            looks = [step for step in told if step["action"] == "Look"]
-            assert {step["node"] for step in looks} == {"n1", "n2", "n3"}
-            assert all(step["state"]["last"] >= 1 for step in looks)
-
-    run(story())
+async def test_late_follower_receives_the_history_then_the_current_states() -> None:
+    cluster = QuickCluster(3)
+    feed = Feed(cluster)
+    async with cluster:
+        await caught_up(cluster)
+        batches = await follow_until(feed, "Look", count=3)
+        assert batches[0].header is not None
+        told = [step for batch in batches for step in steps_in(batch.lines)]
+        assert "BecomeLeader" in [step["action"] for step in told]
+        looks = [step for step in told if step["action"] == "Look"]
+        assert {step["node"] for step in looks} == {"n1", "n2", "n3"}
+        assert all(step["state"]["last"] >= 1 for step in looks)
 
 
 @pytest.mark.ci
-def test_follower_continues_after_a_short_absence_and_restarts_after_a_long_one() -> None:
-    async def story() -> None:
-        cluster = QuickCluster(3)
-        feed = Feed(cluster)
-        async with cluster:
-            seen = (await follow_until(feed, "AppendEntries"))[-1].last_number
-            after = await follow_until(feed, "AppendEntries", seen)
-            assert [batch.header for batch in after] == [None] * len(after)
-            assert sum(len(batch.lines) for batch in after) == after[-1].last_number - seen
-            feed._history._max_recent = 3
-            for _ in range(3):
-                feed._on_event(Event(0.0, "n1", EventKind.SNAPSHOT, 1, "something"))
-            await until(lambda: asyncio.sleep(0, not feed._history.has(seen)))
-            async with aclosing(feed.follow(seen)) as following:
-                assert (await anext(following)).header is not None
-
-    run(story())
+async def test_follower_continues_after_a_short_absence_and_restarts_after_a_long_one() -> None:
+    cluster = QuickCluster(3)
+    feed = Feed(cluster)
+    async with cluster:
+        seen = (await follow_until(feed, "AppendEntries"))[-1].last_number
+        after = await follow_until(feed, "AppendEntries", seen)
+        assert [batch.header for batch in after] == [None] * len(after)
+        assert sum(len(batch.lines) for batch in after) == after[-1].last_number - seen
+        feed._history._max_recent = 3
+        for _ in range(3):
+            feed._on_event(Event(0.0, "n1", EventKind.SNAPSHOT, 1, "something"))
+        await until(lambda: asyncio.sleep(0, not feed._history.has(seen)))
+        async with aclosing(feed.follow(seen)) as following:
+            assert (await anext(following)).header is not None
 
 
-def test_trace_marks_a_paused_node_until_it_resumes_or_stops() -> None:
-    async def story() -> None:
-        cluster = QuickCluster(3, slow_motion=True)
-        feed = Feed(cluster)
-        async with cluster, aclosing(feed.follow()) as following:
-            await anext(following)
-            node = others(cluster)[0]
-            await cluster.pause_node(node)
-            await cluster.resume_node(node)
-            await cluster.pause_node(node)
-            await cluster.kill_node(node)
-            told = [step for batch in await follow_until(feed, "Crash") for step in steps_in(batch.lines)]
-            ours = [
-                step["state"]["paused"] for step in told if "paused" in step.get("state", {}) and step["node"] == node
-            ]
-            assert ours == [True, False, True, False]
-
-    run(story())
+async def test_trace_marks_a_paused_node_until_it_resumes_or_stops() -> None:
+    cluster = QuickCluster(3, slow_motion=True)
+    feed = Feed(cluster)
+    async with cluster, aclosing(feed.follow()) as following:
+        await anext(following)
+        node = others(cluster)[0]
+        await cluster.pause_node(node)
+        await cluster.resume_node(node)
+        await cluster.pause_node(node)
+        await cluster.kill_node(node)
+        told = [step for batch in await follow_until(feed, "Crash") for step in steps_in(batch.lines)]
+        ours = [step["state"]["paused"] for step in told if "paused" in step.get("state", {}) and step["node"] == node]
+        assert ours == [True, False, True, False]
 
 
 def test_dropped_steps_are_merged_into_the_initial_state() -> None:

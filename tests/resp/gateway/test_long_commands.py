@@ -4,6 +4,8 @@ import asyncio
 from functools import partial
 from types import SimpleNamespace
 
+import pytest
+
 from tests.resp.gateway_lab import follower
 from tests.resp.test_order_in_a_cluster import request_of, three_nodes
 from tests.support.recorder import eventually, run_virtually
@@ -72,52 +74,48 @@ def test_a_write_that_waits_for_its_session_outlasts_a_long_command_of_this_lead
     assert answers == [(7.0, AnswerStatus.NOT_LEADER)]
 
 
-def test_a_write_waits_behind_others_for_as_long_as_the_leader_answers_them(monkeypatch):
-    async def scenario():
-        async with follower(leader_wait_s=100.0, answer_wait_s=1_000.0) as lab:
-            clock, loop = SimpleNamespace(now=0.0), asyncio.get_running_loop()
-            fake = SimpleNamespace(
-                time=lambda: clock.now,
-                call_at=lambda when, *call: None,
-                call_soon=loop.call_soon,
-                create_task=loop.create_task,
-            )
-            queue = lab.gateway._writes
-            for part in (queue, queue._forwarder, queue._alarm):
-                monkeypatch.setattr(part, "_loop", fake)
-            for name in "xyz":
-                queue.request(ClientRequest(name.encode() * BATCH_BYTES), partial(lab.note, name))
-            await lab.sent("b", 0)
-            clock.now = 101.0
-            queue._check(0.0)
-            lab.answer("b", Answer(AnswerStatus.OK, b"done"))
-            await lab.sent("b", 1)
-            monkeypatch.setattr(lab.node.lag, "is_behind", True)
-            clock.now = 200.0
-            queue._check(0.0)
-            assert "z" not in lab.answers
-            clock.now = 201.0
-            queue._check(0.0)
-            assert lab.answers["z"].status is AnswerStatus.NOT_LEADER
-
-    run_virtually(scenario())
+@pytest.mark.virtual_time
+async def test_a_write_waits_behind_others_for_as_long_as_the_leader_answers_them(monkeypatch):
+    async with follower(leader_wait_s=100.0, answer_wait_s=1_000.0) as lab:
+        clock, loop = SimpleNamespace(now=0.0), asyncio.get_running_loop()
+        fake = SimpleNamespace(
+            time=lambda: clock.now,
+            call_at=lambda when, *call: None,
+            call_soon=loop.call_soon,
+            create_task=loop.create_task,
+        )
+        queue = lab.gateway._writes
+        for part in (queue, queue._forwarder, queue._alarm):
+            monkeypatch.setattr(part, "_loop", fake)
+        for name in "xyz":
+            queue.request(ClientRequest(name.encode() * BATCH_BYTES), partial(lab.note, name))
+        await lab.sent("b", 0)
+        clock.now = 101.0
+        queue._check(0.0)
+        lab.answer("b", Answer(AnswerStatus.OK, b"done"))
+        await lab.sent("b", 1)
+        monkeypatch.setattr(lab.node.lag, "is_behind", True)
+        clock.now = 200.0
+        queue._check(0.0)
+        assert "z" not in lab.answers
+        clock.now = 201.0
+        queue._check(0.0)
+        assert lab.answers["z"].status is AnswerStatus.NOT_LEADER
 
 
-def test_a_follower_pauses_while_it_lacks_its_own_large_writes(monkeypatch):
-    async def scenario():
-        async with follower(leader_wait_s=1_000.0, answer_wait_s=1_000.0) as lab:
-            queue, now = lab.gateway._writes, asyncio.get_running_loop().time()
-            for number in range(LARGE_BATCHES_AHEAD):
-                queue.request(ClientRequest(bytes(BATCH_BYTES)), partial(lab.note, number))
-                await lab.sent("b", number)
-                lab.answer("b", Answer(AnswerStatus.OK, b"done", index=100 + number), number)
-            await eventually(lambda: not queue._forwarder.in_flight)
-            assert queue._forwarder.next_batch_at(None, now) > now
-            with monkeypatch.context() as patch:
-                patch.setattr(lab.node.raft.state, "last_applied", 100)
-                assert queue._forwarder.next_batch_at(None, now) == now
-
-    run_virtually(scenario())
+@pytest.mark.virtual_time
+async def test_a_follower_pauses_while_it_lacks_its_own_large_writes(monkeypatch):
+    async with follower(leader_wait_s=1_000.0, answer_wait_s=1_000.0) as lab:
+        queue, now = lab.gateway._writes, asyncio.get_running_loop().time()
+        for number in range(LARGE_BATCHES_AHEAD):
+            queue.request(ClientRequest(bytes(BATCH_BYTES)), partial(lab.note, number))
+            await lab.sent("b", number)
+            lab.answer("b", Answer(AnswerStatus.OK, b"done", index=100 + number), number)
+        await eventually(lambda: not queue._forwarder.in_flight)
+        assert queue._forwarder.next_batch_at(None, now) > now
+        with monkeypatch.context() as patch:
+            patch.setattr(lab.node.raft.state, "last_applied", 100)
+            assert queue._forwarder.next_batch_at(None, now) == now
 
 
 def test_a_batch_leaves_the_window_at_the_moment_of_its_answer():

@@ -2,40 +2,37 @@
 
 import asyncio
 
-from tests.support.cluster_lab import leader_after, leader_of, run, until
+from tests.support.cluster_lab import leader_after, leader_of, until
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.testing.load.plan import LoadPlan
 from tfraft.testing.load.progress import NoProgress
 from tfraft.testing.load.run import StopRequests, run_load
 
 
-def test_killed_leader_causes_errors_and_the_benchmark_continues() -> None:
-    async def story() -> None:
-        async with MemoryCluster(3, redis_port=0) as cluster:
-            plan = LoadPlan(
-                addresses=tuple(member.redis for member in cluster.members),
-                clients=6,
-                keys=100,
-                reads=0.3,
-                read_mode="follower",
-                duration_s=3600,
-            )
-            interrupts = StopRequests()
-            load = asyncio.create_task(run_load(plan, NoProgress(), interrupts))
-            await writes_continue(cluster)
-            old, term = leader_of(cluster)
-            await cluster.kill_node(old)
-            await leader_after(cluster, term)
-            await writes_continue(cluster)
-            interrupts.interrupt()
-            result = await load
-            assert result.lost_connections == 2, "a third of the clients was at the node that was killed"
-            assert set(result.counts.errors) <= {"LOST", "UNKNOWN", "CLUSTERDOWN"}
-            assert min(result.counts.reads().count, result.counts.writes().count) > 0
-            assert result.keys_left == 0
-            assert await cluster.execute([b"KEYS", b"bench:*"]) == b"*0\r\n"
-
-    run(story())
+async def test_killed_leader_causes_errors_and_the_benchmark_continues() -> None:
+    async with MemoryCluster(3, redis_port=0) as cluster:
+        plan = LoadPlan(
+            addresses=tuple(member.redis for member in cluster.members),
+            clients=6,
+            keys=100,
+            reads=0.3,
+            read_mode="follower",
+            duration_s=3600,
+        )
+        interrupts = StopRequests()
+        load = asyncio.create_task(run_load(plan, NoProgress(), interrupts))
+        await writes_continue(cluster)
+        old, term = leader_of(cluster)
+        await cluster.kill_node(old)
+        await leader_after(cluster, term)
+        await writes_continue(cluster)
+        interrupts.interrupt()
+        result = await load
+        assert result.lost_connections == 2, "a third of the clients was at the node that was killed"
+        assert set(result.counts.errors) <= {"LOST", "UNKNOWN", "CLUSTERDOWN"}
+        assert min(result.counts.reads().count, result.counts.writes().count) > 0
+        assert result.keys_left == 0
+        assert await cluster.execute([b"KEYS", b"bench:*"]) == b"*0\r\n"
 
 
 async def writes_continue(cluster: MemoryCluster) -> None:
