@@ -10,6 +10,7 @@ import pytest
 
 from tests.client.lab import ADD, NEW, OLD, OVERLOADED, REFUSED, Leader, with_client
 from tests.support.recorder import eventually
+from tests.support.systems import takes_long
 from tfraft.client.retry import result_of_read, result_of_write, result_or_raise
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.sending.session import IDLE_S, MAX_UNANSWERED, ClientSession
@@ -122,6 +123,7 @@ def test_write_whose_session_expired_after_an_attempt_has_an_unknown_outcome() -
     with_client(test, leader)
 
 
+@takes_long
 def test_session_with_too_many_open_requests_is_replaced() -> None:
     """The store keeps a limited number of responses, and no request may be refused because of that."""
     leader = Leader("nothing")

@@ -7,6 +7,7 @@ import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_after, leader_of, make, others
 from tests.support.recorder import eventually
+from tests.support.systems import takes_long
 from tfraft.core.requests import AnswerStatus, Consistency, TransferLeadership
 from tfraft.errors import CommandError, Refused
 
@@ -76,6 +77,7 @@ async def test_no_request_fails_during_a_leadership_transfer(
         record_property("longest write in ms", round(longest_s * 1000))
 
 
+@takes_long
 @BOTH_KINDS
 async def test_no_request_fails_while_the_leader_is_stopped(
     kind: str, record_property: Callable[[str, object], None]
@@ -86,6 +88,7 @@ async def test_no_request_fails_while_the_leader_is_stopped(
         record_property("longest write in ms", round(longest_s * 1000))
 
 
+@takes_long
 @BOTH_KINDS
 async def test_no_request_fails_while_the_leader_is_removed(
     kind: str, record_property: Callable[[str, object], None]

@@ -10,6 +10,7 @@ from tests.support.cluster_lab import QuickCluster
 from tests.support.hosted import Hosted
 from tests.support.people import users
 from tests.support.redis_py import needs_new_redis_py
+from tests.support.systems import takes_long
 from tfraft import Dashboard, aconnect
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.access.guard import Guard
@@ -58,6 +59,7 @@ async def answer_of(address, said):
     return answer.decode()
 
 
+@takes_long
 @pytest.mark.parametrize("is_guarded", [False, True], ids=["open", "guarded"])
 async def test_redis_client_at_the_raft_port_is_referred_to_the_redis_port(is_guarded, tmp_path):
     guard = Guard(users=users(tmp_path)) if is_guarded else Guard()

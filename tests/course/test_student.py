@@ -9,6 +9,7 @@ import time
 import pytest
 
 from tests.course.solutions import changed, checked, explained, line_of
+from tests.support.systems import takes_long
 from tfraft.course import student as rules
 from tfraft.course import time_limit
 from tfraft.course.check import check
@@ -43,6 +44,7 @@ def test_line_that_raises_is_reported(code, rule, facts, tmp_path):
     assert line_of(tmp_path, "election", report) in code
 
 
+@takes_long
 def test_exception_without_a_message_is_reported_without_a_colon(tmp_path):
     report = checked(tmp_path, "election", changed("election", START, "raise MemoryError"), 0)
     assert "Your code: on_election_timeout() on s1 has raised MemoryError." in explained(tmp_path, "election", report)
@@ -164,6 +166,7 @@ def test_file_can_do_what_an_imported_module_can(code, tmp_path):
     assert checked(tmp_path, "election", changed("election", START, f"{START}; {code}"), 0).failure is None
 
 
+@takes_long
 def test_report_contains_what_was_written_to_the_standard_error(tmp_path):
     code = changed("election", START, 'import sys; print("no votes", file=sys.stderr)')
     assert checked(tmp_path, "election", code, 0).failure.printed.startswith("no votes\n")
@@ -205,6 +208,7 @@ def test_initial_file_of_each_step_fails_by_a_rule_of_that_step(step, tmp_path):
     assert report.grade == 0
 
 
+@takes_long
 def test_report_names_the_broken_rules_and_whether_safety_is_among_them(tmp_path):
     unsafe = checked(tmp_path, "election", changed("election", "> len(me.servers)", ">= len(me.servers)"), 0)
     incomplete = checked(tmp_path, "election", STEPS["election"].start, 0)

@@ -12,7 +12,7 @@ from starlette.responses import PlainTextResponse
 from tests.dashboard.test_modules import NODE
 from tests.support.people import cheap, password_of, users
 from tests.support.project import SOURCE
-from tests.support.systems import not_under_wine
+from tests.support.systems import not_under_wine, takes_long
 from tfraft.adapters.network.access.guard import NO_GUARD
 from tfraft.adapters.network.access.guard import Guard as NodeGuard
 from tfraft.dashboard.guard import TOKEN_HEADER, HttpGuard, minimum_rank
@@ -143,6 +143,7 @@ def test_wrong_passwords_are_counted_for_the_address_without_its_port(tmp_path, 
     assert caplog.messages == ["wrong user or password from ::1"]
 
 
+@takes_long
 def test_health_checks_need_no_password(tmp_path: Path) -> None:
     assert status_for("GET", "/livez", NodeGuard(users=users(tmp_path)), host="localhost") == 200
 

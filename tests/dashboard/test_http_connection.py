@@ -8,7 +8,7 @@ import pytest
 from starlette.responses import PlainTextResponse
 
 from tests.support.recorder import DEADLINE_S, run
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, takes_long
 from tfraft.dashboard import http_server, large_responses
 from tfraft.dashboard.http_server import MAX_REQUESTS
 from tfraft.dashboard.page_server import PageServer
@@ -56,6 +56,7 @@ async def connections(server: PageServer, count: int) -> AsyncIterator[list[RawC
         yield found
 
 
+@takes_long
 def test_connections_without_a_request_do_not_keep_others_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(http_server, "IDENTIFICATION_TIMEOUT_S", 0.5)
 

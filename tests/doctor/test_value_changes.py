@@ -12,6 +12,7 @@ import pydantic
 import pytest
 
 from tests.objects.hosts import LIMITS, Hosts
+from tests.support.systems import takes_long
 from tfraft import CommandError, Replicated, command
 from tfraft.cli.output.class_report import advice_for, report_lines
 from tfraft.doctor.class_check import DeployVerdict
@@ -102,6 +103,7 @@ def test_id_that_a_migration_forgets_is_reset(member):
     assert report(check) == (DeployVerdict.DROPS, {"members.token": (RESET, 2)})
 
 
+@takes_long
 @pytest.mark.parametrize(
     ("cls", "old", "new"),
     [

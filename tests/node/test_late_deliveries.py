@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.node_lab import Lab
 from tests.support.script_lab import encoded
+from tests.support.systems import takes_long
 from tfraft.core.messages import AppendEntriesReply
 from tfraft.core.requests import ClientRequest, TransferLeadership
 
@@ -35,14 +36,17 @@ def test_a_server_soon_gives_up_the_deliveries_from_before_its_restart():
     assert seconds_until_put_back("a") == 2
 
 
+@takes_long
 def test_a_follower_that_answers_has_five_minutes():
     assert seconds_until_put_back("b") == 300
 
 
+@takes_long
 def test_a_python_client_can_give_back_a_claimed_item_after_it_was_cut_off():
     assert seconds_until_put_back("", mode="<=1", returned_after_s=290) == 290
 
 
+@takes_long
 def test_the_leader_keeps_its_own_open_deliveries():
     assert seconds_until_put_back("a", is_open=True) is None
 

@@ -4,7 +4,7 @@ import gc
 
 from tests.node.snapshotlab import in_memory
 from tests.support.node_lab import VOTERS, Lab
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, takes_long
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
 from tfraft.node.reporting.memory_use import MemoryUse
@@ -29,6 +29,7 @@ def entry(number: int) -> Entry:
     return Entry(1, EntryKind.COMMAND, encode_plain(1000, command))
 
 
+@takes_long
 @needs_linux("malloc_trim")
 def test_the_memory_of_compacted_entries_is_freed(monkeypatch) -> None:
     """The entries have 60 MB, and the resulting state has 6 MB."""

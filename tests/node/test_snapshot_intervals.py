@@ -6,6 +6,7 @@ import pytest
 
 from tests.node.snapshotlab import ThreePieceMachine, in_memory
 from tests.support.node_lab import Lab
+from tests.support.systems import takes_long
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
@@ -44,6 +45,7 @@ def test_servers_take_their_snapshots_at_different_indexes(size_bytes: int) -> N
     assert min(later - earlier for earlier, later in pairwise(taken)) >= 400
 
 
+@takes_long
 def test_the_interval_between_snapshots_is_that_of_the_settings() -> None:
     assert [indexes_of_snapshots(others, 1) for others in OTHERS] == [
         [3000, 6000, 9000, 12000],
@@ -57,6 +59,7 @@ def test_large_entries_shorten_the_interval_between_snapshots() -> None:
     assert indexes_of_snapshots("yz", 2000, last=6000) == [1500, 3000, 4500, 6000]
 
 
+@takes_long
 @pytest.mark.parametrize(
     ("is_default", "state_bytes", "taken"),
     [
@@ -74,6 +77,7 @@ def test_only_the_default_interval_grows_with_the_state(monkeypatch, is_default,
     assert indexes_of_snapshots("yz", 2000, last=6000, machine=machine) == taken
 
 
+@takes_long
 @pytest.mark.parametrize(
     ("state_bytes", "room", "taken"),
     [

@@ -5,6 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.systems import takes_long
 from tfraft.errors import CommandError
 from tfraft.store import codec
 
@@ -42,6 +43,7 @@ def test_bytes_after_the_command_are_refused(args: list[bytes], rest: bytes) -> 
 ATOMS = st.one_of(st.none(), st.booleans(), st.integers(-9, 9), st.floats(), st.text(max_size=3))
 
 
+@takes_long
 @given(st.one_of(ATOMS, st.just([]), st.lists(ATOMS, min_size=1), st.dictionaries(st.binary(), st.binary())))
 def test_messagepack_other_than_a_list_of_binaries_is_refused(content: object) -> None:
     with pytest.raises(CommandError):

@@ -5,6 +5,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from tests.support.servers import joined
+from tests.support.systems import takes_long
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.log import Log
 
@@ -114,7 +115,7 @@ class LogAgainstList(RuleBasedStateMachine):
         )
 
 
-TestLogAgainstList = LogAgainstList.TestCase
+TestLogAgainstList = takes_long(LogAgainstList.TestCase)
 
 
 @given(place=places(), first=st.integers(1, 10), last=st.integers(-1, 12))

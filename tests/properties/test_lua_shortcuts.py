@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.script_lab import Leader, encoded
+from tests.support.systems import takes_long
 from tfraft.store import Store
 
 pytestmark = pytest.mark.lua
@@ -47,6 +48,7 @@ def test_damaged_json_gives_the_same_value_or_error(both, document, at, removed,
     assert fast == general
 
 
+@takes_long
 @pytest.mark.parametrize(
     "script",
     [

@@ -4,6 +4,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
+from tests.support.systems import takes_long
 from tfraft.core.config import RaftConfig
 from tfraft.core.progress import Progress
 
@@ -116,5 +117,5 @@ class ProgressAgainstFollower(RuleBasedStateMachine):
         assert self.progress.match_index == self.stored == LAST_INDEX
 
 
-TestProgressAgainstFollower = ProgressAgainstFollower.TestCase
+TestProgressAgainstFollower = takes_long(ProgressAgainstFollower.TestCase)
 TestProgressAgainstFollower.settings = settings(stateful_step_count=40)

@@ -8,6 +8,7 @@ from google.protobuf.message import DecodeError
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.systems import takes_long
 from tfraft.adapters.network.wire import protobuf_requests as wire
 from tfraft.adapters.network.wire.identity import Identification
 from tfraft.adapters.network.wire.names import address_fault
@@ -70,6 +71,7 @@ def test_these_tests_cover_every_kind_of_request() -> None:
     assert set(REQUESTS) == {*get_args(NodeRequest), *get_args(MembershipChange)} - {MembershipChange}
 
 
+@takes_long
 @each_kind
 @given(data=st.data())
 def test_a_request_survives_encoding_and_decoding(kind: type[NodeRequest], data: st.DataObject) -> None:
@@ -78,6 +80,7 @@ def test_a_request_survives_encoding_and_decoding(kind: type[NodeRequest], data:
     assert wire.read_request(type(written).FromString(written.SerializeToString())) == request
 
 
+@takes_long
 @each_kind
 @given(data=st.data(), other=st.binary(max_size=60))
 def test_other_bytes_are_decoded_as_a_valid_request_or_refused(

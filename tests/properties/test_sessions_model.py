@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tests.support.systems import takes_long
 from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import OutcomeKind
@@ -113,6 +114,7 @@ class Machine:
         self.executed = [bytes([byte]) for byte in b"".join(pieces)]
 
 
+@takes_long
 @settings(max_examples=300)
 @given(HISTORY)
 def test_every_outcome_is_that_of_the_model_across_restarts(

@@ -3,6 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec, replies
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.sessions import Sessions
@@ -67,6 +68,7 @@ def follow(model: dict[bytes, int | None], now_ms: int, command: list[bytes]) ->
             model.clear()
 
 
+@takes_long
 @given(st.lists(st.tuples(st.integers(0, 8), COMMAND.filter(lambda command: command[0][0] != ord("H"))), max_size=40))
 def test_every_key_exists_exactly_until_its_deadline(steps: list[Step]) -> None:
     clocked, model = Clocked(), dict[bytes, int | None]()
@@ -80,6 +82,7 @@ def test_every_key_exists_exactly_until_its_deadline(steps: list[Step]) -> None:
         assert clocked.store.next_deadline_ms() == min(coming, default=None)
 
 
+@takes_long
 @given(STEPS, STEPS)
 def test_a_server_restored_from_a_snapshot_returns_the_same_replies_as_the_others(
     before: list[Step], after: list[Step]
@@ -96,6 +99,7 @@ def test_a_server_restored_from_a_snapshot_returns_the_same_replies_as_the_other
     assert b"".join(copy.sessions.snapshot()) == b"".join(original.sessions.snapshot())
 
 
+@takes_long
 @given(STEPS, STEPS)
 def test_a_snapshot_in_progress_does_not_change_and_does_not_affect_the_store(
     before: list[Step], during: list[Step]
@@ -115,6 +119,7 @@ def test_a_snapshot_in_progress_does_not_change_and_does_not_affect_the_store(
     assert busy.sessions.digest() == other.sessions.digest()
 
 
+@takes_long
 @given(STEPS, STEPS.filter(bool), KEY)
 def test_the_version_of_a_key_increases_with_every_change_of_its_value(
     before: list[Step], after: list[Step], key: bytes

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from tests.resp.resp_lab import StoreGateway, requests
 from tests.support.recorder import run
+from tests.support.systems import takes_long
 from tfraft.resp.connection import Connection
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.state import ServerState
@@ -92,6 +93,7 @@ async def result_of(pieces: Iterable[bytes], *, late: bool) -> tuple[object, ...
     return wire.written, gateway.sessions.digest(), *map(dict, counters)
 
 
+@takes_long
 @pytest.mark.parametrize("late", [False, True])
 @given(lines=LINES)
 def test_a_pipeline_has_the_same_result_as_single_commands(late: bool, lines: list[str]) -> None:

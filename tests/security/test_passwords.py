@@ -5,10 +5,12 @@ import re
 import pytest
 
 from tests.support.people import cheap
+from tests.support.systems import takes_long
 from tfraft.security.login import Login
 from tfraft.security.passwords import HASHED_PATTERN, hash_password, matches, unmatchable_hash
 
 
+@takes_long
 def test_password_matches_only_its_own_hash() -> None:
     kept = hash_password("señor".encode())
     assert re.match(HASHED_PATTERN, kept)

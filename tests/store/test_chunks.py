@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store.types.chunks import MAX_ITEMS, Chunks
 
 SIZE = 5 * MAX_ITEMS
@@ -44,6 +45,7 @@ def changed(chunks, model, rng):
                 del model[index]
 
 
+@takes_long
 @pytest.mark.parametrize("seed", range(20))
 def test_a_sequence_in_chunks_behaves_like_a_list(seed):
     rng = random.Random(seed)

@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec, replies
 from tfraft.store.state.buckets import free_members
 from tfraft.store.types import chunks, member_index, packed_entries, sorted_set_value
@@ -36,10 +37,12 @@ def bytes_for_each(template, count):
     return sum(trace.size for trace in traces.traces) / count
 
 
+@takes_long
 def test_a_sorted_set_with_one_member_takes_little_memory():
     assert bytes_for_each("ZADD key:{} 1700000000.5 member", 500) < 150
 
 
+@takes_long
 def test_the_entries_of_a_stream_take_little_memory(monkeypatch):
     monkeypatch.setattr(chunks, "MAX_ITEMS", 64)
     assert bytes_for_each("XADD events {}-1 field value", 1280) < 70

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec
 from tfraft.store.commands.digest import MOST_MEMBERS
 
@@ -46,6 +47,7 @@ def test_the_digest_of_too_many_members_is_refused() -> None:
     assert store.query(codec.encode([b"TF.DIGEST"])).startswith(b"-ERR there are more than")
 
 
+@takes_long
 def test_the_digest_of_too_many_keys_is_refused() -> None:
     store = Store()
     pairs = [word for number in range(MOST_MEMBERS + 1) for word in (b"%d" % number, b"value")]

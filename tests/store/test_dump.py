@@ -5,6 +5,7 @@ from struct import pack
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import MAX_VALUE_BYTES, check_limits, codec, replies
 from tfraft.store.rdb.blocks import listpack as packed
 from tfraft.store.rdb.checksum import checksum
@@ -210,6 +211,7 @@ def test_a_missing_key_has_no_dump(apply):
     assert apply(b"DUMP", b"nothing") == replies.NIL
 
 
+@takes_long
 @pytest.mark.parametrize("size", [0, 8192, 8193, 8256, 70_001, 600_000])
 def test_the_checksum_of_long_data_is_that_of_the_simple_algorithm(size):
     data, number = Random(size).randbytes(size), 0

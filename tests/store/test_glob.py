@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import MAX_KEY_BYTES, Store, codec
 from tfraft.store.glob import compile_glob
 
@@ -50,6 +51,7 @@ def test_a_pattern_with_many_stars_is_matched_quickly() -> None:
     assert not compile_glob(b"a*" * 10_000 + b"b").matches(b"a" * 20_000)
 
 
+@takes_long
 def test_a_pattern_longer_than_the_longest_key_is_refused(store: Store) -> None:
     longest = codec.encode([b"KEYS", b"k" * MAX_KEY_BYTES])
     too_long = codec.encode([b"KEYS", b"k" * (MAX_KEY_BYTES + 1)])

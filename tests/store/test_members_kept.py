@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec
 from tfraft.store.registry import COMMANDS
 from tfraft.store.state.database import Database
@@ -61,6 +62,7 @@ def test_a_command_without_effect_does_not_increment_the_version(command: str) -
     assert [database.version_of(key) for key in (b"h", b"s", b"t")] == before
 
 
+@takes_long
 @pytest.mark.parametrize("command", [*ON_HASHES, *ON_SETS, *STORING, *WITHOUT_EFFECT])
 def test_a_snapshot_in_progress_does_not_contain_the_change(store: Store, run: Run, command: str) -> None:
     """Chapter 5: a snapshot contains the state at one index."""

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec
 from tfraft.store.snapshots.snapshot import rows_of
 from tfraft.store.state.database import Database
@@ -47,6 +48,7 @@ commands = st.one_of(
 )
 
 
+@takes_long
 @pytest.mark.parametrize("large", [1, 3])
 @given(history=st.lists(commands, max_size=40))
 def test_a_snapshot_of_large_values_contains_no_later_changes_and_has_no_effect_on_them(

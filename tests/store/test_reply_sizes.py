@@ -7,6 +7,7 @@ import pytest
 
 from tests.properties.test_replicas import READS, WAITING, WRITES, words_of
 from tests.support.script_lab import encoded
+from tests.support.systems import takes_long
 from tfraft.store import MAX_VALUE_BYTES, Store, codec
 from tfraft.store.replies import MAX_TOGETHER_BYTES, TOO_LARGE
 from tfraft.store.reply_sizes import ANY_NUMBER, IN_TRANSACTION, sizes_of_keys, values_in_reply_to, values_returned
@@ -34,6 +35,7 @@ def test_repeated_keys_and_fields_are_returned_up_to_the_maximum_reply_size(
     assert full.query(codec.encode([*start, *[name] * 1_000_000])) == TOO_LARGE
 
 
+@takes_long
 def test_a_transaction_is_executed_completely_even_if_its_replies_are_too_large(full: Store) -> None:
     """An error replaces each reply that does not fit; later short replies may still fit."""
     commands = [codec.encode([b"GET", b"k"])] * 100 + [codec.encode([b"SET", b"last", b"1"])]

@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec
 from tfraft.store.scanning import SMALL
 from tfraft.store.types.member_index import INDEXED_FROM
@@ -99,6 +100,7 @@ def test_a_cursor_after_the_last_member_ends_the_scan(kind: str) -> None:
     assert collection.scan(b"18446744073709551615") == (b"0", [])
 
 
+@takes_long
 @given(
     st.integers(min_value=1, max_value=400),
     st.lists(st.tuples(st.booleans(), st.integers(0, 500), st.integers(1, 300), st.integers(1, 100)), max_size=64),

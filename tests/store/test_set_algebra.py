@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, replies
 from tfraft.store.commands.sets import difference, intersection, union
 from tfraft.store.types.values import SetValue
@@ -82,6 +83,7 @@ def test_the_destination_may_be_one_of_the_sources(run: Run) -> None:
     assert run("SCARD dcx") == b":3\r\n"
 
 
+@takes_long
 @pytest.mark.parametrize(
     "name", ["SINTER", "SUNION", "SDIFF", "SINTERSTORE result", "SUNIONSTORE result", "SDIFFSTORE d"]
 )

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 import msgspec
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.errors import CorruptState, ForeignData, TfRaftError
 from tfraft.store import Store, codec
 from tfraft.store.snapshots.snapshot import rows_of
@@ -87,6 +88,7 @@ CHANGES = [
 ]
 
 
+@takes_long
 @pytest.mark.usefixtures("_size")
 @pytest.mark.parametrize("change", CHANGES)
 def test_a_snapshot_contains_the_state_at_its_first_piece(filled: Store, run: Run, change: str) -> None:
@@ -101,6 +103,7 @@ def test_a_snapshot_contains_the_state_at_its_first_piece(filled: Store, run: Ru
     assert restored(first, *pieces).digest() == digest
 
 
+@takes_long
 @pytest.mark.usefixtures("_size")
 @pytest.mark.parametrize("change", CHANGES)
 def test_changes_during_a_snapshot_stay_in_the_store(filled: Store, run: Run, change: str) -> None:
@@ -211,6 +214,7 @@ def large(store: Store) -> Store:
     return store
 
 
+@takes_long
 def test_the_pieces_of_a_snapshot_have_a_bounded_size_even_for_a_large_value(large: Store) -> None:
     pieces = list(large.snapshot())
     assert len(pieces) > 12

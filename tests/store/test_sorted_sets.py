@@ -4,6 +4,7 @@ from functools import partial
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import replies
 from tfraft.store.registry import ALL_COMMANDS
 
@@ -261,6 +262,7 @@ def test_resp2_has_a_null_array_if_there_is_nothing_to_pop(run):
     assert run("TF.NULLARRAY ZMPOP 1 nothing MIN") == b"*-1\r\n"
 
 
+@takes_long
 @pytest.mark.parametrize("before", ["SET z v", "HSET z f v"])
 @pytest.mark.parametrize("command", [one for one in ALL_COMMANDS.values() if one.group == "sorted set"])
 def test_a_key_of_another_type_is_refused_and_not_changed(store, run, before, command):

@@ -5,6 +5,7 @@ import tracemalloc
 import pytest
 
 from tests.support.script_lab import Leader
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec, replies
 from tfraft.store.reply_sizes import sizes_of_keys
 from tfraft.store.transactions import transaction
@@ -70,6 +71,7 @@ def test_long_string_that_a_command_uses_many_times_is_copied_once(run, line):
     assert peak_bytes(lambda: run(line)) < 15 * len(TEXT)
 
 
+@takes_long
 @pytest.mark.parametrize(
     "line",
     [

@@ -6,6 +6,7 @@ from collections import Counter
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec
 from tfraft.store.types.untracking import _function_in, untracked
 
@@ -65,6 +66,7 @@ def copied_and_dumped(store, commands, keys):
 HISTORIES = [lambda store, commands, keys: store, restored, changed_during_a_snapshot, copied_and_dumped]
 
 
+@takes_long
 @pytest.mark.parametrize("kind", SMALL)
 def test_collector_sees_nothing_of_small_values(kind):
     keys = [f"k{number}" for number in range(20)]
@@ -81,6 +83,7 @@ def test_collector_sees_hardly_anything_of_a_large_value(kind):
         assert tracked_in(history(store, KINDS[kind], keys)).total() < 50
 
 
+@takes_long
 @pytest.mark.parametrize("kind", SMALL)
 def test_deleted_values_are_freed(kind):
     store, keys = Store(), ["k"] * 300

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.client.conversion import value_of
 from tfraft.store import Store, codec, watching
 from tfraft.store.failures import CommandFailed
@@ -130,6 +131,7 @@ def test_snapshot_ends_the_history_at_its_revision(store, run):
     assert (groups_after(store, 1), groups_after(store, 2)) == (None, [["changed c string 3"]])
 
 
+@takes_long
 @pytest.mark.parametrize("swap_after", [None, 400])
 def test_history_has_all_changes_after_its_oldest_revision(store, run, swap_after):
     if swap_after:
@@ -141,6 +143,7 @@ def test_history_has_all_changes_after_its_oldest_revision(store, run, swap_afte
     assert 3_000 < len(groups_after(store, oldest)) == store.first_database.revision - oldest < 5_000
 
 
+@takes_long
 @pytest.mark.parametrize("revision", [0, 255, 256, 257, 700, 999])
 @pytest.mark.parametrize("count", [1, 256, 600])
 def test_packed_and_recent_records_continue_each_other(store, revision, count):

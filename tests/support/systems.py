@@ -17,6 +17,8 @@ HAS_LATER_TIERS = not IS_WINDOWS and not os.environ.get("WITHOUT_LATER_TIERS")
 
 TAKES_SECONDS = [pytest.mark.ci] if HAS_LATER_TIERS else []
 """The `pytestmark` of a file that would be in `make test` but for its time. It stays there if no later tier runs."""
+takes_long = pytest.mark.ci if HAS_LATER_TIERS else lambda test: test
+"""The same for one test. The remaining quick tests should reach all branches that it does."""
 
 
 def needs_linux(why):

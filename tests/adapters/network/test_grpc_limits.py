@@ -10,7 +10,7 @@ from grpc import StatusCode
 
 from tests.adapters.network.grpc_lab import OK, foreign_server, raw_client, serving, status_of, unary
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, vote
-from tests.support.systems import not_under_wine
+from tests.support.systems import not_under_wine, takes_long
 from tfraft.adapters.network import outbox
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import peer as peer_module
@@ -86,6 +86,7 @@ async def test_name_that_is_not_unicode_is_refused_and_not_sent() -> None:
     await peer.close()
 
 
+@takes_long
 @not_under_wine("gRPC aborts when a socket takes only part of a large message")
 async def test_server_refuses_a_message_above_the_size_limit() -> None:
     handler = Recorder(answer=lambda _: OK)
@@ -95,6 +96,7 @@ async def test_server_refuses_a_message_above_the_size_limit() -> None:
         assert handler.requests == []
 
 
+@takes_long
 def test_largest_entry_fits_into_a_batch_with_earlier_messages() -> None:
     """Otherwise the stream would break on the same message forever."""
     waiting = outbox.Outbox()

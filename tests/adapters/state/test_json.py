@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.state_runs import SMALL, STORED, contents, entry, loaded, saves
-from tests.support.systems import needs_unix
+from tests.support.systems import needs_unix, takes_long
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.adapters.state.json_format import Codec
 from tfraft.core.base import Base
@@ -227,6 +227,7 @@ def test_error_for_a_wrong_field_with_a_matching_checksum_names_the_field(
     assert "\n" not in str(refusal.value)
 
 
+@takes_long
 @pytest.mark.parametrize("filler", [b"", b"\0"], ids=["missing", "zeros"])
 def test_json_file_without_its_end_is_refused(path, filler):
     text = path.read_bytes()

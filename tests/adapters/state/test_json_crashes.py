@@ -14,7 +14,7 @@ from tests.adapters.state.bad_disks import (
 )
 from tests.adapters.state.disks import FILE_EXISTS, FailingFiles, FullFiles, RecordingFiles, SlowFiles, VirtualFiles
 from tests.support.state_runs import SMALL, STORED, acknowledged, contents, entry, loaded, saves
-from tests.support.systems import needs_linux, needs_unix
+from tests.support.systems import needs_linux, needs_unix, takes_long
 from tfraft.adapters.state.json import LocalStateManager
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries
@@ -73,6 +73,7 @@ def power_cuts() -> Iterator[tuple[int, bool, bool]]:
                 yield steps, new_names, new_contents
 
 
+@takes_long
 def test_power_cut_at_any_step_leaves_the_acknowledged_state_or_the_next_one(tmp_path: Path) -> None:
     """§3.8, on a disk that may lose everything that was not synced."""
     history = [SMALL, Save(2, None), Save(3, "n2", 2, Entries.of(entry(b"other", term=3)))]

@@ -8,6 +8,7 @@ import pytest
 
 from tests.adapters.state import framed
 from tests.adapters.state.framed import Framed
+from tests.support.systems import takes_long
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.replay import Replay
 from tfraft.adapters.state.wal.saves import MalformedSave, decode_save, encode_save
@@ -79,6 +80,7 @@ def test_save_has_the_documented_encoding() -> None:
     assert encode_save(Save(6, None, base=base)) == struct.pack("<QQii", 6, 0, -1, len(text)) + text
 
 
+@takes_long
 @pytest.mark.parametrize("length", [*range(70), 511, 512, 513, 100_000])
 def test_record_header_never_crosses_a_sector_boundary(length: int) -> None:
     encoded, _ = encode_record(SEGMENT, FIRST_RECORD, b"x" * length, 0)

@@ -11,6 +11,7 @@ from tests.adapters.state.oracle import Step, as_told, histories
 from tests.adapters.state.wal_disks import DIRECTORY, VirtualLogFiles, found_in, opened_log
 from tests.support.logged_saves import read_saves
 from tests.support.recorder import eventually
+from tests.support.systems import takes_long
 from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.wal.check import verify
 from tfraft.adapters.state.wal.manager import WalStateManager
@@ -199,6 +200,7 @@ def test_trim_is_executed_in_order_with_saves_and_acknowledged(tmp_path: Path) -
     assert (report.metadata.base.index, report.last_index, report.saves) == (4, 6, 2)
 
 
+@takes_long
 @given(histories(max_bytes=300))
 def test_log_matches_the_model_after_any_saves_and_trims(runs: list[list[Step]]) -> None:
     log = Log()

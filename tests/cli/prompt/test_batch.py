@@ -11,7 +11,7 @@ import pytest
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.support.recorder import eventually
-from tests.support.systems import needs_unix
+from tests.support.systems import needs_unix, takes_long
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.prompt.batch import MAX_LINE_BYTES, BatchStreams, lines, run_batch
 from tfraft.cli.prompt.event_watcher import EventWatcher
@@ -84,6 +84,7 @@ def test_cr_within_a_command_that_ends_with_lf_does_not_end_it(tmp_path: Path) -
     assert run(b'SET a "x\ry"\nSTRLEN a\n', tmp_path) == (ExitCode.OK, b"OK\n3\n", "")
 
 
+@takes_long
 def test_an_empty_script_is_a_success(tmp_path: Path) -> None:
     assert run(b"", tmp_path) == (ExitCode.OK, b"", "")
 

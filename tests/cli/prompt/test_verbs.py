@@ -7,6 +7,7 @@ import pytest
 
 from tests.cli.fake_cluster import FakeCluster
 from tests.cli.transcript import Shell
+from tests.support.systems import takes_long
 from tfraft.cli.prompt.session import Result
 from tfraft.clusters.cluster import NodeState
 from tfraft.store import COMMANDS
@@ -71,6 +72,7 @@ def test_a_topic_can_be_written_in_several_ways(shell, topic):
     assert "ZADD" in listed_by(shell, f"HELP {topic}")
 
 
+@takes_long
 def test_help_all_lists_every_command_with_its_usage(shell: Shell) -> None:
     shown = shell.type("HELP all")
     for usage in ("SET key value", "HSET hash field value", "STATUS", "PARTITION node,… | node,…", "EXIT", "8,388,608"):

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.cluster_lab import QuickCluster
 from tests.support.recorder import run_virtually
+from tests.support.systems import takes_long
 from tfraft import Dashboard, MemoryCluster, SettingError, TransferLeadership, Unavailable
 from tfraft.errors import ClientClosed
 
@@ -77,6 +78,7 @@ async def test_operation_says_at_once_that_the_cluster_has_been_stopped(name):
         await asyncio.wait_for(OPERATIONS[name](cluster), 0.01)
 
 
+@takes_long
 @pytest.mark.parametrize("name", OPERATIONS)
 @pytest.mark.virtual_time
 async def test_operation_of_a_stopped_cluster_can_be_cancelled(name):

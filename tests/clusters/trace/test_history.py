@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.clusters.trace.history import StepHistory
 from tfraft.trace.step import LogChange, Step, TracedMessage
 
@@ -75,6 +76,7 @@ def test_events_are_kept_longer_than_messages_of_endless_elections():
     assert json.loads(next(past.complete_trace()))["action"] == "Fault"
 
 
+@takes_long
 def test_dropped_steps_do_not_change_the_resulting_node_states():
     past, state, told = StepHistory(limit=60, recent=10), {}, {}
     for row in range(3_000):

@@ -10,6 +10,7 @@ import pytest
 from tests.course.final.nodes import JAVASCRIPT, edited, needs_node
 from tests.course.final.other_languages import GO, JAVA, needs_go, needs_java
 from tests.course.final.test_snapshots import MISTAKES, WITH_SNAPSHOTS
+from tests.support.systems import takes_long
 from tfraft.cli.app import run
 from tfraft.course.classroom.exports import entries_of
 from tfraft.course.classroom.programs import MAX_FILES, language_in, read_program
@@ -75,6 +76,7 @@ def test_only_the_sources_of_a_cluttered_folder_are_read(build, command, sources
     assert sorted(path for path in modules if not path.endswith("/.keep")) == sources
 
 
+@takes_long
 def test_many_other_files_do_not_displace_a_source():
     entry = handed_in({f"a{number}": "" for number in range(MAX_FILES)} | {"go.mod": "", "z/z.go": ""})
     assert {"go.mod", "z/z.go"} < read_program(entry, ["./node"], ["go", "build"]).modules.keys()

@@ -4,10 +4,12 @@ import pytest
 
 from tests.course.final.nodes import ANSWER, FIGURE_8, edited
 from tests.course.final.screening import Recorder, Screen, by_function
+from tests.support.systems import takes_long
 from tfraft.course.final.failures import NodeRun
 from tfraft.course.final.scenarios.scenes import SCENES
 
 
+@takes_long
 @pytest.mark.parametrize(
     ("changes", "is_same"),
     [

@@ -9,8 +9,10 @@ from redis.exceptions import ResponseError, WatchError
 from tests.resp.resp_lab import lab, on_both_loops
 from tests.support.programs import require
 from tests.support.redis_py import needs_new_redis_py
+from tests.support.systems import takes_long
 
 
+@takes_long
 @needs_new_redis_py
 @pytest.mark.parametrize("protocol", [2, 3])
 @on_both_loops

@@ -6,6 +6,7 @@ import pytest
 
 from tests.resp.gateway_lab import PATIENT, follower, three_gateways
 from tests.support.recorder import run_virtually
+from tests.support.systems import takes_long
 from tfraft.core.config import IN_PROCESS
 from tfraft.core.requests import ClientRequest
 
@@ -35,6 +36,7 @@ async def test_follower_applies_an_answered_write_without_waiting_for_a_heartbea
             assert took_s < IN_PROCESS.heartbeat_interval_s / 4
 
 
+@takes_long
 def test_wait_for_a_silent_leader_ends_after_an_election_timeout():
     async def scenario():
         async with follower("b") as lab:

@@ -6,6 +6,7 @@ import zlib
 import pytest
 
 from tests.support.script_lab import Leader, encoded
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec, replies
 from tfraft.store.scripting import compressed
 from tfraft.store.transactions import join_commands
@@ -34,6 +35,7 @@ def applied_with_peak(command):
         tracemalloc.stop()
 
 
+@takes_long
 @pytest.mark.parametrize(("count", "size"), [(1, 300), (15, 1), (16, 300), (2, 70_000), (66_000, 0)])
 def test_long_effects_are_read_as_they_were_written(count, size):
     commands = [[b"SET", b"%d" % number, b"v" * size] for number in range(count)]

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import Store, codec
 
 pytestmark = pytest.mark.lua
@@ -61,6 +62,7 @@ def test_the_result_does_not_depend_on_earlier_queries(stores, script):
     assert first.digest() == other.digest()
 
 
+@takes_long
 def test_a_script_that_needs_a_new_interpreter_executes_its_commands_once(stores):
     first, other = stores
     script = "local s = 'x' for i = 1, 25 do redis.call('INCR', 'n') s = s .. s end return redis.call('GET', 'n')"

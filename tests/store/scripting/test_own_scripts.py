@@ -5,6 +5,7 @@ from itertools import count
 import pytest
 
 from tests.support.script_lab import Leader, encoded
+from tests.support.systems import takes_long
 from tfraft.store import Store, own_scripts
 from tfraft.store.sessions import Sessions
 
@@ -60,6 +61,7 @@ def test_a_script_is_stopped_by_the_clock_of_the_store_also_after_a_snapshot():
     assert b"was stopped" in store.apply(encoded("EVAL", "for i = 1, 20 do redis.call('INCR', 'n') end", 0))
 
 
+@takes_long
 @pytest.mark.parametrize("version", [0, 3, 4])
 def test_a_script_in_a_log_keeps_its_old_outcome_also_after_a_snapshot(version):
     sessions = Sessions(Store())

@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.store import codec
 from tfraft.store.scripting import runtime
 
@@ -73,6 +74,7 @@ def test_a_search_that_takes_too_long_is_stopped(any_store, search):
     assert b"the script was stopped" in evaluated(any_store, f"return {search}", text)
 
 
+@takes_long
 def test_a_long_text_can_be_searched(any_store):
     script = "return {#ARGV[1]:gsub('%s+', ' '), select(2, ARGV[1]:gsub('[^,]+', '')), (ARGV[1]:find('=', 1, true))}"
     assert evaluated(any_store, script, b"ab, " * 500_000 + b"=") == b"*3\r\n:2000001\r\n:500001\r\n:2000001\r\n"

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from tests.support.systems import takes_long
 from tests.testing.judge.concurrent_histories import concurrent_history, concurrent_transactions
 from tests.testing.judge.notation import operation, read, write
 from tfraft.errors import SettingError
@@ -141,6 +142,7 @@ def test_many_transactions_with_unknown_outcome_are_judged_in_few_steps() -> Non
     assert judge(history, steps=40 * len(history)).is_linearizable
 
 
+@takes_long
 def test_history_of_ten_busy_clients_takes_few_steps_per_operation() -> None:
     """100,000 operations on 100 keys take about 12 s on a processor of 2020 (CPython 3.11)."""
     history = [

@@ -6,6 +6,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.cli.app import run
 from tfraft.cli.commands import simulate
 from tfraft.errors import PackageMissing
@@ -45,6 +46,7 @@ def features_in(plans):
     return {name for plan in plans for name in simulate.features(plan)} & FEATURES
 
 
+@takes_long
 @pytest.mark.lua
 def test_plain_command_draws_every_feature(plans_of):
     assert features_in(plans_of()) == FEATURES
