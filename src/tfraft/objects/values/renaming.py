@@ -11,7 +11,8 @@ JSON is parsed only where its type has such attributes, and all other bytes stay
 which member's keys apply. Without a form, it is the member that fits best, as in `rebuilding.py`.
 
 A form finds a record by its path, such as `$.orders[2]`. Paths are stored, so they must be built exactly as in
-`records.parts_in`: the attribute of a record has its label, and any other part has its position, also in a TypedDict.
+`records.parts_in`. An attribute of a record goes by `kind.label`, which is its name or its `StoredAs` name. Any other
+part goes by its position, also in a TypedDict.
 """
 
 import re
@@ -191,7 +192,7 @@ class _Member:
 
 
 class Renaming:
-    """Translates the JSON of one type. `labelled` are the classes whose records have labels in a form."""
+    """Translates the JSON of one type. A form always names the class of a record if that is in `labelled`."""
 
     def __init__(self, annotation: Any, labelled: Collection[type], recoders: Recoders, *, is_input: bool) -> None:
         self.labelled = labelled
@@ -298,7 +299,7 @@ class _Translation:
                 result[new_key] = attribute(names[key], part, position)
             elif key in member.by_python_key:
                 continue  # It is left from an earlier attribute, and must not be read as the one that now has its name.
-            else:  # A tag, or an extra of a model. If an attribute gets the same key, the attribute wins.
+            else:  # Any other key, such as a tag or a removed attribute. An attribute with the same new key wins.
                 result.setdefault(key, part)
         if self._is_reading:
             # An attribute without a key of its own may be nested in another value, as with pydantic's `AliasPath`.
@@ -320,7 +321,7 @@ class _Translation:
             # The form names the class. If the type no longer has that class, the decoder reports it.
             return next((member for member in members if has_name(member.cls, self.classes[path][0])), None)
         if not self._is_reading:
-            # The form of a new value names each record of a labelled class, so this JSON is not one of them.
+            # If this were a record of a class in `labelled`, the form of the new value would have named it above.
             members = [member for member in members if member.cls not in self._renaming.labelled]
         if not members:
             return None
@@ -345,7 +346,8 @@ class _Translation:
         return None if may_be_plain else (closest + close + distant)[0]
 
     def _by_distance(self, parsed: Any, members: list[_Member]) -> list[list[_Member]]:
-        """Three lists, for the members with a `distance` of 0, 1 and 2."""
+        """Three lists: the members that have exactly the keys of the JSON, those that would fill in defaults or keep
+        extras, and those that would drop keys."""
         if not isinstance(parsed, dict):  # An array has no keys to compare.
             return [[], members, []]
         ranks: list[list[_Member]] = [[], [], []]
