@@ -130,24 +130,21 @@ class _TypeNode:
     @cached_property
     def values(self) -> "_TypeNode":
         """The values of mappings."""
-        return self.inner(
-            [get_args(annotation)[-1] for annotation in self.types if _is_generic(annotation, Mapping)], self.model
-        )
+        value_types = [get_args(annotation)[-1] for annotation in self.types if _is_generic(annotation, Mapping)]
+        return self.inner(value_types, self.model)
 
     def item(self, index: int) -> "_TypeNode":
         """An item of an array."""
         index = min(index, self._longest_tuple)
         if index not in self._items:
-            self._items[index] = self.inner(
-                [part for annotation in self.types for part in _items_at(annotation, index)], self.model
-            )
+            item_types = [part for annotation in self.types for part in _items_at(annotation, index)]
+            self._items[index] = self.inner(item_types, self.model)
         return self._items[index]
 
     @cached_property
     def _longest_tuple(self) -> int:
-        return max(
-            (len(attribute_types(annotation)) + len(get_args(annotation)) for annotation in self.types), default=0
-        )
+        lengths = (len(attribute_types(annotation)) + len(get_args(annotation)) for annotation in self.types)
+        return max(lengths, default=0)
 
 
 def _is_generic(annotation: Any, base: type) -> bool:

@@ -58,9 +58,8 @@ def grade(
     known_good = None if solution is None else solution_at(solution, settings.step)
     languages = _languages_of([*entries, known_good] if known_good else entries, settings)
     confinement = best_confinement(_tools_for(languages, settings))
-    notes = [
-        _warn_without_sandbox(confinement) if confinement.lack else "Each submission has run in a sandbox (bubblewrap)."
-    ]
+    in_sandbox = "Each submission has run in a sandbox (bubblewrap)."
+    notes = [_warn_without_sandbox(confinement) if confinement.lack else in_sandbox]
     if others:
         notes.append(f"Not graded, because they are no submissions for this step: {', '.join(others)}")
     with TemporaryDirectory(prefix="tf-raft-grade-", ignore_cleanup_errors=True) as private:

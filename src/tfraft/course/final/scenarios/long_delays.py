@@ -215,9 +215,8 @@ class _Delay:
         if trouble is Trouble.CRASH:
             for name in self._affected:
                 world.crash(name)
-        text = (
-            trouble.value.format(join_names(self._affected)) if self._affected else "some clients wait for lost answers"
-        )
+        affected = self._affected
+        text = trouble.value.format(join_names(affected)) if affected else "some clients wait for lost answers"
         world.narrate("Tell", None, f"for {ms / 1000:g} s, {text}")
         if trouble is Trouble.PAUSE:
             _let_pass(world, ms, (self._others, _MESSAGES_OF_ALL))
