@@ -1,6 +1,7 @@
 """Faults that last until they are healed: their effect on a node, and how they are reported."""
 
 from tests.support.cluster_lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others
+from tests.support.systems import takes_long
 from tfraft.trace.step import InjectedFault, Network, Step
 
 
@@ -21,6 +22,7 @@ async def test_node_that_loses_all_messages_receives_entries_only_after_the_heal
         await caught_up(cluster)
 
 
+@takes_long
 @BOTH_KINDS
 async def test_cluster_with_message_loss_loses_no_write(kind: str) -> None:
     """§3.5: a leader resends entries until each follower has them."""
@@ -34,6 +36,7 @@ async def test_cluster_with_message_loss_loses_no_write(kind: str) -> None:
         assert [await cluster.get(f"k{number}") for number in range(20)] == [b"%d" % number for number in range(20)]
 
 
+@takes_long
 @BOTH_KINDS
 async def test_leader_steps_down_if_its_disk_is_slower_than_an_election_timeout(kind: str) -> None:
     """§6.2: it could not answer clients, while its heartbeats prevented an election."""

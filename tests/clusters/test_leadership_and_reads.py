@@ -99,6 +99,7 @@ async def test_no_request_fails_while_the_leader_is_removed(
         record_property("longest write in ms", round(longest_s * 1000))
 
 
+@takes_long
 @BOTH_KINDS
 async def test_no_request_fails_or_is_executed_twice_while_the_leader_is_killed(kind: str) -> None:
     """§6.3: `longest_write_s` checks that no write is executed twice."""

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, caught_up, leader_after, leader_of, make, others
+from tests.support.systems import takes_long
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus, RemoveServer
 from tfraft.errors import CommandError, OutcomeUnknown, SettingError, Unavailable
@@ -68,6 +69,7 @@ async def test_cluster_describes_itself_its_nodes_and_its_leader(kind: str) -> N
     assert sorted(stopped) == ["n1", "n2", "n3"]
 
 
+@takes_long
 @BOTH_KINDS
 async def test_write_succeeds_after_the_leader_is_killed_and_the_leader_recovers_its_state(kind: str) -> None:
     """§5.4: the cluster works while a majority runs; a restarted server takes part again (§3.8)."""
@@ -86,6 +88,7 @@ async def test_write_succeeds_after_the_leader_is_killed_and_the_leader_recovers
         assert sum(entry.kind == "command" for entry in entries) == 2
 
 
+@takes_long
 @BOTH_KINDS
 async def test_data_is_intact_after_all_nodes_were_stopped_or_killed(kind: str) -> None:
     async with make(kind) as cluster:
@@ -150,6 +153,7 @@ async def test_isolated_leader_is_replaced_and_becomes_a_follower_after_the_heal
         assert await cluster.get("k") == b"new"
 
 
+@takes_long
 @BOTH_KINDS
 async def test_request_without_a_quorum_times_out_and_names_the_missing_nodes(kind: str) -> None:
     async with make(kind) as cluster:

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, AnyCluster, caught_up, leader_of, make, others, until
+from tests.support.systems import takes_long
 from tfraft.clusters.cluster import NodeState
 from tfraft.core.requests import AnswerStatus, RemoveServer, UpdateServer
 from tfraft.errors import SettingError
@@ -47,6 +48,7 @@ async def test_learner_can_be_removed() -> None:
         assert names(cluster) == ["n1", "n2", "n3"]
 
 
+@takes_long
 @BOTH_KINDS
 async def test_three_nodes_are_replaced_by_three_others_in_one_step(kind: str, tmp_path: Path) -> None:
     """§4.3: with joint consensus. The new nodes are started, the old ones stop, and no data is lost."""
@@ -102,6 +104,7 @@ async def test_membership_change_with_unknown_outcome_stops_no_node() -> None:
         assert await cluster.get("k") == b"v"
 
 
+@takes_long
 @BOTH_KINDS
 async def test_name_of_a_removed_node_is_never_reused(kind: str, tmp_path: Path) -> None:
     """Votes and replies under that name may still count; this also holds after a restart of the cluster."""

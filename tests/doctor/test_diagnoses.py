@@ -17,6 +17,7 @@ from tests.process.test_disk_full import may_mount
 from tests.support.cluster_lab import AnyCluster, caught_up, leader_of, make, others, run, until
 from tests.support.hosted import Hosted
 from tests.support.node_lab import NOW_S, Lab
+from tests.support.systems import takes_long
 from tfraft import __version__
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.log_files import LogFiles
@@ -79,6 +80,7 @@ def names(found: Sequence[Diagnosis]) -> list[str]:
 # --- The cluster as a whole ---
 
 
+@takes_long
 async def test_healthy_cluster_has_no_diagnoses() -> None:
     async with make("memory", 3, **CALM) as cluster:
         await cluster.set("a", "1")
@@ -113,6 +115,7 @@ async def has_stepped_down(cluster: Cluster, leader: str) -> bool:
     return status is not None and status.role != "leader"
 
 
+@takes_long
 async def test_stopped_nodes_are_reported_with_the_remaining_fault_tolerance() -> None:
     async with make("memory", 3, **CALM) as cluster:
         await cluster.set("a", "1")

@@ -8,6 +8,7 @@ from tests.resp.resp_lab import lab, request
 from tests.resp.test_upgrade import UPGRADE
 from tests.support.people import cheap, password_of, users
 from tests.support.recorder import eventually, run
+from tests.support.systems import takes_long
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.resp.limits import RespLimits
 
@@ -37,6 +38,7 @@ def assert_alike(**options):
     assert run(outcome(str.upper, **options)) == run(outcome(str.lower, **options))
 
 
+@takes_long
 @pytest.mark.parametrize(
     "own", ["PING", "MULTI", "SELECT 1", "CLIENT REPLY OFF", "CLIENT REPLY SKIP", "SUBSCRIBE news"]
 )
@@ -44,6 +46,7 @@ def test_the_state_of_the_client_applies(own):
     assert_alike(own=own)
 
 
+@takes_long
 @pytest.mark.parametrize("of_another", ["MONITOR", "CLIENT PAUSE 1000000 WRITE"])
 def test_the_state_of_the_server_applies(of_another):
     assert_alike(of_another=of_another)
@@ -57,6 +60,7 @@ def test_an_old_cluster_version_applies():
     assert_alike(upgrade=UPGRADE)
 
 
+@takes_long
 @pytest.mark.parametrize("name", ["rita", "will"])
 def test_the_rank_of_the_user_applies(name, tmp_path, monkeypatch):
     cheap(monkeypatch)

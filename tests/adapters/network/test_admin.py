@@ -11,7 +11,7 @@ from grpc import StatusCode
 
 from tests.adapters.network.admin_lab import Node, administered, event, running, status
 from tests.support.recorder import Recorder, eventually, vote
-from tests.support.systems import not_under_wine
+from tests.support.systems import not_under_wine, takes_long
 from tfraft import __version__
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import admin as admin_module
@@ -146,6 +146,7 @@ async def test_watcher_receives_all_events_before_the_node_stops(monkeypatch) ->
         await stopped
 
 
+@takes_long
 async def test_watcher_that_does_not_read_does_not_delay_the_stop_of_the_node() -> None:
     admin = AdminServer(Links())
     async with running(admin) as (server, client), aclosing(client.watch()) as events:

@@ -15,6 +15,7 @@ from tests.adapters.network.tcp_lab import (
     on_each_loop,
 )
 from tests.support.recorder import Recorder, eventually, vote
+from tests.support.systems import takes_long
 from tfraft.adapters.network.tcp.frames import GREETING, MAX_FRAME_BYTES, MAX_HELLO_BYTES, FrameKind, frame, header
 from tfraft.adapters.network.tcp.requests import write_answer
 from tfraft.adapters.network.tcp.server import connect
@@ -64,6 +65,7 @@ async def test_grpc_only_server_receives_no_messages_and_no_request_over_tcp(
         assert (handler.messages, handler.requests) == ([], [])
 
 
+@takes_long
 @on_each_loop
 @pytest.mark.parametrize(
     "said",

@@ -13,7 +13,7 @@ from tests.adapters.network.grpc_lab import raw_client
 from tests.adapters.network.http2_frames import ACK, PING, PREFACE, http2_frame
 from tests.adapters.network.tcp_lab import MIB, OK, LoopFactory, on_each_loop, raw_connection, serving
 from tests.support.recorder import DEADLINE_S, Recorder, eventually
-from tests.support.systems import IS_WINDOWS, not_under_wine
+from tests.support.systems import IS_WINDOWS, not_under_wine, takes_long
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc.relay import RelayEnd
 from tfraft.adapters.network.grpc.server import connect as connect_grpc
@@ -177,6 +177,7 @@ def test_unconnected_splice_ends_ignore_all_events() -> None:
 # --- Between a gRPC client and its server ---------------------------------------------------------
 
 
+@takes_long
 @on_each_loop
 @not_under_wine("gRPC aborts when a socket takes only part of a large message")
 async def test_pending_grpc_call_ends_without_leftover_tasks_when_the_server_stops(

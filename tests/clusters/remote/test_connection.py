@@ -12,7 +12,7 @@ from tests.support.hosted import Hosted
 from tests.support.people import cheap, password_of, users
 from tests.support.recorder import DEADLINE_S, eventually
 from tests.support.relay import Relay
-from tests.support.systems import needs_linux
+from tests.support.systems import needs_linux, takes_long
 from tfraft import Consistency, aconnect
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.tcp import requester, sessions
@@ -184,6 +184,7 @@ async def test_client_imports_neither_grpc_nor_the_store_and_leaves_no_thread():
         assert await asyncio.to_thread(subprocess.check_output, command, text=True) == "True\n[]\n"
 
 
+@takes_long
 def test_login_may_take_longer_than_an_attempt_to_connect(tmp_path, monkeypatch):
     """Without the time for the login, each attempt would end before its check has even begun."""
     cheap(monkeypatch)
