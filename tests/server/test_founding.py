@@ -7,7 +7,7 @@ import pytest
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft import aconnect
-from tfraft.core.requests import AddServer, AnswerStatus, ClientRequest, RemoveServer
+from tfraft.core.requests import AddServer, AnswerStatus, ClientRequest, RemoveServer, UpdateServer
 from tfraft.errors import Unavailable
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.store_service import StoreService
@@ -55,6 +55,20 @@ async def test_founder_that_was_removed_is_not_awaited():
         await add(hosted, "n3", learner=True)
         await answer_to(hosted, RemoveServer("n3"))
         assert (await answer_to(hosted, SET)).status is AnswerStatus.OK
+
+
+async def test_wait_goes_on_if_a_removal_leaves_the_first_founder_alone():
+    async with first_of_three() as hosted:
+        await add(hosted, "n2")
+        assert (await answer_to(hosted, RemoveServer("n2"))).status is AnswerStatus.OK
+        assert (await answer_to(hosted, SET)).status is AnswerStatus.NOT_LEADER
+
+
+async def test_wait_goes_on_if_the_first_founder_gets_another_address():
+    async with first_of_three() as hosted:
+        moved = UpdateServer("n1", hosted.address("n1").replace("127.0.0.1", "localhost"))
+        assert (await answer_to(hosted, moved)).status is AnswerStatus.OK
+        assert (await answer_to(hosted, SET)).status is AnswerStatus.NOT_LEADER
 
 
 async def test_python_client_learns_why_nothing_was_executed():

@@ -4,9 +4,9 @@ The first founder creates the cluster alone, and the others join it one by one (
 it confirmed meanwhile would be lost with that one server. So until then, the leader opens no session and answers each
 write with NOT_LEADER, which clients repeat within their timeouts, as during an election.
 
-The rule stores nothing: a cluster is new for as long as its store has never had data, unless it was restored
-or recovered. Founders are counted rather than compared by address, since a server may have several names. A founder
-that an operator has removed is not awaited.
+The rule stores nothing: a cluster is new for as long as its store has never had data, unless it was restored.
+Founders are counted rather than compared by address, since a server may have several names. A founder that an operator
+has removed is not awaited, nor is one that `recover` has excluded.
 """
 
 from tfraft.core.requests import AnswerStatus
@@ -32,8 +32,10 @@ class FoundingWait:
         return len(configuration.voters) + len(configuration.removed) < self.founders
 
     def _is_restored(self) -> bool:
-        # A first founder is alone in the configuration of index 0. Restore and recover write a later one.
-        return any(index and len(configuration.members) == 1 for index, configuration in self._raft.configurations)
+        # The log of a restored cluster begins with one server, like that of a new cluster, but not at index 0.
+        # Later configurations prove nothing: a change of the members can leave a first founder alone, too.
+        index, oldest = self._raft.configurations[0]
+        return index > 0 and len(oldest.members) == 1 and not oldest.removed
 
     def reason(self) -> str:
         """Why writes wait; empty if they do not, or if this server has not yet applied enough to know that."""
