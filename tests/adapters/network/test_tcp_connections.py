@@ -438,3 +438,30 @@ async def test_connection_that_has_only_carried_requests_stops_dialling():
     await peer.request(ClientQuery(b""), 20)
     await eventually(lambda: asyncio.all_tasks() == tasks)
     await peer.close()
+
+
+@on_each_loop
+async def test_link_that_was_welcomed_as_its_attempt_was_cancelled_leaves_no_timer(loop_factory, monkeypatch):
+    """uvloop then closes the socket without calling `connection_lost`, and still reports the transport as open."""
+    monkeypatch.setattr(link, "CHECK_EVERY_S", 0)
+    checks = []
+    monkeypatch.setattr(link, "tolerate_busy_receiver", checks.append)
+
+    class CancellingLink(link.TcpLink):
+        def data_received(self, data):
+            super().data_received(data)
+            attempt.cancel()
+
+    loop = asyncio.get_running_loop()
+    opened = CancellingLink(None, None, loop, lambda: None)
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        theirs.sendall(WELCOME)
+        attempt = asyncio.create_task(loop.create_connection(lambda: opened, sock=ours))
+        await opened.welcomed
+        await asyncio.wait([attempt])
+        opened.close()
+        checks.clear()
+        for _ in range(10):
+            await asyncio.sleep(0)
+    assert checks == []

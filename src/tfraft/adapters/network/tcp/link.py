@@ -136,7 +136,10 @@ class TcpLink(asyncio.Protocol):
         return self._progress_count
 
     def close(self) -> None:
-        """Close the connection at once."""
+        """Close the connection at once. The owner must also call this after the connection was lost."""
+        # Not in `connection_lost`: uvloop never calls that if `create_connection` is cancelled just as it succeeds.
+        if self._timer is not None:
+            self._timer.cancel()
         if self._transport is not None:
             self._transport.abort()
 
@@ -185,8 +188,6 @@ class TcpLink(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._transport = None
-        if self._timer is not None:
-            self._timer.cancel()
         self._fail(Unavailable("the connection was closed"))
         for answer, _ in self._pending.values():
             settle(answer, UNKNOWN)
