@@ -214,6 +214,7 @@ class WatchedCluster:
         """Kill the leader, or the voting follower that was started first, so that the newer ones are needed."""
         voters = [name for name in self._servers if name in report.voters]
         followers = [name for name in voters if report.rows[name]["role"] == "follower"]
+        followers += [name for name in voters if name != report.leader]  # On a busy machine, none may give its status.
         self._killed = report.leader if self._victim == "leader" else followers[0]
         self._servers[self._killed].end(signal.SIGKILL)
         self.kills += 1
