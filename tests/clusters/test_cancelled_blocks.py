@@ -168,6 +168,19 @@ def resources():
     return {"descriptors": process.num_fds(), "children": len(process.children()), "tasks": len(asyncio.all_tasks())}
 
 
+async def left_open(before):
+    """The resources that stay above their count `before`. The server notices closed connections a moment later."""
+
+    def excess():
+        return {name: count for name, count in resources().items() if count > before[name]}
+
+    try:
+        await eventually(lambda: not excess())
+    except TimeoutError:
+        return excess()
+    return {}  # Another count could include a descriptor that some thread opens only briefly.
+
+
 @pytest.mark.parametrize("cancelling", [cancel_with_anyio, cancel_in_every_turn])
 @pytest.mark.parametrize("block", BLOCKS)
 def test_cancelled_block_leaves_nothing_open(block, cancelling, tmp_path):
@@ -182,9 +195,7 @@ def test_cancelled_block_leaves_nothing_open(block, cancelling, tmp_path):
             before = resources()
             for turns in itertools.chain(range(24), (2**power for power in range(5, 40))):
                 was_inside = await use(block(site), cancelling, turns)
-                with suppress(TimeoutError):  # The server notices closed connections a moment later.
-                    await eventually(lambda: all(count <= before[name] for name, count in resources().items()))
-                assert {name: count for name, count in resources().items() if count > before[name]} == {}, turns
+                assert await left_open(before) == {}, turns
                 assert await observer.holders() == {}, turns
                 if was_inside:
                     break
