@@ -286,14 +286,16 @@ class PythonClient(ABC):
 
         A server refuses a request a little before its timeout, and much earlier if the timeout is short."""
         took_s = self._world.loop.now - sent_at
+        fastest_rate = self._world.plan.clock_rates[1]
         # The refusal of one write also ends the attempts of those that were sent with it, whatever their answers were.
         if _is_late(result) or self._late_at == self._world.loop.now:
-            fastest_rate = self._world.plan.clock_rates[1]
             return timeout_s < TIMEOUT_S or took_s * fastest_rate >= timeout_s / 2
         # The client gives the same refusal if a fault has left an earlier attempt unanswered. It then also refuses the
         # commands that were queued behind that attempt.
         if TOO_LATE_TO_BEGIN in str(result) or str(result).startswith("it was not sent: an earlier"):
-            return timeout_s < TIMEOUT_S or took_s >= 0.9 * timeout_s
+            # A call can outlast a server's refusal of one of its commands. That server has used its own clock.
+            rate = fastest_rate if self._late_at >= sent_at else 1.0
+            return timeout_s < TIMEOUT_S or took_s * rate >= 0.9 * timeout_s
         return took_s >= 0.99 * timeout_s
 
     def _record_write(self, value: bytes, result: object) -> None:

@@ -1,0 +1,27 @@
+"""When the refusal of a pipeline's command counts as the end of its timeout, so that a fault can excuse it."""
+
+from math import inf
+from types import SimpleNamespace
+
+import pytest
+
+from tfraft.errors import TOO_LATE_TO_BEGIN, OutcomeUnknown
+from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
+
+PARTLY_REFUSED = OutcomeUnknown(f"1 of 2 have failed, the first with Overloaded: {TOO_LATE_TO_BEGIN}")
+
+
+@pytest.mark.parametrize(
+    ("fastest_rate", "refused_at", "ended_at", "has_timed_out"),
+    [
+        pytest.param(1.0, 9.2, 9.5, True, id="shortly before the timeout"),
+        pytest.param(1.0, 8.4, 8.7, False, id="too early for a correct clock"),
+        pytest.param(1.4, 8.4, 8.7, True, id="in time for a fast clock"),
+        pytest.param(1.4, 5.7, 6.0, False, id="too early even for a fast clock"),
+        pytest.param(1.4, -inf, 8.7, False, id="no server has refused it"),
+    ],
+)
+def test_refusal_is_judged_by_the_clock_of_the_server(fastest_rate, refused_at, ended_at, has_timed_out):
+    world = SimpleNamespace(loop=SimpleNamespace(now=ended_at), plan=SimpleNamespace(clock_rates=(1.0, fastest_rate)))
+    client = SimpleNamespace(_world=world, _late_at=refused_at)
+    assert PythonClient._has_timed_out(client, PARTLY_REFUSED, 0.0, TIMEOUT_S) is has_timed_out
