@@ -123,10 +123,10 @@ groups:
 
       - alert: TfRaftCertificateExpires
         expr: |-
-          tfraft_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+          tfraft_certificate_expiry_timestamp_seconds - time() < 30 * 86400 unless tfraft_certificate_warning_timestamp_seconds > time()
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The certificate of a server, or that of its authority, expires within 30 days."
+          summary: "The certificate of a server, or that of its authority, expires soon."
           description: "Run tf-raft doctor, which says which of the two, and how to replace it. No restart is needed."

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from tfraft.dashboard.metrics import METRICS, PREFIX
 from tfraft.record import record
-from tfraft.security.tls import WARN_BEFORE
+from tfraft.security.certificate_checks import WARN_BEFORE
 
 DEPLOY: Final = Path(__file__).parents[1] / "deploy"
 
@@ -152,10 +152,11 @@ ALERTS: Final = (
     ),
     Alert(
         name="TfRaftCertificateExpires",
-        expression=f"tfraft_certificate_expiry_timestamp_seconds - time() < {WARN_BEFORE.days} * 86400",
+        expression=f"tfraft_certificate_expiry_timestamp_seconds - time() < {WARN_BEFORE.days} * 86400 "
+        "unless tfraft_certificate_warning_timestamp_seconds > time()",
         duration="5m",
         severity="warning",
-        summary=f"The certificate of a server, or that of its authority, expires within {WARN_BEFORE.days} days.",
+        summary="The certificate of a server, or that of its authority, expires soon.",
         remedy="Run tf-raft doctor, which says which of the two, and how to replace it. No restart is needed.",
     ),
 )

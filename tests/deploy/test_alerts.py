@@ -108,6 +108,14 @@ SLOW_SYNCS = {
         ),
         (
             {
+                f'tfraft_certificate_{name}_timestamp_seconds{{{OF_A_NODE},certificate="{kind}"}}': f"{at_s}x100"
+                for kind, warning_s in (("server", 70000), ("authority", 0))
+                for name, at_s in (("expiry", 86400), ("warning", warning_s))
+            },
+            {"TfRaftCertificateExpires": 1},
+        ),
+        (
+            {
                 f'tfraft_object_condition{{{OF_A_NODE},object="{name}",condition="{condition}"}}': "1x100"
                 for name, condition in (("A", "failed"), ("B", "refused"), ("C", "migrating"), ("D", "ready"))
             },
@@ -133,6 +141,7 @@ SLOW_SYNCS = {
         "a follower that lags behind",
         "a leader without disk space",
         "a certificate that expires soon",
+        "a fresh certificate for one day, and an authority in the last fifth of its lifetime",
         "a failed migration and a refused class",
     ],
 )

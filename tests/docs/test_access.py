@@ -19,7 +19,7 @@ pytestmark = pytest.mark.process
 PAGE = "docs/reference/access.md"
 SERVERS = ("n1", "n2", "n3")
 EVERYONE = (*SERVERS, "ada")
-STEPS = [re.findall(r"`(\S+)` over `(\w+)`", line) for line in re.findall(r"^\d\. .*", PAGES[PAGE], re.MULTILINE)]
+STEPS = [re.findall(r"`(\S+)` over `(\w+)`", line) for line in re.findall(r"^\d\. Copy .*", PAGES[PAGE], re.MULTILINE)]
 OLD_FILES = [("certs/ca.crt", "tls_ca"), ("certs/NAME.crt", "tls_cert"), ("certs/NAME.key", "tls_key")]
 
 

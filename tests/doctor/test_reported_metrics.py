@@ -24,16 +24,22 @@ def expires(days, kind="server"):
     return [("certificate_expiry_timestamp_seconds", {"certificate": kind}, NOW_S + days * DAY_S)]
 
 
+def warns_in(days):
+    return [("certificate_warning_timestamp_seconds", {"certificate": "server"}, NOW_S + days * DAY_S)]
+
+
 @pytest.mark.parametrize(
     ("a", "texts"),
     [
+        (expires(1) + warns_in(0.8), []),
+        (expires(0.125) + warns_in(-0.075), ["warning: The certificate of a expires in 3 h."]),
         (expires(31), []),
         (expires(29), ["warning: The certificate of a expires in 29 days."]),
         (expires(-1), ["critical: The certificate of a has expired."]),
         (expires(0.5, "authority"), ["warning: The certificate authority of a expires in 12 h."]),
     ],
 )
-def test_certificates_are_reported_from_30_days_before_they_expire(a, texts):
+def test_certificates_are_reported_from_the_time_that_a_server_gives_or_else_30_days_before_they_expire(a, texts):
     assert found("certificate-expires", a=a, b=expires(300), c=[]) == texts
 
 

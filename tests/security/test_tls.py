@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.certificates import DAYS, HERE, authority, of_client, of_server, write
+from tests.support.company_authority import issue, issue_authority
 from tests.support.systems import needs_unix
 from tfraft.errors import SettingError
 from tfraft.security.authority import Authority, KeyPair
@@ -99,9 +100,30 @@ def test_only_the_authority_that_has_signed_a_certificate_counts_for_its_expiry(
     tls = write(tmp_path, "n1", signer.server("n1", HERE, 100), signer)
     (tmp_path / "n1-ca.crt").write_bytes(b"".join(one.pair.certificate for one in (*others, signer)))
     now_s = datetime.now(UTC).timestamp()
-    days = {labels["certificate"]: round((expiry_s - now_s) / 86400) for _, labels, expiry_s in tls.samples()}
+    days = {kind: round((expiry.at.timestamp() - now_s) / 86400) for kind, expiry in tls.expiries().items()}
     assert days == {"server": 100, "authority": 20}
-    assert tls.warning().startswith("the authority of the certificate")
+    assert tls.warning(datetime.now(UTC) + timedelta(days=19)).startswith("the authority of the certificate")
+
+
+@pytest.mark.parametrize(("lifetime_days", "warned_days"), [(365, 30), (100, 20), (1, 0.2)])
+def test_warning_begins_30_days_or_a_fifth_of_the_lifetime_before_the_end(lifetime_days, warned_days, tmp_path):
+    root = issue_authority("root")
+    own = issue("n1", root, days=(0, lifetime_days))
+    tls = write(tmp_path, "n1", KeyPair(own.pem, own.key_pem), Authority(KeyPair(root.pem, root.key_pem)))
+    begin = own.certificate.not_valid_after_utc - timedelta(days=warned_days)
+    assert [bool(tls.warning(begin + timedelta(minutes=minutes))) for minutes in (-1, 1)] == [False, True]
+    name, _, begin_s = tls.samples()[1]
+    assert (name, begin_s) == ("certificate_warning_timestamp_seconds", pytest.approx(begin.timestamp(), abs=1))
+
+
+def test_old_copy_before_a_renewed_authority_causes_a_warning_that_says_to_delete_it(tmp_path):
+    old = issue_authority("root", days=(-3650, 1))
+    renewed = issue_authority("root", key=old.key)
+    own = issue("n1", renewed)
+    tls = write(tmp_path, "n1", KeyPair(own.pem, own.key_pem))
+    (tmp_path / "n1-ca.crt").write_bytes(old.pem + renewed.pem)
+    tls.reload()
+    assert "delete its old copy from tls_ca" in tls.warning()
 
 
 def test_authority_can_be_loaded_only_from_its_own_files() -> None:

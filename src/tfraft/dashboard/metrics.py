@@ -102,6 +102,10 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
         "gauge",
         "When the certificate of the server expires, and that of its authority, in seconds since 1970.",
     ),
+    "certificate_warning_timestamp_seconds": (
+        "gauge",
+        "When the warning of that expiry begins: 30 days or a fifth of the lifetime before it, whichever is less.",
+    ),
     "process_resident_memory_bytes": ("gauge", "Memory of the node's process."),
     "resp_connections": ("gauge", "Redis clients that are connected."),
     "resp_commands_total": ("counter", "Commands of Redis clients, by name and outcome. Refused ones did not run."),

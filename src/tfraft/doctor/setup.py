@@ -6,13 +6,13 @@ from typing import Final
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.security.certificate_checks import WARN_BEFORE
 from tfraft.server.health.client_addresses import wrong_address
 from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
 
 _CRITICAL = ("two-clusters", "certificate-refused")
 """The kinds of setup problems that are critical. All others are warnings."""
-WARN_BEFORE_S: Final = 30 * 86400
-"""A server starts to log a warning at the same time."""
 _TEXTS: Final = {
     "server": (
         "The certificate of {}",
@@ -20,7 +20,8 @@ _TEXTS: Final = {
     ),
     "authority": (
         "The certificate authority of {}",
-        "Change to a new authority (docs/reference/access.md#change-the-authority). "
+        "If the authority has been renewed, delete its old copy from tls_ca and tls_cert, also at the clients. "
+        "Otherwise change to a new authority (docs/reference/access.md#change-the-authority). "
         "If only an intermediate authority expires, new certificates are enough. No restart is needed.",
     ),
 }
@@ -63,11 +64,10 @@ def expiring_certificates(facts: Facts) -> Iterator[Diagnosis]:
         left_s = {
             server: expiry_s - status.clock_s
             for server, status in facts.cluster.statuses.items()
-            for metric, labels, expiry_s in status.metrics
-            if metric == "certificate_expiry_timestamp_seconds" and labels["certificate"] == kind
+            if (expiry_s := _expiry_to_warn_of(status, kind)) is not None
         }
-        servers = tuple(server for server in left_s if left_s[server] < WARN_BEFORE_S)
-        if servers:
+        if left_s:
+            servers = tuple(left_s)
             first_s = min(left_s.values())
             when = f"expires in {duration(first_s)}" if first_s > 0 else "has expired"
             yield Diagnosis(
@@ -78,3 +78,14 @@ def expiring_certificates(facts: Facts) -> Iterator[Diagnosis]:
                 remedy,
                 servers,
             )
+
+
+def _expiry_to_warn_of(status: NodeStatus, kind: str) -> float | None:
+    """When this kind of certificate of a server expires; None if it is too early for a warning."""
+    times_s = {metric: value for metric, labels, value in status.metrics if labels.get("certificate") == kind}
+    expiry_s = times_s.get("certificate_expiry_timestamp_seconds")
+    if expiry_s is None:
+        return None
+    # Servers before 0.11.0 report only the expiry.
+    warn_at_s = times_s.get("certificate_warning_timestamp_seconds", expiry_s - WARN_BEFORE.total_seconds())
+    return expiry_s if status.clock_s > warn_at_s else None

@@ -3,34 +3,45 @@
 import hashlib
 import ssl
 from contextlib import suppress
-from datetime import datetime
+from datetime import datetime, timedelta
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final
+
+from tfraft.record import record
 
 if TYPE_CHECKING:
     from cryptography import x509
 
 _HANDSHAKE_STEPS: Final = 4
 """Each side sends at most twice, in TLS 1.2 and 1.3."""
+WARN_BEFORE: Final = timedelta(days=30)
+"""The warning begins this long before a certificate expires, but only in the last fifth of its lifetime."""
+_USES_EXTENSION: Final = bytes.fromhex("0603551d25")
+_SERVER_AUTH: Final = bytes.fromhex("06082b06010505070301")
+"""The object identifiers of the extended key usage and of `serverAuth`, in DER (RFC 5280, 4.2.1.12)."""
 
 
-def trial_handshake(client: ssl.SSLContext, server: ssl.SSLContext, name: str) -> str:
-    """Why `client` cannot connect to `server` under this name; empty if it can. The handshake runs in memory."""
+@record
+class Expiry:
+    """When a certificate expires, and from when on that deserves a warning."""
+
+    at: datetime
+    warn_at: datetime
+
+
+def trial_handshake(client: ssl.SSLContext, server: ssl.SSLContext, name: str) -> ssl.SSLObject:
+    """Connect `client` to `server` under this name, in memory. Returns the client's end of the connection.
+
+    Raises `ssl.SSLError` if the handshake fails, and ValueError if TLS does not allow this name."""
     to_client = ssl.MemoryBIO()
     to_server = ssl.MemoryBIO()
-    try:
-        sides = (
-            client.wrap_bio(to_client, to_server, server_hostname=name),
-            server.wrap_bio(to_server, to_client, server_side=True),
-        )
-        for _ in range(_HANDSHAKE_STEPS):
-            for side in sides:
-                with suppress(ssl.SSLWantReadError):
-                    side.do_handshake()
-    except ssl.SSLCertVerificationError as error:
-        return error.verify_message.rstrip(".")
-    except (ssl.SSLError, ValueError) as error:  # ValueError: TLS does not allow this name.
-        return str(error)
-    return ""
+    client_end = client.wrap_bio(to_client, to_server, server_hostname=name)
+    server_end = server.wrap_bio(to_server, to_client, server_side=True)
+    for _ in range(_HANDSHAKE_STEPS):
+        for end in (client_end, server_end):
+            with suppress(ssl.SSLWantReadError):
+                end.do_handshake()
+    return client_end
 
 
 def authorities_digest(context: ssl.SSLContext) -> str:
@@ -50,6 +61,23 @@ def names_in(certificate_pem: bytes) -> list[str]:
     return [str(name.value).lower() for name in extension.value if isinstance(name, x509.DNSName | x509.IPAddress)]
 
 
+@lru_cache(maxsize=256)  # Each gRPC call asks again.
+def allows_server_use(certificate_pem: str) -> bool:
+    """False if a certificate restricts its uses, and `serverAuth` is not among them."""
+    from cryptography import x509  # Slow to import.
+    from cryptography.x509.oid import ExtendedKeyUsageOID
+
+    try:
+        extensions = x509.load_pem_x509_certificate(certificate_pem.encode()).extensions
+        return ExtendedKeyUsageOID.SERVER_AUTH in extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
+    except x509.ExtensionNotFound:
+        return True
+    except (ValueError, x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
+        # Some authorities encode certificates in ways that only OpenSSL accepts. Their servers must still get in.
+        der = ssl.PEM_cert_to_DER_cert(certificate_pem)
+        return _SERVER_AUTH in der or _USES_EXTENSION not in der
+
+
 def has_key_for_grpc(certificate_pem: bytes) -> bool:
     """False if the key of a certificate is of a type that the TLS library of gRPC does not accept, such as Ed25519."""
     from cryptography.exceptions import UnsupportedAlgorithm
@@ -66,24 +94,27 @@ def has_key_for_grpc(certificate_pem: bytes) -> bool:
     return isinstance(key, rsa.RSAPublicKey)
 
 
-def expiries_of(certificate_pem: bytes, authority_pem: bytes) -> dict[str, datetime]:
-    """When a certificate expires ("server"), and the earliest expiry in its chain of issuers ("authority").
+def expiries_of(certificate_pem: bytes, authority_pem: bytes) -> dict[str, Expiry]:
+    """The expiry of a certificate ("server"), and the earliest in its chain of issuers ("authority").
 
-    Other authorities in the files do not count. If an authority was renewed, only its newest certificate counts."""
+    Other authorities in the files do not count. Of an old and a renewed certificate of one authority, the first counts,
+    and `authority_pem` comes first: gRPC takes that one, even after it has expired."""
     own = _certificates_in(certificate_pem)
     chain = own[:1]
-    others = own[1:] + _certificates_in(authority_pem)
+    others = _certificates_in(authority_pem) + own[1:]
     while chain and chain[-1].issuer != chain[-1].subject:
         issuers = [other for other in others if other not in chain and _has_signed(other, chain[-1])]
         if not issuers:
             break
-        chain.append(max(issuers, key=lambda issuer: issuer.not_valid_after_utc))
-    expiries = {}
-    if chain:
-        expiries["server"] = chain[0].not_valid_after_utc
-    if len(chain) > 1:
-        expiries["authority"] = min(issuer.not_valid_after_utc for issuer in chain[1:])
-    return expiries
+        chain.append(issuers[0])
+    parts = {"server": chain[:1], "authority": chain[1:]}
+    return {kind: _earliest_expiry(certificates) for kind, certificates in parts.items() if certificates}
+
+
+def _earliest_expiry(certificates: "list[x509.Certificate]") -> Expiry:
+    periods = [(one.not_valid_before_utc, one.not_valid_after_utc) for one in certificates]
+    warn_at = min(end - min(WARN_BEFORE, (end - start) / 5) for start, end in periods)
+    return Expiry(min(end for _, end in periods), warn_at)
 
 
 def _certificates_in(pem: bytes) -> "list[x509.Certificate]":

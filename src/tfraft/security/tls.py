@@ -3,7 +3,7 @@
     tls = Tls(Path("ca.crt"), Path("n1.crt"), Path("n1.key"))
 
 Replaced files are used from the next connection on. The SAN (subject alternative name) of a server's certificate
-contains the id of the server and the addresses that clients connect to. A client's certificate contains neither.
+contains the name of the server (see `server_names.py`), and the addresses that clients connect to.
 """
 
 import logging
@@ -13,11 +13,12 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
 from tfraft.errors import SettingError
 from tfraft.record import record
 from tfraft.security.certificate_checks import (
+    Expiry,
     authorities_digest,
     expiries_of,
     has_key_for_grpc,
@@ -26,13 +27,13 @@ from tfraft.security.certificate_checks import (
 )
 from tfraft.security.reloading import Reloading
 from tfraft.security.secret_files import read_secret
+from tfraft.security.server_names import name_of, servers_named_by
 from tfraft.user_text import UTF16_MARKS, as_utf8
 
 T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
-WARN_BEFORE: Final = timedelta(days=30)
 TRIAL_INTERVAL_S: Final = 5.0
 """How long the result of a trial handshake is cached. Even with the same files, it changes when a certificate
 expires."""
@@ -81,25 +82,36 @@ class _Contexts:
 class Tls:
     """The TLS contexts for the current contents of these files. A client may have no certificate and key.
 
-    A server passes its `names`: its id, followed by the hosts at which clients reach it.
+    A server passes its `names`: its id, followed by the hosts at which clients reach it. It also passes the
+    `domain` of all servers, if they have one, and the function that tries its certificate with gRPC.
 
     Raises `SettingError` if the files are invalid. If they become invalid later, or a new certificate lacks one of the
     names, the previous contents stay in use, and an error is logged."""
 
     def __init__(
-        self, authority: Path, certificate: Path | None = None, key: Path | None = None, names: Sequence[str] = ()
+        self,
+        authority: Path,
+        certificate: Path | None = None,
+        key: Path | None = None,
+        names: Sequence[str] = (),
+        domain: str = "",
+        why_grpc_refuses: Callable[[Pem, ssl.SSLContext, str], str] = lambda pem, context, name: "",
     ) -> None:
         if (certificate is None) != (key is None):
             raise SettingError("a certificate and its key must be given together")
         self._authority = authority
         self._certificate = certificate
         self._key = key
-        self._names = names
+        self.domain = domain.lower()
+        self._server_id = names[0] if names else ""
+        self._names = [self.name_of(names[0]), *names[1:]] if names else []
+        self._why_grpc_refuses = why_grpc_refuses
+        self._accepted_by_grpc: Pem | None = None
         paths = [path for path in (authority, certificate, key) if path is not None]
         self.earlier_hosts: list[list[str]] = []
         """The `hosts` of the certificates that were in use before, without repetitions."""
         self._files = Reloading("certificates", paths, self._load_contexts)
-        self._expiries: dict[str, datetime] = {}
+        self._expiries: dict[str, Expiry] = {}
         self._expiries_version = -1
         self._trial_result = ""
         self._next_trial_at_s = 0.0
@@ -117,6 +129,17 @@ class Tls:
     @property
     def _contexts(self) -> _Contexts:
         return self._files.value
+
+    # --- Who is a server ---
+
+    def name_of(self, server_id: str) -> str:
+        """The name that the certificate of this server must have."""
+        return name_of(server_id, self.domain)
+
+    def requirement_for(self, server_id: str) -> str:
+        """What the certificate of this server must have, and why, for a message."""
+        setting = f"tls_domain is {self.domain}" if self.domain else "tls_domain is not set"
+        return f"it needs serverAuth, and the DNS name {self.name_of(server_id)} in its SAN ({setting})"
 
     # --- Contexts for connections ---
 
@@ -161,8 +184,8 @@ class Tls:
 
     # --- The certificates in use ---
 
-    def expiries(self) -> dict[str, datetime]:
-        """When the certificate in use expires ("server"), and the earliest expiry of its issuers ("authority")."""
+    def expiries(self) -> dict[str, Expiry]:
+        """The expiry of the certificate in use ("server"), and the earliest of its issuers ("authority")."""
         version = self.version
         if self._expiries_version != version:
             pem = self._contexts.pem
@@ -192,28 +215,30 @@ class Tls:
     def samples(self) -> list[tuple[str, dict[str, str], float]]:
         """The expiry times as metrics."""
         self.refresh()
-        expiries = self.expiries().items()
-        return [
-            ("certificate_expiry_timestamp_seconds", {"certificate": kind}, at.timestamp()) for kind, at in expiries
-        ]
+        samples = []
+        for kind, expiry in self.expiries().items():
+            samples.append(("certificate_expiry_timestamp_seconds", {"certificate": kind}, expiry.at.timestamp()))
+            samples.append(("certificate_warning_timestamp_seconds", {"certificate": kind}, expiry.warn_at.timestamp()))
+        return samples
 
     def warning(self, now: datetime | None = None) -> str:
         """A message if our certificate or its authority expires soon or has expired; otherwise empty."""
-        expiries = self.expiries()
-        if not expiries:
+        now = now or datetime.now(UTC)
+        ends = {kind: expiry.at for kind, expiry in self.expiries().items() if now >= expiry.warn_at}
+        if not ends:
             return ""
-        kind = min(expiries, key=lambda kind: expiries[kind])
-        time_left = expiries[kind] - (now or datetime.now(UTC))
-        if time_left > WARN_BEFORE:
-            return ""
+        time_left = min(ends.values()) - now
         if time_left < timedelta():
             when = "has ended"
         elif time_left.days:
             when = f"ends in {time_left.days} days"
         else:
             when = "ends today"
-        if expiries[kind] < expiries["server"] - timedelta(days=1):
-            return f"the authority of the certificate in {self._certificate} {when}: change it; no restart is needed"
+        if "server" not in ends or min(ends.values()) < ends["server"] - timedelta(days=1):
+            return (
+                f"the authority of the certificate in {self._certificate} {when}: change it, or, if it has been "
+                "renewed, delete its old copy from tls_ca and tls_cert; no restart is needed"
+            )
         return f"the certificate in {self._certificate} {when}: replace it together with its key; no restart is needed"
 
     # --- Loading ---
@@ -245,15 +270,39 @@ class Tls:
         if not has_key_for_grpc(contexts.pem.certificate or b""):
             return f"the key of {self._certificate} has a type that gRPC refuses: use RSA, P-256 or P-384"
         is_id = name == self._names[0]
-        # Servers connect to each other under their ids, and then present their own certificates, too.
-        reason = trial_handshake(contexts.client, contexts.server[is_id], name)
-        if not reason:
+        try:
+            # Servers connect to each other under their ids, and then present their own certificates, too.
+            connection = trial_handshake(contexts.client, contexts.server[is_id], name)
+        except (ssl.SSLError, ValueError) as error:
+            return self._explain_failed_trial(error, name)
+        if not is_id:
             return ""
+        if self._server_id not in servers_named_by(connection, self.domain):
+            return self._explain_missing_id()
+        return self._try_with_grpc(contexts)
+
+    def _explain_failed_trial(self, error: Exception, name: str) -> str:
+        reason = getattr(error, "verify_message", str(error)).rstrip(".")
+        if "mismatch" in reason and name == self._names[0]:
+            return self._explain_missing_id()
         if "mismatch" in reason:
-            return f"{self._certificate} is not valid for the {'id' if is_id else 'host'} {name}"
+            return f"{self._certificate} is not valid for the host {name}"
         if "PURPOSE" in reason.upper() or "UNSUPPORTED_CERTIFICATE" in reason:
             return f"{self._certificate} does not allow both uses that a server needs: serverAuth and clientAuth"
         return f"{self._certificate} cannot be verified with {self._authority}: {reason}"
+
+    def _explain_missing_id(self) -> str:
+        return f"{self._certificate} is not valid for the id {self._server_id}: {self.requirement_for(self._server_id)}"
+
+    def _try_with_grpc(self, contexts: _Contexts) -> str:
+        """Why gRPC refuses these files. The trial blocks, so a success is repeated only after an expiry."""
+        has_expired = any(expiry.at <= datetime.now(UTC) for expiry in self.expiries().values())
+        if contexts.pem == self._accepted_by_grpc and not has_expired:
+            return ""
+        if reason := self._why_grpc_refuses(contexts.pem, contexts.server[True], self._names[0]):
+            return f"gRPC cannot verify {self._certificate} with {self._authority}: {reason}"
+        self._accepted_by_grpc = contexts.pem
+        return ""
 
     def _server_context(self, require_certificates: bool, protocol: str) -> ssl.SSLContext:
         context = self._load_into(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
@@ -283,14 +332,6 @@ def handshake_problem(error: Exception) -> str:
     if isinstance(error, ConnectionResetError | BrokenPipeError | ssl.SSLEOFError):
         return "the other side closed the connection; it may be a port check, or may not trust our certificate"
     return _HANDSHAKE_PROBLEMS.get(getattr(error, "reason", "")) or str(error) or type(error).__name__
-
-
-def server_ids_of(connection: Any) -> frozenset[str]:
-    """The DNS names in the SAN of the peer's certificate, which has been verified."""
-    if not connection:
-        return frozenset()
-    certificate: dict[str, Any] = connection.getpeercert() or {}
-    return frozenset(name for kind, name in certificate.get("subjectAltName", ()) if kind == "DNS")
 
 
 def _read(path: Path) -> bytes:

@@ -11,15 +11,16 @@ from typing import Final, Self
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.record import record
-from tfraft.security.tls import Tls
+from tfraft.security.tls import Pem, Tls
 from tfraft.security.users import Users
 from tfraft.server.config.addresses import host_of
 from tfraft.server.config.settings import ServeSettings
 
 logger = logging.getLogger(__name__)
 
-EXPIRY_CHECK_INTERVAL_S: Final = 12 * 3600.0
-"""How often to check whether our certificate expires soon."""
+EXPIRY_CHECK_INTERVAL_S: Final = 60.0
+"""How often to check whether our certificate expires soon. Some certificates last only for hours."""
+EXPIRY_WARNING_INTERVAL_S: Final = 12 * 3600.0
 
 
 @record
@@ -38,7 +39,8 @@ class Guards:
         """The guards for these settings. Raises `SettingError` if one of the files cannot be used."""
         tls = None
         if settings.tls_ca and settings.tls_cert and settings.tls_key:
-            tls = Tls(Path(settings.tls_ca), Path(settings.tls_cert), Path(settings.tls_key), _names_of(settings))
+            files = Path(settings.tls_ca), Path(settings.tls_cert), Path(settings.tls_key)
+            tls = Tls(*files, _names_of(settings), settings.tls_domain or "", _try_with_grpc)
         users = None if settings.users is None else Users(Path(settings.users))
         guard = Guard(tls, users, settings.client_certificates)
         redis = guard if settings.resp_tls else replace(guard, tls=None)
@@ -59,14 +61,17 @@ class Guards:
         if self.servers.users is not None:
             self.servers.users.reload()
 
-    def warn_of_certificate(self, host: str) -> None:
-        """Log why others would refuse the certificate of this server, which advertises `host`."""
+    def log_certificate_rules(self, host: str) -> None:
+        """Log who counts as a server, and why others would refuse the certificate of this one at its `host`."""
         tls = self.servers.tls
         if tls is None:
             return
         server_id = self.credentials.server_id
+        names = f"a name ID.{tls.domain}" if tls.domain else "a name without a dot"
+        advice = "" if tls.domain else "; if that authority also signs for other programs, set tls_domain and users"
+        logger.info("every certificate from tls_ca with serverAuth and %s counts as a server%s", names, advice)
         if reason := tls.why_unusable():
-            logger.warning("%s, so other servers refuse this one   (tf-raft cert %s)", reason, server_id)
+            logger.warning("other servers refuse this one, because %s", reason)
         elif reason := tls.why_refused_at(host):
             text = "%s, so clients and joining servers refuse this one there   (tf-raft cert %s --host %s)"
             logger.warning(text, reason, server_id, host)
@@ -79,9 +84,16 @@ class Guards:
                 "a server   (--tls-cert, --tls-key, --tls-ca)"
             )
         while self.servers.tls is not None:
+            self.servers.tls.refresh()
             if warning := self.servers.tls.warning():
                 logger.warning("%s", warning)
-            await asyncio.sleep(EXPIRY_CHECK_INTERVAL_S)
+            await asyncio.sleep(EXPIRY_WARNING_INTERVAL_S if warning else EXPIRY_CHECK_INTERVAL_S)
+
+
+def _try_with_grpc(pem: Pem, context: ssl.SSLContext, name: str) -> str:
+    from tfraft.adapters.network.grpc.refusals import why_grpc_refuses  # Slow, and `tf-raft ready` does not need it.
+
+    return why_grpc_refuses(pem, context, name)
 
 
 def _names_of(settings: ServeSettings) -> list[str]:

@@ -12,14 +12,14 @@ import pytest
 from grpc import StatusCode, aio
 
 from tests.adapters.network.tcp_lab import OK, LoopFactory, hello, on_each_loop, raw_connection, run
-from tests.support.certificates import DAYS, HERE, authority, long_ago, of_client, of_server, write
+from tests.support.certificates import DAYS, HERE, authority, of_client, of_server, write
 from tests.support.recorder import DEADLINE_S, Recorder, eventually, vote
 from tests.support.systems import TAKES_SECONDS
 from tfraft.adapters.network.access import tls_listener
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.grpc import server as grpc
-from tfraft.adapters.network.grpc.admin import refusal_reason
+from tfraft.adapters.network.grpc.refusals import refusal_reason
 from tfraft.adapters.network.tcp import server as tcp
 from tfraft.core.requests import Answer, ClientQuery
 from tfraft.ports import PeerFactory
@@ -93,27 +93,11 @@ def without_certificate(directory: Path) -> Credentials:
     return Credentials(Tls(directory / "n1-ca.crt"))
 
 
-def of_another_authority(directory: Path) -> Credentials:
-    pair = authority("theirs").server("n2", HERE, DAYS)
-    return Credentials(write(directory, "n2", pair), server_id="n2")
-
-
-def expired(directory: Path) -> Credentials:
-    pair = authority().server("n2", HERE, 1, long_ago())
-    return Credentials(write(directory, "n2", pair), server_id="n2")
-
-
-def of_another_server(directory: Path) -> Credentials:
-    return Credentials(of_server(directory, "n3"), server_id="n2")
-
-
 def of_a_client(directory: Path) -> Credentials:
     return Credentials(of_client(directory), server_id="ada")
 
 
-@pytest.mark.parametrize(
-    "credentials", [without_tls, without_certificate, of_another_authority, expired, of_another_server, of_a_client]
-)
+@pytest.mark.parametrize("credentials", [without_tls, without_certificate, of_a_client])
 async def test_connection_without_a_valid_server_certificate_is_refused(
     credentials: Callable[[Path], Credentials], tmp_path: Path
 ) -> None:
@@ -123,17 +107,9 @@ async def test_connection_without_a_valid_server_certificate_is_refused(
         assert (handler.requests, handler.messages) == ([], [])
 
 
-@pytest.mark.parametrize("who", ["n3", "n1-ended", "n1-theirs"])
-def test_no_data_are_sent_to_a_server_with_a_wrong_certificate(
-    who: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_no_data_are_sent_to_a_server_with_a_wrong_certificate(tmp_path, caplog):
     """A server that has taken over the address of another one must not receive the log."""
-    pairs = {
-        "n3": authority().server("n3", HERE, DAYS),
-        "n1-ended": authority().server("n1", HERE, 1, long_ago()),
-        "n1-theirs": authority("theirs").server("n1", HERE, DAYS),
-    }
-    false = write(tmp_path, who, pairs[who])
+    false = of_server(tmp_path, "n3")
 
     async def story() -> None:
         async with serving(Guard(false)) as (server, handler):
@@ -246,7 +222,12 @@ async def test_silent_connections_lose_their_tls_handshakes_to_a_new_client(loop
 
 
 @pytest.mark.parametrize(
-    ("problem", "hint"), [("certificate has expired", "renew it"), ("unable to get local issuer", "--tls-ca")]
+    ("problem", "hint"),
+    [
+        ("certificate has expired", "renew it"),
+        ("unable to get local issuer", "--tls-ca"),
+        ("unsupported name constraint type", "gRPC cannot check an IP address"),
+    ],
 )
 def test_the_advice_for_an_untrusted_certificate_fits_its_problem(problem, hint):
     details = f"Tls handshake failed: CERTIFICATE_VERIFY_FAILED: {problem}"

@@ -66,7 +66,7 @@ def request_readiness(settings: ServeSettings) -> tuple[bool, str]:
     try:
         connection.sock = socket.create_connection((connection.host, connection.port), TIMEOUT_S)
         if tls is not None:  # The certificate names the server's id, whatever its address.
-            connection.sock = tls.client().wrap_socket(connection.sock, server_hostname=settings.id)
+            connection.sock = tls.client().wrap_socket(connection.sock, server_hostname=tls.name_of(settings.id))
         connection.request("GET", "/readyz")
         answer = connection.getresponse()
         return answer.status == 200, answer.read().decode(errors="replace").strip()

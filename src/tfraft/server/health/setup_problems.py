@@ -8,7 +8,8 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus, SetupProblem
 from tfraft.record import record
-from tfraft.server.health.certificate_hosts import CERTIFICATE_HOSTS, missing_hosts
+from tfraft.security.server_names import name_of
+from tfraft.server.health.certificate_hosts import CERTIFICATE_HOSTS, hosts_of, missing_hosts
 from tfraft.server.health.client_addresses import redis_commands_seen, wrong_redis_addresses
 
 _PART_OF_A_CHANGE: Final = frozenset({"servers-differ", "restart-needed", "host-dropped"})
@@ -66,7 +67,15 @@ def certificate_remedy(statuses: Collection[NodeStatus]) -> str:
     """The advice for servers that cannot reach each other, if their certificates can explain that; otherwise empty."""
     for status in statuses:
         if any(problem.kind == "certificate-refused" for problem in status.setup_problems):
-            return f"Replace the certificate of {status.server_id}, which other servers refuse."
+            return f"Replace the certificate of {status.server_id}, which other servers refuse, or correct its tls_ca."
+    for status, peer in permutations(statuses, 2):
+        domain = status.shared_settings.get("tls_domain", "")
+        name = name_of(peer.server_id, domain)
+        if domain != peer.shared_settings.get("tls_domain", "") and name not in hosts_of(peer):
+            return (
+                f"The certificate of {peer.server_id} lacks the name {name}, which {status.server_id} expects. Give "
+                "all servers the same tls_domain (docs/reference/access.md#adopt-a-domain)."
+            )
     digests = {status.shared_settings.get("tls_ca") for status in statuses} - {None, ""}
     if len(digests) < 2:
         return ""

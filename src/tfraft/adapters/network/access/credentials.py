@@ -1,5 +1,6 @@
 """What a client or node uses to identify itself to servers, and to verify them."""
 
+import ssl
 from pathlib import Path
 from typing import Any, Final, Self
 
@@ -8,6 +9,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.record import record
 from tfraft.security.login import Login
+from tfraft.security.server_names import servers_named_by
 from tfraft.security.tls import Tls
 
 LOGIN_KEY: Final = "authorization"
@@ -63,12 +65,21 @@ class Credentials:
     def expected_name(self, server_id: ServerId, address: str) -> str:
         """The name that the server's certificate must contain.
 
-        A node expects the id of its peer, so that the peer may change its address. A client expects the host name that
-        it connects to."""
-        if self.server_id and server_id:
-            return server_id
+        A node expects the name of its peer, so that the peer may change its address. A client expects the host name
+        that it connects to."""
+        if self.tls is not None and self.server_id and server_id:
+            return self.tls.name_of(server_id)
         host, _, _ = address.rpartition(":")
         return host.strip("[]")
+
+    def why_not_server(self, server_id: ServerId, connection: ssl.SSLObject) -> str:
+        """Why a node must not send to `server_id` over this connection; empty if it may, and for a client.
+
+        The handshake has compared the `expected_name`, but also accepts a wildcard or a common name."""
+        if self.tls is None or not (self.server_id and server_id):
+            return ""
+        is_named = server_id in servers_named_by(connection, self.tls.domain)
+        return "" if is_named else self.tls.requirement_for(server_id)
 
 
 NO_CREDENTIALS: Final = Credentials()

@@ -26,6 +26,7 @@ from tfraft.adapters.network.grpc.channel import (
     cancelled_from_outside,
 )
 from tfraft.adapters.network.grpc.refusal_probe import RefusalProbe, was_refused
+from tfraft.adapters.network.grpc.refusals import refusal_reason
 from tfraft.adapters.network.lookups import wait_for_name
 from tfraft.adapters.network.outbox import Outbox
 from tfraft.adapters.network.wire import protobuf_requests
@@ -36,7 +37,7 @@ from tfraft.core.causes import read_refusal
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
-from tfraft.errors import Unavailable
+from tfraft.errors import NotLetIn, Unavailable
 from tfraft.node.reporting.counters import Sample
 from tfraft.ports import PeerConnection
 from tfraft.security.permissions import call_of
@@ -81,7 +82,8 @@ async def identify(
     server_id: ServerId = "",
     rival_at: str = "",
 ) -> Identification:
-    """The identity of the node at `address`. Raises `Unavailable` if it does not answer, or speaks another protocol.
+    """The identity of the node at `address`. Raises `Unavailable` if it does not answer, or speaks another protocol;
+    the error is a `NotLetIn` if one side does not trust the other.
 
     A node may give the `server_id` that the certificate must name. The node passes its own address as `rival_at` if its
     configuration lists the called server, but that server runs in another cluster."""
@@ -90,15 +92,19 @@ async def identify(
         metadata += ((RIVAL_KEY, rival_at.encode()),)
     await wait_for_name(address)
     connection = GrpcChannel.waiting(address, credentials, timeout_s, server_id)
+    is_connected = False
     try:
         async with asyncio.timeout(timeout_s):
-            if not await connection.connect():
-                raise Unavailable(f"no node answers at {address}")
+            is_connected = await connection.connect()  # If not, the call fails at once, and has the reason.
             answer = await connection.stub.identify(pb.Identify(), metadata=metadata)
             identification = protobuf_requests.read_identification(answer)
     except TimeoutError:
         raise Unavailable(f"the node at {address} does not answer") from None
-    except grpc.RpcError as error:
+    except grpc.aio.AioRpcError as error:
+        if reason := refusal_reason(error, credentials, server_id):
+            raise NotLetIn(f"{address}: {reason}") from None
+        if not is_connected:
+            raise Unavailable(f"no node answers at {address}") from None
         if error.code() is StatusCode.CANCELLED:
             raise Unavailable(f"the server at {address} has cancelled the call; it may be overloaded") from None
         raise Unavailable(f"the server at {address} is not a tf-raft node: {_error_text(error)}") from None
