@@ -1,11 +1,14 @@
 """The addresses to advertise to Redis clients: this server's own, and those that the other servers report."""
 
 import asyncio
+import logging
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.record import record
+
+logger = logging.getLogger(__name__)
 
 CACHE_S: Final = 2.0
 """Time for which the answers are cached."""
@@ -83,7 +86,12 @@ class RedisAddresses:
         self._answer_waiting()
 
     async def _ask(self, server: ServerId, address: str) -> str:
-        if answer := await self._get_address(server, address):
+        try:
+            answer = await self._get_address(server, address)
+        except Exception:  # It would end `_fetch`, and no later lookup would start another.
+            logger.exception("asking %s for its Redis address failed unexpectedly", server)
+            return ""
+        if answer:
             self.known[server] = answer
         return answer
 

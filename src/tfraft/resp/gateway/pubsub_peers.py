@@ -181,24 +181,32 @@ class PeerQueryQueue:
     async def _send_batches(self) -> None:
         try:
             while self._waiting:
-                batch = self._next_batch()
-                request = PubSub(tuple(query for query, _ in batch))
-                peer = self._peers.connection_to(self._server, self._raft.address_of(self._server))
-                answer = await peer.request(request, WAIT_S)
-                self._is_unresponsive = answer.status is not AnswerStatus.OK
-                deliveries = 0
-                for (query, on_reply), reply in zip(batch, decode_replies(answer, len(batch)), strict=True):
-                    deliveries += deliveries_for(query, reply)
-                    on_reply(reply)
-                if self._is_unresponsive:
-                    self._release_callers()
-                else:
-                    fitting_count = len(batch) * MAX_DELIVERIES // max(deliveries, 1)
-                    self._max_batch_count = min(fitting_count, len(batch) + MAX_OPEN_COMMANDS)
+                await self._send_batch(self._next_batch())
         finally:
             self._task = None
         if self._is_unresponsive and self._probe_timer is None:
             self._probe_timer = self._loop.call_later(PROBE_AFTER_S, self._probe)
+
+    async def _send_batch(self, batch: list[tuple[bytes, OnPeerReply]]) -> None:
+        unanswered = iter(batch)
+        deliveries = 0
+        try:
+            request = PubSub(tuple(query for query, _ in batch))
+            peer = self._peers.connection_to(self._server, self._raft.address_of(self._server))
+            answer = await peer.request(request, WAIT_S)
+            self._is_unresponsive = answer.status is not AnswerStatus.OK
+            for (query, on_reply), reply in zip(unanswered, decode_replies(answer, len(batch)), strict=True):
+                deliveries += deliveries_for(query, reply)
+                on_reply(reply)
+        except Exception:  # Callers have no timeout of their own, so they would wait forever.
+            logger.exception("the queries for %s failed unexpectedly", self._server)
+            for _, on_reply in unanswered:
+                on_reply([])
+        if self._is_unresponsive:
+            self._release_callers()
+        else:
+            fitting_count = len(batch) * MAX_DELIVERIES // max(deliveries, 1)
+            self._max_batch_count = min(fitting_count, len(batch) + MAX_OPEN_COMMANDS)
 
     def _probe(self) -> None:
         self._probe_timer = None
