@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from tests.support.hosted import Hosted
+from tests.support.hosted import CALM, Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tfraft import aconnect
-from tfraft.core.requests import AddServer, AnswerStatus, ClientRequest, RemoveServer, UpdateServer
+from tfraft.core.requests import AddServer, AnswerStatus, ClientRequest, RegisterClient, RemoveServer, UpdateServer
 from tfraft.errors import Unavailable
 from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.store_service import StoreService
@@ -38,6 +38,12 @@ async def add(hosted, name, *, learner=False):
     assert answer.status is AnswerStatus.OK
 
 
+async def take_snapshot(node):
+    taken = []
+    node.take_snapshot(taken.append)
+    await eventually(lambda: taken)
+
+
 async def test_write_is_accepted_only_once_all_founders_vote():
     async with first_of_three() as hosted:
         statuses = [(await answer_to(hosted, SET)).status]
@@ -47,6 +53,11 @@ async def test_write_is_accepted_only_once_all_founders_vote():
         await answer_to(hosted, AddServer("n3"))
         statuses.append((await answer_to(hosted, SET)).status)
         assert statuses == [AnswerStatus.NOT_LEADER, AnswerStatus.NOT_LEADER, AnswerStatus.OK]
+
+
+async def test_no_session_is_opened_until_all_founders_vote():
+    async with first_of_three() as hosted:
+        assert (await answer_to(hosted, RegisterClient())).status is AnswerStatus.NOT_LEADER
 
 
 async def test_founder_that_was_removed_is_not_awaited():
@@ -61,6 +72,19 @@ async def test_wait_goes_on_if_a_removal_leaves_the_first_founder_alone():
     async with first_of_three() as hosted:
         await add(hosted, "n2")
         assert (await answer_to(hosted, RemoveServer("n2"))).status is AnswerStatus.OK
+        assert (await answer_to(hosted, SET)).status is AnswerStatus.NOT_LEADER
+
+
+async def test_compacted_log_of_a_first_founder_that_a_removal_has_left_alone_does_not_count_as_a_restore():
+    config = replace(CALM, keep_entries=0)
+    async with Hosted("n1", config=config, equipment_of=lambda name: Equipment(founders=3)) as hosted:
+        await add(hosted, "n2")
+        await answer_to(hosted, RemoveServer("n2"))
+        await hosted.stop("n1")  # After a restart, it keeps no entries for n2.
+        node = await hosted.start("n1")
+        await hosted.leader()
+        await take_snapshot(node)
+        assert node.raft.state.log.base_index >= node.raft.state.configuration_index
         assert (await answer_to(hosted, SET)).status is AnswerStatus.NOT_LEADER
 
 
@@ -93,9 +117,7 @@ async def test_cluster_that_has_had_data_does_not_wait(has_snapshot):
         await answer_to(hosted, SET)
         await answer_to(hosted, ClientRequest(codec.encode([b"FLUSHALL"])))
         if has_snapshot:
-            taken = []
-            hosted.nodes["n1"].take_snapshot(taken.append)
-            await eventually(lambda: taken)
+            await take_snapshot(hosted.nodes["n1"])
         await hosted.stop("n1")
         equipment[0] = replace(equipment[0], founders=3)
         node = await hosted.start("n1")
