@@ -52,6 +52,27 @@ async def test_monitor_shows_no_passwords_and_no_refused_commands() -> None:
         assert await monitored_commands(monitor, 1) == [b'"PING" "the-end"']
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "HELLO 2 SETNAME auth AUTH ada secret",
+        "HELLO 2 AUTH ada secret AUTH ada secret",
+        "HELLO 2 AUTH auth secret",
+        "HELLO AUTH ada secret",
+        "AUTH ada my secret",
+    ],
+)
+async def test_monitor_and_slowlog_hide_the_password_wherever_it_is(line):
+    async with lab() as one:
+        client = await one.client()
+        await client.replies_to(requests("CONFIG SET slowlog-log-slower-than 0"))
+        monitor = await monitor_of(one)
+        await client.replies_to(requests(line))
+        [shown] = await monitored_commands(monitor, 1)
+        logged = b" ".join(word for entry in one.gateway.slow_log.commands for word in entry.words)
+        assert (b"(redacted)" in shown, b"secret" in shown, b"secret" in logged) == (True, False, False)
+
+
 @on_both_loops
 async def test_monitor_ends_with_reset_or_with_the_connection() -> None:
     async with lab() as one:

@@ -51,12 +51,15 @@ def _login_of_hello(args: list[bytes]) -> Login | None:
 
 
 def _without_password(args: list[bytes]) -> list[bytes]:
-    """`args` with the user name and password after AUTH redacted."""
-    for position, word in enumerate(args):
-        if word.upper() == b"AUTH":
-            secrets = args[position + 1 : position + 3]
-            return args[: position + 1] + [b"(redacted)"] * len(secrets) + args[position + 3 :]
-    return args
+    """`args` with all arguments of AUTH redacted, and in HELLO the two words after each AUTH.
+
+    HELLO is not parsed here, because an invalid one is shown, too, and may still contain a password."""
+    shown = args[:1]
+    for position in range(1, len(args)):
+        earlier = (args[0], args[max(position - 2, 0)], args[position - 1])
+        is_secret = any(word.upper() == b"AUTH" for word in earlier)
+        shown.append(b"(redacted)" if is_secret else args[position])
+    return shown
 
 
 @command(
