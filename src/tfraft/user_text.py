@@ -1,10 +1,15 @@
-"""Decodes text from users in the encodings that common programs write.
+"""Decodes text from users in the encodings that common programs write, and quotes it without secrets.
 
 On Windows, Notepad and PowerShell write UTF-16, or UTF-8 with a byte order mark, and end lines with CR LF. Otherwise,
 parsers would complain about a character that no editor shows.
+
+Users put secrets in the wrong place: a URL with a password instead of an address, or a key instead of the name of its
+file. The error then goes to a log that many can read. So a message passes such input through `without_secrets` or
+`quote`, and does so before the input is split or shortened: half of a URL no longer shows where its password is.
 """
 
 import codecs
+import re
 from typing import Final
 
 _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
@@ -12,6 +17,14 @@ _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", cod
 
 
 UTF16_MARKS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+
+_SHOWN_CHARACTERS: Final = 200
+_LOGIN: Final = re.compile(r"(?>[^@]*?://|(?![./~]|\w:[\\/])(?=[^:]*:))(.+@)", re.DOTALL)
+"""The group is all between :// and the last @, since a password may contain any character. Without ://, it starts at
+the beginning, if the text has a colon and is not a path."""
+_SECRET_PARAMETER: Final = re.compile(r"([?&,;][\w-]*(?:password|token|sig|signature)=).+", re.DOTALL | re.IGNORECASE)
+_BASE64: Final = re.compile(r"[A-Za-z0-9+/]{60,}")
+"""A line of PEM has 64 such characters, and so has the shortest key."""
 
 
 def has_byte_order_mark(data: bytes) -> bool:
@@ -73,3 +86,37 @@ def items_in(text: str) -> list[str]:
     if len(items) > 1 and not items[-1]:
         items.pop()
     return items
+
+
+def is_file_contents(text: str) -> bool:
+    """Whether `text` looks like a key, a certificate or a file of users, either plain or in base64."""
+    if "-----BEGIN" in text or "scrypt$" in text:
+        return True
+    # A long path or URL can consist of the same characters. But in base64, about 40 % are capital letters.
+    runs = [] if "://" in text else _BASE64.findall(text)
+    return any(len(run) / 4 < sum(map(str.isupper, run)) < len(run) * 3 / 4 for run in runs)
+
+
+def without_secrets(text: str, given: str | None = None) -> str:
+    """`text` with an ellipsis in place of the login of a URL, a password in its query, or the contents of a file.
+
+    If `text` is a message that may quote the input `given`, pass that, too. Only its secrets are then hidden."""
+    given = text if given is None else given
+    replacements = {}
+    if is_file_contents(given):
+        replacements[given] = "…"
+    if parameter := _SECRET_PARAMETER.search(given):
+        replacements[parameter[0]] = f"{parameter[1]}…"
+        given = given[: parameter.start()]  # An @ in this password does not end a login.
+    if (login := _LOGIN.match(given)) and ":" in login[0]:
+        replacements[login[1]] = "…@"
+    for secret, replacement in replacements.items():
+        as_repr = repr(secret)[1:-1]  # As it appears in a message that uses `!r`.
+        text = text.replace(secret, replacement).replace(as_repr, replacement)
+    return text
+
+
+def quote(given: object) -> str:
+    """The `repr` of input from a user, for a message: without secrets, and shortened."""
+    text = repr(without_secrets(given)) if isinstance(given, str) else without_secrets(repr(given))
+    return text if len(text) <= _SHOWN_CHARACTERS else f"{text[: _SHOWN_CHARACTERS - 1]}…"

@@ -37,7 +37,7 @@ from tfraft.server.server_directory import ServerDirectory
 from tfraft.server.shutdown import STOP_TIMEOUT_S, Lifetime
 from tfraft.system import node_loop
 from tfraft.system.loops import log_exception
-from tfraft.user_text import items_in
+from tfraft.user_text import items_in, quote
 
 logger = logging.getLogger(__name__)
 
@@ -64,10 +64,10 @@ def members_in(given: Mapping[str, str] | str) -> Mapping[str, str]:
         members = msgspec.convert(dict(pairs), dict[str, Address])
     except (TypeError, ValueError):
         raise SettingError(
-            f"members must map ids to addresses, as in n1=10.0.0.1:7001,n2=…: got {given!r:.200}"
+            f"members must map ids to addresses, as in n1=10.0.0.1:7001,n2=…: got {quote(given)}"
         ) from None
     if len(set(members.values())) < len(members):
-        raise SettingError(f"each member needs an address of its own: got {given!r:.200}")
+        raise SettingError(f"each member needs an address of its own: got {quote(given)}")
     return members
 
 

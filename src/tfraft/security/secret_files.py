@@ -8,6 +8,7 @@ from typing import Final
 from tfraft.errors import SettingError
 from tfraft.system.owners import is_open_to_others
 from tfraft.system.shell import command_line
+from tfraft.user_text import is_file_contents, without_secrets
 
 MAX_BYTES: Final = 1024 * 1024
 
@@ -21,7 +22,7 @@ def read_secret(path: Path) -> bytes:
             status = os.fstat(file.fileno())
             text = file.read(MAX_BYTES + 1)
     except OSError as error:
-        raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
+        raise unreadable_file_error(path, error) from None
     if is_open_to_others(status):
         if not stat.S_ISREG(status.st_mode):  # Do not suggest a chmod of a device such as /dev/null.
             raise SettingError(f"{path} is not safe for a secret: other users than its owner can access it")
@@ -32,6 +33,13 @@ def read_secret(path: Path) -> bytes:
     if len(text) > MAX_BYTES:
         raise SettingError(f"{path} does not contain a secret: it has more than {MAX_BYTES:,} bytes")
     return text
+
+
+def unreadable_file_error(path: Path | str, error: OSError) -> SettingError:
+    """The error for a file that cannot be opened. It does not show a secret that was given instead of the name."""
+    if is_file_contents(str(path)):
+        return SettingError("expected the name of a file, but got what looks like its contents: save them in a file")
+    return SettingError(f"{without_secrets(str(path))} cannot be read: {error.strerror or error}")
 
 
 def file_version(*paths: Path) -> tuple[tuple[int, ...], ...]:

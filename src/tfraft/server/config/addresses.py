@@ -7,7 +7,7 @@ from typing import Final
 
 from tfraft.adapters.network.wire.names import ADDRESS_PATTERN
 from tfraft.errors import SettingError
-from tfraft.user_text import items_in
+from tfraft.user_text import items_in, quote, without_secrets
 
 OFF: Final = "off"
 """Written in place of an address to disable the port."""
@@ -19,16 +19,19 @@ def addresses_in(given: str | Iterable[str] | Mapping[str, str]) -> tuple[str, .
 
     `given` is a string such as `host:port,host:port` or `n1=host:port,…`, a list, or a dict of members."""
     addresses = []
-    for item in _items_of(given):
+    text = _as_text(given)
+    for item in items_in(text):
         server_id, equals, address = item.partition("=")
         address = address.strip() if equals and server_id else item
         if not re.fullmatch(ADDRESS_PATTERN, address):
-            raise SettingError(f"{item[:200]!r} is not an address: use {ADDRESS_FORM}")
+            # If a password contains a comma, the item is only a part of its URL.
+            shown = item if without_secrets(text) == text else text
+            raise SettingError(f"{quote(shown)} is not an address: use {ADDRESS_FORM}")
         addresses.append(address)
     return tuple(dict.fromkeys(addresses))
 
 
-def _items_of(given: object) -> list[str]:
+def _as_text(given: object) -> str:
     if isinstance(given, Mapping):
         texts = list(given.values())
     elif isinstance(given, Iterable) and not isinstance(given, str | bytes):
@@ -37,8 +40,8 @@ def _items_of(given: object) -> list[str]:
         texts = [given]
     for text in texts:
         if not isinstance(text, str):
-            raise SettingError(f"{text!r:.200} is not an address: use a string, {ADDRESS_FORM}")
-    return items_in(",".join(texts))
+            raise SettingError(f"{quote(text)} is not an address: use a string, {ADDRESS_FORM}")
+    return ",".join(texts)
 
 
 def host_of(address: str) -> str:

@@ -13,10 +13,11 @@ from typing import Final
 import msgspec
 
 from tfraft.errors import SettingError
+from tfraft.security.secret_files import unreadable_file_error
 from tfraft.server.config.addresses import OFF
 from tfraft.server.config.settings import SETTINGS, ServeSettings, Setting
 from tfraft.server.config.user_paths import with_home
-from tfraft.user_text import items_in, text_of
+from tfraft.user_text import items_in, quote, text_of, without_secrets
 
 CONFIG_VARIABLE: Final = "TFRAFT_CONFIG"
 MAX_FILE_BYTES: Final = 1024 * 1024
@@ -26,7 +27,6 @@ _SERVICE_VARIABLE: Final = re.compile(
     r"TFRAFT_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)"
 )
 _SERVICE_URL: Final = re.compile(r"(?:tcp|udp|sctp)://\S+")
-_SHOWN_CHARACTERS = 200
 _SWITCHES: Final = {"yes": True, "on": True, "no": False, "off": False}
 """Further words for true and false, in addition to 1 and 0. The variables of the other commands accept them, too."""
 
@@ -54,9 +54,8 @@ def read_settings(
     values = in_file | in_environment | in_options
     for key, value in in_file.items():
         if key not in in_options and values[key] != value:
-            # No setting is a secret: passwords and keys are in files, of which these are only the names.
-            used = json.dumps(values[key], ensure_ascii=False)
-            ignored = json.dumps(value, ensure_ascii=False)
+            used = without_secrets(json.dumps(values[key], ensure_ascii=False))
+            ignored = without_secrets(json.dumps(value, ensure_ascii=False))
             warn(f"{SETTINGS[key].variable} overrides {key} in {path}: using {used}, not {ignored}")
     for setting in SETTINGS.values():
         if setting.is_required and setting.key not in values:
@@ -79,14 +78,14 @@ def from_file(path: Path) -> Values:
         with path.open("rb") as file:
             text = file.read(MAX_FILE_BYTES + 1)
     except OSError as error:
-        raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
+        raise unreadable_file_error(path, error) from None
     if len(text) > MAX_FILE_BYTES:
         raise SettingError(f"{path} is not a settings file: it has more than {MAX_FILE_BYTES:,} bytes")
     try:
         fields = tomllib.loads(text_of(text))
     except (ValueError, RecursionError) as error:  # UTF-8 and TOML errors, and tables that are nested too deeply.
         raise SettingError(
-            f"{path} is not valid TOML: {_quote(str(error))}{_unusual_character_at(text, str(error))}"
+            f"{path} is not valid TOML: {quote(str(error))}{_unusual_character_at(text, str(error))}"
         ) from None
     values: Values = {}
     for key, value in fields.items():
@@ -152,9 +151,7 @@ def _convert(setting: Setting, value: object, source: str, *, is_text: bool) -> 
         normalized = _normalize(setting, value, is_text=is_text) if isinstance(value, str) else value
         return msgspec.convert(normalized, setting.type, strict=not is_text)
     except msgspec.ValidationError:
-        raise SettingError(
-            f"{setting.key} must be {setting.about.expected}, not {_quote(value)}   ({source})"
-        ) from None
+        raise SettingError(f"{setting.key} must be {setting.about.expected}, not {quote(value)}   ({source})") from None
 
 
 def _normalize(setting: Setting, text: str, *, is_text: bool) -> object:
@@ -188,10 +185,4 @@ def _unusual_character_at(text: bytes, error: str) -> str:
 def _unknown_setting_message(name: str, names: Iterable[str]) -> str:
     close = get_close_matches(name, list(names), n=1)
     advice = f" Did you mean {close[0]}?" if close else ""
-    return f"unknown setting {_quote(name)[1:-1]}.{advice}"
-
-
-def _quote(value: object) -> str:
-    """User input in a form that is safe to print."""
-    text = repr(value)
-    return text if len(text) <= _SHOWN_CHARACTERS else f"{text[: _SHOWN_CHARACTERS - 1]}…"
+    return f"unknown setting {quote(name)[1:-1]}.{advice}"

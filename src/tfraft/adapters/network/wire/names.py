@@ -4,6 +4,7 @@ import re
 from typing import Final
 
 from tfraft.core.configuration import MAX_NAME_BYTES, invalid_name_reason
+from tfraft.user_text import quote
 
 __all__ = ["ADDRESS_PATTERN", "MAX_NAME_BYTES", "address_fault", "invalid_name_reason"]
 
@@ -24,5 +25,5 @@ def address_fault(address: str) -> str:
         return fault
     match = _REACHABLE.fullmatch(address)
     if match is None or not 1 <= int(match[3]) <= 65_535:
-        return f"an address must be host:port with a port from 1 to 65535, not {address!r}"
+        return f"an address must be host:port with a port from 1 to 65535, not {quote(address)}"
     return ""
