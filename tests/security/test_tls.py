@@ -21,6 +21,14 @@ def files(directory: Path) -> tuple[Path, Path, Path]:
     return directory / "n1-ca.crt", directory / "n1.crt", directory / "n1.key"
 
 
+@pytest.mark.parametrize("position", range(3), ids=["authority", "certificate", "key"])
+def test_key_instead_of_the_name_of_a_file_is_not_shown(position, tmp_path):
+    paths = list(files(tmp_path))
+    paths[position] = Path(paths[2].read_text())
+    with pytest.raises(SettingError, match=r"^expected the name of a file, but got what looks like its contents: \D+$"):
+        Tls(*paths)
+
+
 def test_error_for_an_unusable_certificate_names_the_file(tmp_path: Path) -> None:
     ca, certificate, key = files(tmp_path)
     other = write(tmp_path, "n2", authority().server("n2", HERE, DAYS))

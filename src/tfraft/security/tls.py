@@ -26,7 +26,7 @@ from tfraft.security.certificate_checks import (
     trial_handshake,
 )
 from tfraft.security.reloading import Reloading
-from tfraft.security.secret_files import read_secret
+from tfraft.security.secret_files import read_secret, unreadable_file_error
 from tfraft.security.server_names import name_of, servers_named_by
 from tfraft.user_text import UTF16_MARKS, as_utf8
 
@@ -353,7 +353,7 @@ def _with_setting_error(path: Path, act: Callable[[], T]) -> T:
         reason = getattr(error, "reason", None) or error
         raise SettingError(f"{path} does not contain a certificate in PEM format: {reason}") from None
     except OSError as error:
-        raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
+        raise unreadable_file_error(path, error) from None
 
 
 def _load_pair(context: ssl.SSLContext, certificate: Path, key: Path) -> None:
