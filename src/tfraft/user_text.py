@@ -92,8 +92,9 @@ def is_file_contents(text: str) -> bool:
     """Whether `text` looks like a key, a certificate or a file of users, either plain or in base64."""
     if "-----BEGIN" in text or "scrypt$" in text:
         return True
-    # A long path or URL can consist of the same characters. But in base64, about 40 % are capital letters.
-    runs = [] if "://" in text else _BASE64.findall(text)
+    # A long path or URL can consist of the same characters. But base64 has no file extension, and about 40 % of it are
+    # capital letters.
+    runs = [] if re.search(r"://|\.\w+\W*$", text) else _BASE64.findall(text)
     return any(len(run) / 4 < sum(map(str.isupper, run)) < len(run) * 3 / 4 for run in runs)
 
 

@@ -5,6 +5,7 @@ holder gets at each port of a real server. `Shape` says independently who should
 
 import asyncio
 import random
+import socket
 import ssl
 import time
 from contextlib import ExitStack, closing, suppress
@@ -12,8 +13,9 @@ from dataclasses import dataclass, replace
 from http.client import HTTPException, HTTPSConnection
 
 import pytest
+from cryptography import x509
 
-from tests.adapters.network.tcp_lab import OK
+from tests.adapters.network.tcp_lab import OK, hello
 from tests.support import people
 from tests.support.company_authority import issue, issue_authority
 from tests.support.recorder import DEADLINE_S, Recorder
@@ -52,6 +54,14 @@ INTERMEDIATES = {
     "expired": {"days": EXPIRED},
     "secp256k1": {"key": "secp256k1"},
 }
+NETSCAPE_TYPE = x509.ObjectIdentifier("2.16.840.1.113730.1.1")
+EXTENSIONS = {
+    "nsCertType for clients": lambda _: x509.UnrecognizedExtension(NETSCAPE_TYPE, b"\x03\x02\x07\x80"),
+    "nsCertType for both": lambda _: x509.UnrecognizedExtension(NETSCAPE_TYPE, b"\x03\x02\x06\xc0"),
+    "number of the issuer": lambda issuer: x509.AuthorityKeyIdentifier(
+        None, [x509.DirectoryName(issuer.issuer)], issuer.serial_number
+    ),
+}
 
 
 @dataclass(frozen=True)
@@ -68,6 +78,7 @@ class Shape:
     signer: str = "root"
     intermediate: str = ""
     tls_ca: tuple = ("root",)
+    extension: str = ""
 
     @property
     def is_entitled(self):
@@ -79,6 +90,7 @@ class Shape:
         )
         is_valid = self.signer == "root" and self.days == VALID and self.intermediate != "expired" and is_permitted
         has_both_uses = self.uses in ((), BOTH) and self.intermediate != "for clients"
+        has_both_uses &= self.extension != "nsCertType for clients"
         return is_valid and has_both_uses and "." not in self.claim and name in dns_names
 
     def write(self, directory):
@@ -87,7 +99,9 @@ class Shape:
         if self.intermediate:
             issuer = issue_authority("intermediate", issuer, **INTERMEDIATES[self.intermediate])
             chain = issuer.pem
-        own = issue(self.common_name, issuer, names=self.names, uses=self.uses, days=self.days, key=self.key)
+        options = {"names": self.names, "uses": self.uses, "days": self.days, "key": self.key}
+        extensions = [EXTENSIONS[self.extension](issuer.certificate)] if self.extension else []
+        own = issue(self.common_name, issuer, extensions=extensions, **options)
         authorities = b"".join(TRUSTED[name].pem for name in self.tls_ca)
         directory.mkdir(exist_ok=True)
         settings = {"users": str(people.users_file(directory / "users.toml", {}))}
@@ -120,6 +134,7 @@ VARIATIONS = [
     *({"days": days} for days in (EXPIRED, NOT_YET_VALID)),
     *({"key": key} for key in ("P-384", "P-521", "Ed25519", "RSA")),
     {"signer": "stranger"},
+    *({"extension": extension} for extension in EXTENSIONS),
     *({"intermediate": kind} for kind in INTERMEDIATES if kind != "for corp.example"),
     *({"tls_ca": order} for copy in ("expired copy", "future copy") for order in ((copy, "root"), ("root", copy))),
 ]
@@ -242,13 +257,24 @@ def is_for_the_called_server(shape):
 def is_accepted_only_by_grpc(shape):
     """The limit in SECURITY.md. An id with a dot is never called, since such a server cannot join."""
     name = proper(shape.claim, shape.domain).names[0]
-    return name == shape.common_name or f"*.{shape.domain}" in shape.names or "." in shape.claim
+    has_loose_name = name == shape.common_name or f"*.{shape.domain}" in shape.names
+    return has_loose_name or shape.extension == "nsCertType for clients" or "." in shape.claim
 
 
 @pytest.mark.parametrize("tls_ca", [("root",), ("expired copy", "root"), ("root", "expired copy")], ids=str)
-@pytest.mark.parametrize(("intermediate", "days"), [("", VALID), ("", EXPIRED), ("plain", VALID), ("expired", VALID)])
-async def test_reported_expiry_is_past_exactly_if_connections_fail(tls_ca, intermediate, days, tmp_path):
-    guards = Shape(tls_ca=tls_ca, intermediate=intermediate, days=days).guards(tmp_path / "n2")
+@pytest.mark.parametrize(
+    "change",
+    [
+        {},
+        {"days": EXPIRED},
+        {"intermediate": "plain"},
+        {"intermediate": "expired"},
+        {"extension": "number of the issuer"},
+    ],
+    ids=str,
+)
+async def test_reported_expiry_is_past_exactly_if_connections_fail(tls_ca, change, tmp_path):
+    guards = Shape(tls_ca=tls_ca, **change).guards(tmp_path / "n2")
     peer = replace(proper("n1", ""), tls_ca=tls_ca).guards(tmp_path / "n1")
     expiries = [value for name, _, value in guards.servers.tls.samples() if "expiry" in name]
     networks = await networks_that_send(peer.credentials, guards)
@@ -289,6 +315,19 @@ async def test_certificate_that_only_openssl_can_read_is_judged_like_any_other(u
     (tmp_path / "tls_cert").write_text(ssl.DER_cert_to_PEM_cert(with_encoded_default(own.certificate)))
     credentials = Guards.of(ServeSettings("n2", "data", **settings)).credentials
     assert await is_answered(tcp, credentials, "n1", server_with("").address("n1")) == is_server
+
+
+def test_client_that_resumes_a_session_gets_in_as_a_client(server_with, tmp_path):
+    context = Shape().guards(tmp_path).servers.tls.client()
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    host, port = server_with("").address("n1").split(":")
+    with (
+        context.wrap_socket(socket.create_connection((host, port), DEADLINE_S), server_hostname=host) as first,
+        socket.create_connection((host, port), DEADLINE_S) as plain,
+        context.wrap_socket(plain, server_hostname=host, session=first.session) as resumed,
+    ):
+        resumed.sendall(hello())
+        assert (resumed.session_reused, b"requires a user and a password" in resumed.recv(200)) == (True, True)
 
 
 def with_encoded_default(certificate):

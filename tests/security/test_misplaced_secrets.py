@@ -74,6 +74,7 @@ def test_password_in_an_address_is_hidden(given, shown):
         "/keys/12:00/ada@corp.key",
         r"C:\Users\ada@corp\n1.key",
         "/Users/Ada/Library/ApplicationSupport/MyCompany/Certificates/Production/n1.key",
+        "/Users/JohnDoe/Library/CloudStorage/OneDrive/IT/PKI/TFRaft/PROD/EU/CA/root.crt",
         f"/run/secrets/{'0123456789abcdef' * 4}",
     ],
 )

@@ -244,6 +244,23 @@ def test_new_server_needs_no_certificate_for_the_machine_of_a_removed_one():
     assert list(wrong_setup(Facts(ClusterStatus({}, statuses)))) == []
 
 
+def test_new_server_needs_no_certificate_for_the_names_of_the_others_in_their_domain():
+    voters = {name: f"{name}.hosts:1" for name in ("n1", "n2", "n3")}
+    base = NodeStatus("", "follower", 1, None, None, 1, 1, 1, 1, voters, [])
+    names = {"n1": "n1.raft,n2.raft,n1.hosts", "n2": "n1.raft,n2.raft,n2.hosts", "n3": "n3.raft,n3.hosts"}
+    shared = {name: {"tls_cert": names[name], "tls_domain": "raft"} for name in voters}
+    statuses = {name: replace(base, server_id=name, shared_settings=shared[name]) for name in voters}
+    assert list(wrong_setup(Facts(ClusterStatus({}, statuses)))) == []
+
+
+def test_all_advice_on_different_domains_asks_for_certificates_before_a_restart():
+    n1 = NodeStatus("n1", "follower", 1, None, None, 1, 1, 1, 1, MEMBERS, [], unreached_s={"n2": 0.3}, uptime_s=60)
+    n2 = replace(n1, server_id="n2", unreached_s={}, shared_settings={"tls_cert": "n2", "tls_domain": ""})
+    n1 = replace(n1, shared_settings={"tls_cert": "n1,n1.raft", "tls_domain": "raft"})
+    remedies = [one.remedy for one in wrong_setup(Facts(ClusterStatus({}, {"n1": n1, "n2": n2})))]
+    assert ["first give every server a certificate" in remedy for remedy in remedies] == [True, True]
+
+
 def test_older_server_that_reports_no_settings_is_not_compared():
     assert findings({"users": "a"}, {}, {"users": "a"}) == []
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
@@ -34,7 +34,7 @@ class Issued(NamedTuple):
         return self.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
 
 
-def issue(common_name, issuer=None, *, names=(), uses=(), days=(-1, 365), key="P-256", extensions=(), pss=False):
+def issue(common_name, issuer=None, *, names=(), uses=(), days=(-1, 365), key="P-256", extensions=()):
     """A certificate that is valid between these `days` from now; self-signed without an `issuer`.
 
     `key` is a kind in `NEW_KEYS`, or a key. Without `uses`, it may be used for anything."""
@@ -51,16 +51,14 @@ def issue(common_name, issuer=None, *, names=(), uses=(), days=(-1, 365), key="P
         end.replace(tzinfo=None),
     )
     builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
-    builder = builder.add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()), False)
     if names:
         builder = builder.add_extension(x509.SubjectAlternativeName([_name(name, ip_address) for name in names]), False)
     if uses:
         builder = builder.add_extension(x509.ExtendedKeyUsage([USES[use] for use in uses]), False)
     for extension in extensions:
-        builder = builder.add_extension(extension, True)
+        builder = builder.add_extension(extension, isinstance(extension, x509.BasicConstraints))
     digest = None if isinstance(signer, ed25519.Ed25519PrivateKey) else hashes.SHA256()
-    rsa_padding = padding.PSS(padding.MGF1(hashes.SHA256()), 32) if pss else None
-    return Issued(builder.sign(signer, digest, rsa_padding=rsa_padding), key)
+    return Issued(builder.sign(signer, digest), key)
 
 
 def issue_authority(common_name, issuer=None, *, permits=(), **options):

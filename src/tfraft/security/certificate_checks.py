@@ -19,6 +19,9 @@ WARN_BEFORE: Final = timedelta(days=30)
 _USES_EXTENSION: Final = bytes.fromhex("0603551d25")
 _SERVER_AUTH: Final = bytes.fromhex("06082b06010505070301")
 """The object identifiers of the extended key usage and of `serverAuth`, in DER (RFC 5280, 4.2.1.12)."""
+_NETSCAPE_TYPE: Final = "2.16.840.1.113730.1.1"
+_NETSCAPE_SERVER_BITS: Final = 0x44
+"""`nsCertType`, an older way to restrict the uses, and its bits for a server and for an authority of servers."""
 
 
 @record
@@ -69,13 +72,19 @@ def allows_server_use(certificate_pem: str) -> bool:
 
     try:
         extensions = x509.load_pem_x509_certificate(certificate_pem.encode()).extensions
-        return ExtendedKeyUsageOID.SERVER_AUTH in extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
-    except x509.ExtensionNotFound:
-        return True
     except (ValueError, x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
         # Some authorities encode certificates in ways that only OpenSSL accepts. Their servers must still get in.
         der = ssl.PEM_cert_to_DER_cert(certificate_pem)
         return _SERVER_AUTH in der or _USES_EXTENSION not in der
+    for extension in extensions:
+        if (
+            isinstance(extension.value, x509.ExtendedKeyUsage)
+            and ExtendedKeyUsageOID.SERVER_AUTH not in extension.value
+        ):
+            return False
+        if extension.oid.dotted_string == _NETSCAPE_TYPE and not extension.value.value[-1] & _NETSCAPE_SERVER_BITS:
+            return False
+    return True
 
 
 def has_key_for_grpc(certificate_pem: bytes) -> bool:
@@ -127,10 +136,15 @@ def _certificates_in(pem: bytes) -> "list[x509.Certificate]":
 
 
 def _has_signed(issuer: "x509.Certificate", certificate: "x509.Certificate") -> bool:
+    from cryptography import x509  # Slow to import.
     from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 
     try:
         certificate.verify_directly_issued_by(issuer)
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
         return False
+    # Two copies of an authority have the same name and key. A certificate may name one of them by its number.
+    with suppress(ValueError, x509.ExtensionNotFound, x509.UnsupportedGeneralNameType):
+        identifier = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
+        return identifier.authority_cert_serial_number in (None, issuer.serial_number)
     return True

@@ -24,12 +24,10 @@ def name_of(server_id: str, domain: str) -> str:
 
 def servers_named_by(connection: ssl.SSLObject, domain: str) -> frozenset[str]:
     """The ids under which the other side of a connection may act as a server, after a successful handshake."""
-    certificate: dict[str, Any] | None = connection.getpeercert()
-    if not certificate:
-        return frozenset()
-    # `get_verified_chain` is a public method only since Python 3.13.
+    certificate: dict[str, Any] = connection.getpeercert() or {}
+    # This method is public only since Python 3.13. A resumed session has no chain, but our servers never resume one.
     chain = connection._sslobj.get_verified_chain()  # type: ignore[attr-defined]
-    if not all(allows_server_use(link.public_bytes()) for link in chain):
+    if not chain or not all(allows_server_use(link.public_bytes()) for link in chain):
         return frozenset()
     names = {name.lower() for kind, name in certificate.get("subjectAltName", ()) if kind == "DNS"}
     first_labels = {name.partition(".")[0] for name in names} - {"*"}

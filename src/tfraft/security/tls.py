@@ -307,8 +307,8 @@ class Tls:
     def _server_context(self, require_certificates: bool, protocol: str) -> ssl.SSLContext:
         context = self._load_into(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
         context.verify_mode = ssl.CERT_REQUIRED if require_certificates else ssl.CERT_OPTIONAL
-        # No session resumption: the client must present its certificate again, since that may have expired or be
-        # distrusted.
+        # No session tickets: the client should present its certificate again, since that may have expired or be
+        # distrusted. TLS 1.2 can still resume a session by its id, but only until the files change.
         context.num_tickets = 0
         context.options |= ssl.OP_NO_TICKET | ssl.OP_NO_RENEGOTIATION
         context.set_alpn_protocols([protocol])

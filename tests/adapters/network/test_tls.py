@@ -226,7 +226,7 @@ async def test_silent_connections_lose_their_tls_handshakes_to_a_new_client(loop
     [
         ("certificate has expired", "renew it"),
         ("unable to get local issuer", "--tls-ca"),
-        ("unsupported name constraint type", "gRPC cannot check an IP address"),
+        ("unsupported name constraint type", "use only host names"),
     ],
 )
 def test_the_advice_for_an_untrusted_certificate_fits_its_problem(problem, hint):

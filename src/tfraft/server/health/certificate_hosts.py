@@ -1,7 +1,7 @@
 """Finds servers whose certificates lack a host name that the servers share, such as that of a load balancer.
 
 No setting names these hosts. So a host counts as shared if most servers have it in their certificates, or have had it
-since their start, and if it is not the id or the host of a member.
+since their start, and if it is not the name or the host of a member.
 """
 
 from collections import Counter
@@ -10,6 +10,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus, SetupProblem
+from tfraft.security.server_names import name_of
 from tfraft.server.config.addresses import host_of, is_ip_address, is_loopback
 from tfraft.server.health.cluster_status import members_of
 
@@ -22,6 +23,8 @@ def missing_hosts(statuses: Sequence[NodeStatus]) -> Iterator[tuple[ServerId, Se
     with_tls = [status for status in statuses if CERTIFICATE_HOSTS in status.shared_settings]
     member_hosts = {host_of(address) for status in statuses for address in members_of(status).values()}
     member_ids = {server for status in statuses for server in (*members_of(status), *status.removed)}
+    domains = {status.shared_settings.get("tls_domain", "") for status in statuses}
+    member_ids |= {name_of(server, domain) for server in member_ids for domain in domains}
     counts: Counter[str] = Counter()
     for status in with_tls:
         certificates = [*status.earlier_certificate_hosts, hosts_of(status)]

@@ -18,6 +18,11 @@ _START_MARGIN_S: Final = 1.0
 """Allows for the time between two statuses, and between the start of a node and the opening of its port."""
 _FILES: Final = {"users": "users, roles or passwords", "tls_ca": "certificate authorities"}
 """For each setting whose file must be equal on all servers: what the file contains. A status has only its digest."""
+_ADOPTING_A_DOMAIN: Final = (
+    "To change tls_domain, first give every server a certificate with both its old and its new name, and only then "
+    "restart them with the setting, one at a time (docs/reference/access.md#adopt-a-domain)."
+)
+"""A restart without such certificates cuts one more server off, and can cost the majority."""
 
 
 @record
@@ -73,8 +78,8 @@ def certificate_remedy(statuses: Collection[NodeStatus]) -> str:
         name = name_of(peer.server_id, domain)
         if domain != peer.shared_settings.get("tls_domain", "") and name not in hosts_of(peer):
             return (
-                f"The certificate of {peer.server_id} lacks the name {name}, which {status.server_id} expects. Give "
-                "all servers the same tls_domain (docs/reference/access.md#adopt-a-domain)."
+                f"The certificate of {peer.server_id} lacks the name {name}, which {status.server_id} expects. "
+                + _ADOPTING_A_DOMAIN
             )
     digests = {status.shared_settings.get("tls_ca") for status in statuses} - {None, ""}
     if len(digests) < 2:
@@ -120,12 +125,12 @@ def _differences(key: str, values: Mapping[ServerId, str]) -> Iterator[ServerPro
 
 def _value_difference(key: str, groups: Mapping[str, list[ServerId]]) -> SetupProblem:
     parts = [f"{value or 'not set'} on {' '.join(servers)}" for value, servers in groups.items()]
-    return SetupProblem(
-        "servers-differ",
-        f"differs in {key}",
-        f"{key} is {', but '.join(parts)}. Clients get different behaviour from each server, or after a failover.",
-        f"Give all servers the same {key}, and restart those that you change, one at a time.",
-    )
+    effect = "Clients get different behaviour from each server, or after a failover."
+    remedy = f"Give all servers the same {key}, and restart those that you change, one at a time."
+    if key == "tls_domain":
+        effect = "They do not count the same certificates as those of servers."
+        remedy = _ADOPTING_A_DOMAIN
+    return SetupProblem("servers-differ", f"differs in {key}", f"{key} is {', but '.join(parts)}. {effect}", remedy)
 
 
 def _file_difference(key: str, groups: Mapping[str, list[ServerId]]) -> SetupProblem:

@@ -23,7 +23,7 @@ _REFUSALS: Final = (StatusCode.PERMISSION_DENIED, StatusCode.RESOURCE_EXHAUSTED)
 _REMEDIES: Final = {
     "expired": "renew it, for example with tf-raft cert; or delete an old copy of its authority from tls_ca",
     "not yet valid": "correct the clocks, or delete a copy of its authority that is not valid yet from tls_ca",
-    "name constraint type": "gRPC cannot check an IP address against name constraints: use only host names",
+    "name constraint type": "use only host names: gRPC cannot check an IP address against name constraints",
     "local issuer": "--tls-ca FILE",
     "self signed": "--tls-ca FILE",
     "first certificate": "--tls-ca FILE",
