@@ -7,12 +7,13 @@ from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names
 from tfraft.node.reporting.status import NodeStatus
-from tfraft.security.certificate_checks import WARN_BEFORE
 from tfraft.server.health.client_addresses import wrong_address
 from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
 
 _CRITICAL = ("two-clusters", "certificate-refused")
 """The kinds of setup problems that are critical. All others are warnings."""
+WARN_BEFORE_S: Final = 30 * 86400
+"""For servers before 0.11.0, which do not report when the warning of an expiry should begin."""
 _TEXTS: Final = {
     "server": (
         "The certificate of {}",
@@ -86,6 +87,5 @@ def _expiry_to_warn_of(status: NodeStatus, kind: str) -> float | None:
     expiry_s = times_s.get("certificate_expiry_timestamp_seconds")
     if expiry_s is None:
         return None
-    # Servers before 0.11.0 report only the expiry.
-    warn_at_s = times_s.get("certificate_warning_timestamp_seconds", expiry_s - WARN_BEFORE.total_seconds())
+    warn_at_s = times_s.get("certificate_warning_timestamp_seconds", expiry_s - WARN_BEFORE_S)
     return expiry_s if status.clock_s > warn_at_s else None
