@@ -15,11 +15,7 @@ import ssl
 from typing import Any
 
 from tfraft.security.certificate_checks import allows_server_use
-
-
-def name_of(server_id: str, domain: str) -> str:
-    """The name that the certificate of this server must have. `domain` is empty if the servers have none."""
-    return f"{server_id}.{domain}" if domain else server_id
+from tfraft.security.server_domain import name_of
 
 
 def servers_named_by(connection: ssl.SSLObject, domain: str) -> frozenset[str]:

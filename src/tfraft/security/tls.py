@@ -27,7 +27,8 @@ from tfraft.security.certificate_checks import (
 )
 from tfraft.security.reloading import Reloading
 from tfraft.security.secret_files import read_secret, unreadable_file_error
-from tfraft.security.server_names import name_of, servers_named_by
+from tfraft.security.server_domain import name_of
+from tfraft.security.server_names import servers_named_by
 from tfraft.user_text import UTF16_MARKS, as_utf8
 
 T = TypeVar("T")

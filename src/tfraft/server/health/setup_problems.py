@@ -8,7 +8,7 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus, SetupProblem
 from tfraft.record import record
-from tfraft.security.server_names import name_of
+from tfraft.security.server_domain import name_of
 from tfraft.server.health.certificate_hosts import CERTIFICATE_HOSTS, hosts_of, missing_hosts
 from tfraft.server.health.client_addresses import redis_commands_seen, wrong_redis_addresses
 
