@@ -1,4 +1,4 @@
-"""Servers and clients without the package lupa, as on Python 3.15."""
+"""Servers and clients without the package lupa."""
 
 import asyncio
 import signal

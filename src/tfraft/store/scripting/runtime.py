@@ -19,15 +19,13 @@ from tfraft.errors import PackageMissing
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.bytecode import in_outermost_function, without_lines, without_tail_calls
+from tfraft.store.scripting.c_locale import C_LOCALE, use_locale
 from tfraft.store.scripting.interrupts import Interrupts
 from tfraft.store.state.libraries import LibraryFunction
 
 MAX_SEARCH_STEPS: Final = 10_000_000
 """Maximum steps of one search for a pattern in C, where instructions are not counted. Takes up to 0.1 s."""
-NEEDS_LUPA: Final = (
-    "Lua scripts need the Python package lupa: run `pip install lupa` for all servers, and restart them. "
-    "On Python 3.15, that needs a C compiler; on 3.11 to 3.14, tf-raft includes it"
-)
+NEEDS_LUPA: Final = "Lua scripts need the Python package lupa: run `pip install lupa` for all servers, and restart them"
 
 _KIB: Final = 1024
 _RESERVE_BYTES: Final = 256 * _KIB
@@ -70,12 +68,15 @@ class Runtime:
 
     def __init__(self, memory_bytes: int, host: dict[str, LuaFunction]) -> None:
         self.interrupts = Interrupts()
+        previous_locale = use_locale(C_LOCALE)
         try:
             self._start(memory_bytes, host)
         except ModuleNotFoundError as error:
             raise PackageMissing(NEEDS_LUPA) from error
         except Exception as error:
             raise PackageMissing(f"Lua scripts cannot run on this server: {error!r}") from error
+        finally:
+            use_locale(previous_locale)
 
     def _start(self, memory_bytes: int, host: dict[str, LuaFunction]) -> None:
         from lupa.lua51 import LuaError, LuaRuntime  # It may be missing: see `has_lua`.
@@ -168,10 +169,13 @@ class Runtime:
             raise OutOfMemory
 
     def _protected(self, function: LuaFunction, *args: Any) -> Any:
+        previous_locale = use_locale(C_LOCALE)
         try:
             return function(*args)
         except self._lua_error as error:
             raise OutOfMemory from error
+        finally:
+            use_locale(previous_locale)
 
 
 def reply_of(name: bytes, result: Any) -> bytes:
