@@ -3,24 +3,32 @@
 In `self.tags.update(old.take("tags", set[str]))`, Python reads `self.tags` first. The set that it then updates is no
 longer the field, so the data would be lost. `take` therefore returns copies of the objects that the migration has got
 through `self`, and a later change of the originals is refused.
+
+That alone would miss the example: the set has these tags already, so the update does not change it. Emptying the
+original would reveal the update, but would silently harm a migration that only reads the original later. So such a
+migration is repeated as a *trial*, in which the originals are emptied, and whose result is not used.
 """
 
+from collections.abc import Iterable
 from copy import deepcopy
 from typing import Any
 
 from tfraft.errors import CommandError
+from tfraft.objects.definition import DeclaredField
 from tfraft.objects.values.mutables import contents_of, mutables_in
 
 
 class TakenObjects:
     """The objects that a migration got through `self`, and that `take` has since removed from their fields."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_trial: bool = False) -> None:
+        self._is_trial = is_trial
+        self.needs_trial = False
         self._originals: list[tuple[Any, list[Any], str]] = []
         """Each object, with its contents when it was taken, and the name of its field."""
 
-    def detached(self, value: Any, before: list[Any], after: list[Any], name: str) -> Any:
-        """Return `value`, which was taken from the field `name`, with copies of the objects that the migration already
+    def detached(self, value: Any, before: list[Any], after: list[Any], field: DeclaredField) -> Any:
+        """Return `value`, which was taken from `field`, with copies of the objects that the migration already
         has.
 
         `before` and `after` are the mutable objects that the migration has from all fields, before and after `take`."""
@@ -29,16 +37,24 @@ class TakenObjects:
             gone.pop(id(mutable), None)
         if not gone:
             return value
-        self._originals += [(mutable, contents_of(mutable), name) for mutable in gone.values()]
         kept = {
             id(mutable): mutable for mutable in mutables_in(value) if id(mutable) not in gone and mutable is not value
         }
-        return deepcopy(value, kept)
+        copy = deepcopy(value, kept)
+        for mutable in gone.values():
+            # The entries of a large field are left out, since a trial would double the time of its migration.
+            if field.kind is None and isinstance(mutable, set | dict | list) and mutable:
+                self.needs_trial = True
+                if self._is_trial:
+                    mutable.clear()
+        self._originals += [(mutable, contents_of(mutable), field.name) for mutable in gone.values()]
+        return copy
 
-    def check(self) -> None:
-        """Raise CommandError if a taken object has changed since it was taken."""
+    def check(self, stored_again: Iterable[Any] = ()) -> None:
+        """Raise CommandError if a taken object has changed since it was taken, unless it is in `stored_again`."""
+        exempt = set(map(id, stored_again))
         for original, contents, name in self._originals:
-            if contents_of(original) != contents:
+            if id(original) not in exempt and contents_of(original) != contents:
                 raise CommandError(
                     f"migrate() got a `{original.__class__.__name__}` from self.{name} before it took that field, and "
                     "has changed it afterwards, which would be lost: call take() in an earlier statement"
