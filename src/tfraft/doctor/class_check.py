@@ -12,6 +12,7 @@ import re
 import threading
 import time
 from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import field, replace
 from enum import StrEnum
 from functools import partial
@@ -20,7 +21,7 @@ from typing import Any, Final
 import msgspec
 
 from tfraft.doctor.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
-from tfraft.doctor.object_values import Describe, parts_of_field, with_typed_dicts
+from tfraft.doctor.object_values import Describe, notes_of, parts_of_field, with_typed_dicts
 from tfraft.doctor.value_changes import LOSSES, Parts, ValueChange, changes_between
 from tfraft.errors import CommandError, TypeMismatch
 from tfraft.objects.definition import DeclaredField, ObjectType, ReplicatedBase
@@ -28,11 +29,14 @@ from tfraft.objects.deploys.comparison import Comparison
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
 from tfraft.objects.deploys.value_parts import describe
+from tfraft.objects.fields.layout import STEPS_RUN_AGAIN
+from tfraft.objects.fields.moved_keys import ADVICE, has_moved
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.fields.stored_shapes import PREFIX, shapes_in, stored_schema, stored_shapes
 from tfraft.objects.in_memory import MIGRATION_TIME_FRACTION
 from tfraft.objects.runner import effects_of
 from tfraft.objects.user_code import UserCode
+from tfraft.objects.values.member_labels import comparable_repr
 from tfraft.objects.values.shapes import root_of
 from tfraft.record import record
 from tfraft.store import codec
@@ -165,7 +169,17 @@ def _check(
 
 
 def _parts(declared: ObjectType, database: Database, names: Collection[str], reader: Describe) -> Parts:
-    return {part.place: part for name in names for part in parts_of_field(database, declared.name, name, reader)}
+    parts = [part for name in names for part in parts_of_field(database, declared.name, name, reader)]
+    for part in parts:
+        part.place = tuple(map(_comparable_name, part.place))
+    return {part.place: part for part in parts}
+
+
+def _comparable_name(name: str) -> str:
+    """The name of a key or a member, without what may differ between a server's system and this one."""
+    if ":" not in name and "(" not in name:
+        return name
+    return re.sub(r"^([\d-]{10}T[\d:.]+)[+-][\d:]+(?= \S+$)", r"\1", comparable_repr(name))  # The offset of a zone.
 
 
 def _with_losses(
@@ -203,7 +217,10 @@ def _run_migration(migration: Migration, limit_s: float) -> float:
 
 def _notes(declared: ObjectType, check: ClassCheck, copy: ObjectCopy, limits: MigrationLimits) -> Iterator[str]:
     if check.stored_schema == declared.schema > 1 and _has_migrate(declared):
-        yield "migrate() will not run, as the data have this schema already. If it has a new step, raise the schema."
+        yield (
+            "migrate() will not run, as the data have this schema already. If it has a new step, raise the schema. "
+            f"{STEPS_RUN_AGAIN}."
+        )
     if check.migration is not None and check.migration.took_s > MIGRATION_TIME_FRACTION * limits.time_s:
         yield "The migration needs more than half of its time limit. A server also has other work, and may stop it."
     if check.stored_schema < declared.schema and not copy.is_ordered:
@@ -269,13 +286,31 @@ def _check_field(
     if (refusal := refusal_of(declared, comparison)) is not None:
         return FieldCheck(declared_field.name, DeployVerdict.NEEDS_MIGRATION, str(refusal))
     state = ObjectState(database, declared, is_query=True)
-    failure = _failure_to_read(declared, declared_field, state) if has_data else ""
+    failure = ""
+    if has_data:
+        failure = _moved_keys(declared, declared_field, database) or _failure_to_read(declared, declared_field, state)
     if failure:
         return FieldCheck(declared_field.name, DeployVerdict.NEEDS_MIGRATION, failure[:_MAX_REASON_CHARACTERS])
     dropped = comparison.dropped
     if dropped:
         return FieldCheck(declared_field.name, DeployVerdict.DROPS, ", ".join(dropped), tuple(dropped))
     return FieldCheck(declared_field.name, DeployVerdict.SAFE, _NEW_FACTORY if state.has_completed_records() else "")
+
+
+def _moved_keys(declared: ObjectType, declared_field: DeclaredField, database: Database) -> str:
+    """Describe the keys whose time zones have other rules here than where they were stored; empty if there are none."""
+    if declared_field.kind is None:
+        return ""
+    keys = [note.key for note in notes_of(database, declared.name, f":{declared_field.stored_name}").values()]
+    with suppress(TypeMismatch):  # Reading the field reports that.
+        if moved := [key for key in keys if has_moved(declared_field.keys, key)]:
+            example = declared_field.keys.unpack(moved[0].encode())
+            return (
+                f"{len(moved):,} of its keys were stored under other rules of their time zone than this system has, "
+                f"such as {example!s:.200}. They keep their local time, so they now stand for another instant, and a "
+                f"lookup may miss them or raise: {ADVICE}"
+            )
+    return ""
 
 
 def _failure_to_read(declared: ObjectType, declared_field: DeclaredField, state: ObjectState) -> str:

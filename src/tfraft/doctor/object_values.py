@@ -78,9 +78,15 @@ def with_typed_dicts(parts: dict[Place, Part], shape_paths: Iterable[str]) -> di
     return found
 
 
-def _packed_values(database: DatabaseView, owner: str, suffix: str) -> Iterator[tuple[str, bytes]]:
+def notes_of(database: DatabaseView, owner: str, suffix: str) -> dict[bytes, Note]:
+    """The notes of the entries of a field, whose `suffix` is a colon and its name; if empty, of the single values."""
     notes = ChangedHash(database, PREFIX + f"{owner}:$notes{suffix}".encode()).stored
+    return {name: msgspec.json.decode(note, type=Note) for name, note in notes.items()}
+
+
+def _packed_values(database: DatabaseView, owner: str, suffix: str) -> Iterator[tuple[str, bytes]]:
+    notes = notes_of(database, owner, suffix)
     for name, data in ChangedHash(database, PREFIX + f"{owner}{suffix}".encode()).stored.items():
-        note = msgspec.json.decode(notes.get(name, b"{}"), type=Note)
+        note = notes.get(name) or Note()
         has_form = note.form is not None and note.checksum == crc32(data)
         yield name.decode(errors="replace"), data + SEPARATOR + encode_unchecked(note.form) if has_form else data

@@ -277,8 +277,7 @@ class StoredMapping(_View, MutableMapping[Any, Any]):
     def _key_of(self, name: bytes) -> Any:
         if name in self._entries.held_keys:
             return self._entries.held_keys[name].value
-        original = self._entries.note_of(name).key
-        key = self._keys.unpack(original.encode()) if original else self._keys.key_of(name)
+        key = self._finder.original_of(name)
         if self._keys.has_records:
             self._entries.hold_key(name, self._keys, key)
         return key

@@ -1,0 +1,236 @@
+"""Direct cases of what `test_other_system.py` generates: another Python, pydantic, or other rules of a time zone."""
+
+import json
+import zoneinfo
+from collections.abc import MutableSet
+from dataclasses import dataclass, field, make_dataclass
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+import msgspec
+import pydantic
+import pytest
+
+from tests.objects.holder import Holder, echoing
+from tests.objects.hosts import Hosts
+from tests.support.other_systems import NEW_RULES, OLD_RULES, ZONE, zone_directory
+from tfraft import Replicated, TypeMismatch, command
+from tfraft.doctor.class_check import DeployVerdict
+from tfraft.objects import definition
+from tfraft.objects.values.codec import SEPARATOR, ValueCodec
+from tfraft.objects.values.losses import differences, is_within
+from tfraft.objects.values.member_labels import comparable_repr
+
+BERLIN = datetime(2027, 1, 15, 9, tzinfo=ZoneInfo("Europe/Berlin"))
+FIELDS = {"cents": int, "rate": int}
+
+
+def first_step(self, old):
+    self.cents = 100 * old.take("cents", int)
+
+
+def with_second_step(self, old):
+    self.cents = self.rate * old.take("cents", int)
+
+
+def migrated():
+    old = Holder(FIELDS)
+    old.assign(cents=5, rate=2)
+    new = Holder(FIELDS, older=old, schema=2, migrate=first_step)
+    new.change(lambda self: None)
+    return new
+
+
+def test_names_that_only_another_compiler_finds_in_migrate_are_no_new_step(monkeypatch):
+    old = migrated()
+    monkeypatch.setattr(definition, "_COMPILER", "another")
+    assert Holder(FIELDS, older=old, schema=2, migrate=with_second_step).look(lambda self: self.cents) == 500
+
+
+def test_names_in_migrate_are_not_compared_with_those_of_a_release_that_stored_no_compiler():
+    old = migrated()
+    shapes = json.loads(old.database.get(b"tf-raft:object:Holder")[b"$shapes"])
+    del shapes["compiler"]
+    old.run("HSET", "tf-raft:object:Holder", "$shapes", json.dumps(shapes))
+    assert Holder(FIELDS, older=old, schema=2, migrate=with_second_step).look(lambda self: self.cents) == 500
+
+
+def test_forgotten_schema_is_noticed_after_a_change_of_python_with_a_warning_of_earlier_steps(monkeypatch):
+    old = migrated()
+    monkeypatch.setattr(definition, "_COMPILER", "another")
+    moved = Holder(FIELDS, older=old, schema=2, migrate=first_step)
+    with pytest.raises(TypeMismatch, match=r"new step for rate.*earlier steps then run again.*old\.schema < 2"):
+        Holder(FIELDS, older=moved, schema=2, migrate=with_second_step).look(lambda self: self.cents)
+
+
+# --- Rules of time zones ---
+
+
+@pytest.fixture
+def use_rules(tmp_path):
+    def use(rules):
+        zoneinfo.reset_tzpath([zone_directory(tmp_path, rules)])
+        ZoneInfo.clear_cache(only_keys=[ZONE])
+
+    use(OLD_RULES)
+    yield use
+    zoneinfo.reset_tzpath()
+    ZoneInfo.clear_cache(only_keys=[ZONE])
+
+
+def at(hour):
+    return datetime(2027, 1, 15, hour, tzinfo=ZoneInfo(ZONE))
+
+
+@dataclass(frozen=True)
+class Meeting:
+    at: datetime
+    people: frozenset[str] = frozenset()
+
+
+KEYS = {
+    "time": (datetime, at),
+    "record": (Meeting, lambda hour: Meeting(at(hour))),
+    "one of two times": (tuple[datetime, datetime], lambda hour: (BERLIN, at(hour))),
+    "both of two times": (tuple[datetime, datetime], lambda hour: (at(hour), at(hour + 1))),
+}
+
+
+@pytest.mark.parametrize(("annotation", "key"), KEYS.values(), ids=KEYS)
+def test_each_key_finds_its_own_entry_after_the_rules_of_its_zone_have_changed(annotation, key, use_rules):
+    one = Holder({"x": dict[annotation, int]})
+    one.change(lambda self: self.x.update({key(9): 9, key(10): 10}))
+    use_rules(NEW_RULES)
+    one.change(lambda self: self.x.update({key(11): 11}))
+    one.change(lambda self: self.x.pop(key(10)))
+    for rules in (NEW_RULES, OLD_RULES):
+        use_rules(rules)
+        assert one.look(lambda self: [self.x.get(key(hour)) for hour in range(8, 13)]) == [None, 9, None, 11, None]
+
+
+def test_key_that_is_no_longer_ambiguous_finds_its_entry(use_rules):
+    one = Holder({"x": MutableSet[datetime]})
+    one.change(lambda self: self.x.add(datetime(2026, 11, 1, 1, 30, tzinfo=ZoneInfo(ZONE))))
+    use_rules(NEW_RULES)
+    assert one.look(lambda self: datetime(2026, 11, 1, 1, 30, tzinfo=ZoneInfo(ZONE)) in self.x)
+
+
+def test_key_in_utc_finds_the_moved_key_that_it_equals_and_is_refused_where_that_was(use_rules):
+    one = Holder({"x": dict[datetime, int]})
+    one.change(lambda self: self.x.update({at(9): 9}))
+    use_rules(NEW_RULES)
+    assert one.look(lambda self: self.x[at(9).astimezone(UTC)]) == 9
+    with pytest.raises(TypeMismatch, match=r"other rules of its time zone.*store the keys again"):
+        one.change(lambda self: self.x.update({at(9).astimezone(UTC) + timedelta(hours=1): 10}))
+
+
+class Diary(Replicated):
+    slots: dict[datetime, int]
+    days: set[datetime]
+
+    @command
+    def fill(self) -> None:
+        self.slots[at(9)] = 9
+        self.days.add(at(9))
+
+    @command
+    def store_again(self) -> None:
+        self.slots = self.slots.copy()
+
+
+def test_check_class_names_moved_keys_until_its_advice_is_followed(use_rules):
+    hosts = Hosts(Diary)
+    hosts.caller(Diary).fill.blocking()
+    use_rules(NEW_RULES)
+    slots, _ = hosts.check_class(Diary).fields
+    assert slots.verdict is DeployVerdict.NEEDS_MIGRATION
+    assert "1 of its keys were stored under other rules of their time zone" in slots.detail
+    hosts.caller(Diary).store_again.blocking()
+    assert hosts.check_class(Diary).verdict is DeployVerdict.SAFE
+
+
+def test_check_class_finds_no_loss_in_a_set_if_the_server_has_other_rules(use_rules, monkeypatch):
+    hosts = Hosts(Diary)
+    hosts.caller(Diary).fill.blocking()
+    use_rules(NEW_RULES)
+    hosts.caller(Diary).store_again.blocking()
+    execute = hosts.execute
+
+    def execute_with_old_rules(words):
+        use_rules(OLD_RULES)
+        reply = execute(words)
+        use_rules(NEW_RULES)
+        return reply
+
+    monkeypatch.setattr(hosts, "execute", execute_with_old_rules)
+    check = hosts.check_class(Diary)
+    assert [change.outcome for change in check.changes if change.path == "days"] == ["changed"]
+
+
+# --- Members of sets ---
+
+
+class Plan(pydantic.BaseModel):
+    times: set[datetime]
+
+
+@pytest.mark.parametrize("zone", ["TzInfo(+01:00)", "TzInfo(3600)"])
+def test_label_of_an_earlier_release_is_read_with_any_version_of_pydantic(zone):
+    label = f"datetime.datetime(2027, 1, 15, 9, 0, tzinfo={zone})"
+    form = {"parts": {"times": {"parts": {label: {"type": "zone", "detail": ["Europe/Berlin", 0]}}}}}
+    packed = b'{"times":["2027-01-15T09:00:00+01:00"]}' + SEPARATOR + json.dumps(form).encode()
+    assert [time.tzinfo for time in ValueCodec("plan", Plan).unpack(packed).times] == [BERLIN.tzinfo]
+
+
+def test_label_of_an_earlier_release_does_not_depend_on_the_order_of_an_inner_set():
+    one, other = "M(x=frozenset({(1, 2), (0, 3), 'a'}), y=1)", "M(x=frozenset({'a', (0, 3), (1, 2)}), y=1)"
+    assert comparable_repr(one) == comparable_repr(other)
+
+
+def test_member_keeps_its_zone_if_its_repr_changes():
+    old = make_dataclass("Meeting", [("at", datetime), ("note", str, field(default="", repr=False))], frozen=True)
+    packed = ValueCodec("old", set[old]).pack({old(BERLIN)})
+    assert [member.at.tzinfo for member in ValueCodec("new", set[Meeting]).unpack(packed)] == [BERLIN.tzinfo]
+
+
+def test_form_of_a_member_also_has_the_label_that_earlier_releases_look_for():
+    codec = ValueCodec("times", set[datetime])
+    data, form = codec.encode({BERLIN})
+    assert [form.parts[repr(member)].type for member in codec.decode(data)] == ["zone"]
+
+
+@dataclass(frozen=True)
+class User:
+    user: int
+    meeting: Meeting | None = None
+
+
+@dataclass(frozen=True)
+class Group:
+    group: int
+
+
+def test_json_for_a_set_of_several_classes_is_accepted_in_any_order():
+    echo = echoing(set[User | Group])
+    for text in ('[{"user": 1}, {"group": 2}]', '[{"group": 2}, {"user": 1}]'):
+        assert echo.from_json(text) == {User(1), Group(2)}
+
+
+def test_unknown_attribute_of_an_optional_record_in_a_set_is_refused():
+    echo = echoing(set[User])
+    for position in range(8):
+        users = [{"user": number} for number in range(8)]
+        users[position]["meeting"] = {"at": "2027-01-15T09:00:00", "room": 7}
+        with pytest.raises(TypeMismatch, match=r"no attribute value\.meeting\.room"):
+            echo.from_json(json.dumps(users))
+
+
+def test_member_of_a_set_is_not_compared_with_one_of_another_tag():
+    small = msgspec.defstruct("Small", [("a", int)], frozen=True, tag=True)
+    large = msgspec.defstruct("Large", [("a", int), ("b", int)], frozen=True, tag=True)
+    parsed = [{"type": "Small", "a": 1, "b": 2}, {"type": "Large", "a": 1, "b": 2}]
+    assert [found.dropped for found in differences(parsed, {small(1), large(1, 2)}, "x")] == [["x.b"], []]
+
+
+def test_json_is_within_a_copy_in_which_a_set_and_its_inner_set_have_another_order():
+    assert is_within([{"a": [1, 2]}, {"a": [3]}], [{"a": [3]}, {"a": [2, 1]}])
