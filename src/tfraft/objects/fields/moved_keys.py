@@ -10,7 +10,6 @@ found, the names that the key would have had with another offset are tried. A ne
 gets that name with a space after it.
 """
 
-from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
@@ -47,7 +46,7 @@ def has_moved(codec: KeyCodec, packed_key: str) -> bool:
     return sorted(map(encode_unchecked, times_in(then))) != sorted(map(encode_unchecked, times_in(now)))
 
 
-def names_under_other_rules(key: Any, canonical_name: bytes) -> Iterator[bytes]:
+def names_under_other_rules(key: Any, canonical_name: bytes) -> list[bytes]:
     """The canonical names (see `key_finder.py`) that a key would have if one of its times had moved, or all of them."""
     times = zoned_times_in(key) or [time for time in times_in(key) if time.tzinfo is not None]
     groups = [[time] for time in times]
@@ -55,12 +54,14 @@ def names_under_other_rules(key: Any, canonical_name: bytes) -> Iterator[bytes]:
         groups.append(times)
     # The times may also have been ambiguous, or may have ceased to be so.
     endings = dict.fromkeys([b"", DISPLACED, canonical_name[len(canonical_name.rstrip()) :], *map(checksum_of, groups)])
-    for group in groups:
-        instants = {time.replace(fold=0).astimezone(UTC) for time in group}
-        for change in _CHANGES:
-            name = canonical_name.rstrip()
-            # In this order, no time is changed into one that is still to be changed.
-            for instant in sorted(instants, reverse=change > timedelta()):
-                with suppress(OverflowError):
+    names = []
+    with suppress(OverflowError):  # As for `datetime.max`.
+        for group in groups:
+            instants = sorted({time.replace(fold=0).astimezone(UTC) for time in group})
+            for change in _CHANGES:
+                name = canonical_name.rstrip()
+                # In this order, no time is changed into one that is still to be changed.
+                for instant in instants if change.days < 0 else reversed(instants):
                     name = name.replace(encode_unchecked(instant), encode_unchecked(instant + change))
-            yield from (name + ending for ending in endings)
+                names.append(name)
+    return [name + ending for name in names for ending in endings]
