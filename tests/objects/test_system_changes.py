@@ -124,6 +124,40 @@ def test_key_in_utc_finds_the_moved_key_that_it_equals_and_is_refused_where_that
         one.change(lambda self: self.x.update({at(9).astimezone(UTC) + timedelta(hours=1): 10}))
 
 
+@dataclass(frozen=True, eq=False)
+class Event:
+    number: int
+    at: datetime
+
+    def __eq__(self, other):
+        return self.number == other.number
+
+    def __hash__(self):
+        return self.number
+
+
+def test_key_with_its_own_equality_finds_an_entry_with_another_time():
+    one = Holder({"x": dict[Event, int]})
+    one.change(lambda self: self.x.update({Event(1, BERLIN): 1}))
+    assert one.look(lambda self: self.x[Event(1, BERLIN + timedelta(hours=1))]) == 1
+
+
+def test_ambiguous_key_finds_its_entry_with_another_object_for_its_zone():
+    one = Holder({"x": MutableSet[datetime]})
+    key = datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo.no_cache("Europe/Berlin"))
+    one.change(lambda self: self.x.add(key))
+    assert one.look(lambda self: key in self.x)
+
+
+def test_check_class_says_that_it_cannot_look_for_a_new_step_with_another_python(monkeypatch):
+    old = migrated()
+    hosts = Hosts(old.cls)
+    hosts.database = old.database
+    monkeypatch.setattr(definition, "_COMPILER", "another")
+    notes = hosts.check_class(Holder(FIELDS, schema=2, migrate=with_second_step).cls).notes
+    assert "could not look for a new step" in notes[-1]
+
+
 class Diary(Replicated):
     slots: dict[datetime, int]
     days: set[datetime]
@@ -191,6 +225,19 @@ def test_member_keeps_its_zone_if_its_repr_changes():
     old = make_dataclass("Meeting", [("at", datetime), ("note", str, field(default="", repr=False))], frozen=True)
     packed = ValueCodec("old", set[old]).pack({old(BERLIN)})
     assert [member.at.tzinfo for member in ValueCodec("new", set[Meeting]).unpack(packed)] == [BERLIN.tzinfo]
+
+
+class Job(pydantic.BaseModel, frozen=True, extra="allow"):
+    at: datetime
+    url: pydantic.HttpUrl | None = None
+
+
+@pytest.mark.parametrize("attribute", ["url", "undeclared"])
+def test_members_with_the_same_instant_keep_their_own_zones(attribute):
+    zones = {"https://a.example/": ZoneInfo("Europe/Berlin"), "https://b.example/": ZoneInfo("Africa/Lagos")}
+    codec = ValueCodec("jobs", set[Job])
+    jobs = {Job(at=BERLIN.replace(tzinfo=zone), **{attribute: url}) for url, zone in zones.items()}
+    assert {str(getattr(job, attribute)): job.at.tzinfo for job in codec.unpack(codec.pack(jobs))} == zones
 
 
 def test_form_of_a_member_also_has_the_label_that_earlier_releases_look_for():

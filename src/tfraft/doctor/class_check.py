@@ -221,6 +221,11 @@ def _notes(declared: ObjectType, check: ClassCheck, copy: ObjectCopy, limits: Mi
             "migrate() will not run, as the data have this schema already. If it has a new step, raise the schema. "
             f"{STEPS_RUN_AGAIN}."
         )
+        if not shapes_in(stored_shapes(copy.database, declared)).has_names_by(declared.compiler):
+            yield (
+                "This check could not look for a new step, as the servers have another Python, or tf-raft before "
+                "0.11.0. They may still refuse the class for one. To check a changed class, use their Python."
+            )
     if check.migration is not None and check.migration.took_s > MIGRATION_TIME_FRACTION * limits.time_s:
         yield "The migration needs more than half of its time limit. A server also has other work, and may stop it."
     if check.stored_schema < declared.schema and not copy.is_ordered:
@@ -308,7 +313,7 @@ def _moved_keys(declared: ObjectType, declared_field: DeclaredField, database: D
             return (
                 f"{len(moved):,} of its keys were stored under other rules of their time zone than this system has, "
                 f"such as {example!s:.200}. They keep their local time, so they now stand for another instant, and a "
-                f"lookup may miss them or raise: {ADVICE}"
+                f"lookup may miss them or raise. This verdict stays until you {ADVICE}"
             )
     return ""
 

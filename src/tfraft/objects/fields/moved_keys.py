@@ -21,7 +21,8 @@ from tfraft.objects.values.keys import KeyCodec, checksum_of, times_in
 DISPLACED: Final = b" "
 """The end of the name of a key whose usual name was taken."""
 ADVICE: Final = (
-    "when all servers have the same rules, store the keys again in a command, as with `self.x = self.x.copy()`"
+    "first give all servers the newer rules, and then store the keys again in a command, "
+    "as with `self.x = self.x.copy()`"
 )
 _CHANGES: Final = [timedelta(minutes=minutes) for minutes in (0, 60, -60, 30, -30, 120, -120, 180, -180)]
 """By how much new rules may have changed the offset of a zone. `tf-raft check-class` also finds other changes."""

@@ -14,7 +14,6 @@ from copy import deepcopy
 from typing import Any
 
 from tfraft.errors import CommandError
-from tfraft.objects.definition import DeclaredField
 from tfraft.objects.values.mutables import contents_of, mutables_in
 
 
@@ -23,15 +22,18 @@ class TakenObjects:
 
     def __init__(self, *, is_trial: bool = False) -> None:
         self._is_trial = is_trial
-        self.needs_trial = False
+        self.fields_for_trial: set[str] = set()
+        """The fields from which the migration had read a stored collection before it took them."""
+        self._emptied: list[tuple[Any, Any]] = []
         self._originals: list[tuple[Any, list[Any], str]] = []
         """Each object, with its contents when it was taken, and the name of its field."""
 
-    def detached(self, value: Any, before: list[Any], after: list[Any], field: DeclaredField) -> Any:
-        """Return `value`, which was taken from `field`, with copies of the objects that the migration already
+    def detached(self, value: Any, before: list[Any], after: list[Any], decoded: list[Any], name: str) -> Any:
+        """Return `value`, which was taken from the field `name`, with copies of the objects that the migration already
         has.
 
-        `before` and `after` are the mutable objects that the migration has from all fields, before and after `take`."""
+        `before` and `after` are the mutable objects that the migration has from all fields, before and after `take`.
+        `decoded` are those of `before` that are in stored values, as opposed to values that it has assigned."""
         gone = {id(mutable): mutable for mutable in before}
         for mutable in after:
             gone.pop(id(mutable), None)
@@ -41,14 +43,28 @@ class TakenObjects:
             id(mutable): mutable for mutable in mutables_in(value) if id(mutable) not in gone and mutable is not value
         }
         copy = deepcopy(value, kept)
-        for mutable in gone.values():
-            # The entries of a large field are left out, since a trial would double the time of its migration.
-            if field.kind is None and isinstance(mutable, set | dict | list) and mutable:
-                self.needs_trial = True
+        for mutable in decoded:
+            if id(mutable) in gone and isinstance(mutable, set | dict | list) and mutable:
+                self.fields_for_trial.add(name)
                 if self._is_trial:
-                    mutable.clear()
-        self._originals += [(mutable, contents_of(mutable), field.name) for mutable in gone.values()]
+                    self._empty(mutable)
+        self._originals += [(mutable, contents_of(mutable), name) for mutable in gone.values()]
         return copy
+
+    def _empty(self, collection: Any) -> None:
+        self._emptied.append((collection, collection.copy()))
+        collection.clear()
+        if isinstance(collection, set):
+            collection.add(object())  # `intersection_update` would not change an empty set.
+
+    def refill(self) -> None:
+        """Undo the emptying of a trial. The migration may have put a constant of its module into a stored value."""
+        for mutable, contents in self._emptied:
+            mutable.clear()
+            if isinstance(mutable, list):
+                mutable.extend(contents)
+            else:
+                mutable.update(contents)
 
     def check(self, stored_again: Iterable[Any] = ()) -> None:
         """Raise CommandError if a taken object has changed since it was taken, unless it is in `stored_again`."""

@@ -19,7 +19,7 @@ from tfraft.objects.values.records import kind_of
 
 
 def label_of(member: Any) -> str:
-    """The label of a member, as it was decoded from JSON."""
+    """The label of a member, as it was decoded from JSON. Members of unusual classes may have the same label."""
     return "#" + hashlib.blake2b(_contents_of(member).encode(), digest_size=8).hexdigest()
 
 
@@ -34,7 +34,7 @@ def _contents_of(part: Any) -> str:
         return f"{{{','.join(sorted(map(_contents_of, part)))}}}"
     if isinstance(part, tuple | list):
         return f"[{','.join(map(_contents_of, part))}]"
-    return msgspec.json.encode(part, enc_hook=lambda other: type(other).__name__).decode()
+    return msgspec.json.encode(part, enc_hook=str).decode()  # The hook is for pydantic's URLs, paths and the like.
 
 
 def comparable_repr(text: str) -> str:

@@ -12,7 +12,7 @@ use_locale: Callable[[int], int] = abs
 """Sets the locale of this thread, and returns the previous one. Without `uselocale`, it has no effect."""
 C_LOCALE = 0
 
-if hasattr(ctypes.pythonapi, "uselocale"):
+if hasattr(ctypes.pythonapi, "uselocale"):  # pragma: no branch -- only Windows lacks it
     _LOCALE = ctypes.c_void_p
     # PYFUNCTYPE keeps the GIL. Releasing it twice per script could let each script wait for other threads.
     use_locale = ctypes.PYFUNCTYPE(_LOCALE, _LOCALE)(("uselocale", ctypes.pythonapi))
