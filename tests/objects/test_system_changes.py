@@ -16,7 +16,7 @@ from tests.objects.hosts import Hosts
 from tests.support.other_systems import NEW_RULES, OLD_RULES, ZONE, zone_directory
 from tfraft import Replicated, TypeMismatch, command
 from tfraft.doctor.class_check import DeployVerdict
-from tfraft.objects import definition
+from tfraft.objects import migrate_names
 from tfraft.objects.values.codec import SEPARATOR, ValueCodec
 from tfraft.objects.values.losses import differences, is_within
 from tfraft.objects.values.member_labels import comparable_repr
@@ -33,6 +33,11 @@ def with_second_step(self, old):
     self.cents = self.rate * old.take("cents", int)
 
 
+def with_assertion(self, old):
+    assert self.rate
+    self.cents = 100 * old.take("cents", int)
+
+
 def migrated():
     old = Holder(FIELDS)
     old.assign(cents=5, rate=2)
@@ -41,26 +46,38 @@ def migrated():
     return new
 
 
-def test_names_that_only_another_compiler_finds_in_migrate_are_no_new_step(monkeypatch):
-    old = migrated()
-    monkeypatch.setattr(definition, "_COMPILER", "another")
-    assert Holder(FIELDS, older=old, schema=2, migrate=with_second_step).look(lambda self: self.cents) == 500
-
-
-def test_names_in_migrate_are_not_compared_with_those_of_a_release_that_stored_no_compiler():
+@pytest.fixture(params=["another compiler", "a release that stored no compiler"])
+def migrated_elsewhere(request):
     old = migrated()
     shapes = json.loads(old.database.get(b"tf-raft:object:Holder")[b"$shapes"])
-    del shapes["compiler"]
+    shapes["compiler"] = "another" if request.param == "another compiler" else ""
     old.run("HSET", "tf-raft:object:Holder", "$shapes", json.dumps(shapes))
-    assert Holder(FIELDS, older=old, schema=2, migrate=with_second_step).look(lambda self: self.cents) == 500
+    return old
+
+
+def test_names_that_not_every_compiler_finds_in_migrate_are_no_new_step(migrated_elsewhere):
+    new = Holder(FIELDS, older=migrated_elsewhere, schema=2, migrate=with_assertion)
+    assert new.look(lambda self: self.cents) == 500
+
+
+def test_names_that_every_compiler_finds_in_migrate_are_a_new_step(migrated_elsewhere):
+    with pytest.raises(TypeMismatch, match="new step for rate"):
+        Holder(FIELDS, older=migrated_elsewhere, schema=2, migrate=with_second_step).look(lambda self: self.cents)
+
+
+def test_only_the_first_iterable_of_a_comprehension_has_names_that_every_compiler_finds():
+    def migrate(self, old):
+        self.a = {key: self.b[key] for key in old.take("c", list) if key in self.d}
+
+    assert migrate_names.certain_names_in(migrate) == {"a", "take", "c"}
 
 
 def test_forgotten_schema_is_noticed_after_a_change_of_python_with_a_warning_of_earlier_steps(monkeypatch):
     old = migrated()
-    monkeypatch.setattr(definition, "_COMPILER", "another")
+    monkeypatch.setattr(migrate_names, "COMPILER", "another")
     moved = Holder(FIELDS, older=old, schema=2, migrate=first_step)
     with pytest.raises(TypeMismatch, match=r"new step for rate.*earlier steps then run again.*old\.schema < 2"):
-        Holder(FIELDS, older=moved, schema=2, migrate=with_second_step).look(lambda self: self.cents)
+        Holder(FIELDS, older=moved, schema=2, migrate=with_assertion).look(lambda self: self.cents)
 
 
 # --- Rules of time zones ---
@@ -147,15 +164,6 @@ def test_ambiguous_key_finds_its_entry_with_another_object_for_its_zone():
     key = datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo.no_cache("Europe/Berlin"))
     one.change(lambda self: self.x.add(key))
     assert one.look(lambda self: key in self.x)
-
-
-def test_check_class_says_that_it_cannot_look_for_a_new_step_with_another_python(monkeypatch):
-    old = migrated()
-    hosts = Hosts(old.cls)
-    hosts.database = old.database
-    monkeypatch.setattr(definition, "_COMPILER", "another")
-    notes = hosts.check_class(Holder(FIELDS, schema=2, migrate=with_second_step).cls).notes
-    assert "could not look for a new step" in notes[-1]
 
 
 class Diary(Replicated):

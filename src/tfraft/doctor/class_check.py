@@ -221,11 +221,6 @@ def _notes(declared: ObjectType, check: ClassCheck, copy: ObjectCopy, limits: Mi
             "migrate() will not run, as the data have this schema already. If it has a new step, raise the schema. "
             f"{STEPS_RUN_AGAIN}."
         )
-        if not shapes_in(stored_shapes(copy.database, declared)).has_names_by(declared.compiler):
-            yield (
-                "This check could not look for a new step, as the servers have another Python, or tf-raft before "
-                "0.11.0. They may still refuse the class for one. To check a changed class, use their Python."
-            )
     if check.migration is not None and check.migration.took_s > MIGRATION_TIME_FRACTION * limits.time_s:
         yield "The migration needs more than half of its time limit. A server also has other work, and may stop it."
     if check.stored_schema < declared.schema and not copy.is_ordered:
