@@ -22,7 +22,7 @@ from tests.objects.holder import Holder, holder
 from tfraft import CommandError, Refused, Replicated, TypeMismatch, command, query
 from tfraft.objects.calls import RemoteBacking
 from tfraft.objects.definition import type_of
-from tfraft.objects.values.codec import SEPARATOR
+from tfraft.objects.values.codec import SEPARATOR, ValueCodec
 
 BERLIN = ZoneInfo("Europe/Berlin")
 NINE = datetime(2026, 3, 28, 9, tzinfo=BERLIN)
@@ -456,3 +456,22 @@ def test_a_counter_in_a_field_has_its_operators(name):
         (function(plain, other), +plain, -plain)
     )
     assert look(lambda self: list(self.x.items())) == list(plain.items())
+
+
+class Secrets(pydantic.BaseModel):
+    token: pydantic.SecretStr | None = None
+    level: float = 0.0
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "remedy"),
+    [
+        (float, float("nan"), "JSON cannot represent nan: use None"),
+        (dict[str, list[float]], {"a": [1.0, float("inf")]}, "JSON cannot represent inf: use None"),
+        (Secrets, Secrets(level=float("nan")), "JSON cannot represent nan: use None"),
+        (Secrets, Secrets(token="s3cret"), "pass its get_secret_value"),
+    ],
+)
+def test_error_for_a_value_that_json_would_hide_says_what_to_change(annotation, value, remedy):
+    with pytest.raises(TypeMismatch, match=remedy):
+        ValueCodec("x", annotation).encode(value)
