@@ -1,5 +1,6 @@
 """Checks files as students could have written them."""
 
+import ast
 import re
 from difflib import SequenceMatcher
 from functools import cache
@@ -25,6 +26,13 @@ def changed(step, before, after):
     """The solution of a step with one mistake."""
     assert answer(step).count(before) == 1, f"{before!r} is in the solution {answer(step).count(before)} times"
     return answer(step).replace(before, after)
+
+
+def with_functions(step, *names):
+    """The starter of a step, in which only these functions and their helpers are written."""
+    unwritten = set(STEPS[step].world.functions) - set(names)
+    functions = [node for node in ast.parse(answer(step)).body[1:] if node.name not in unwritten]
+    return "\n\n".join((STEPS[step].start, *map(ast.unparse, functions)))
 
 
 def checked(tmp_path, step, code, seeds=30) -> Report:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.course.final.stages import after_milestone
-from tests.course.solutions import answer
+from tests.course.solutions import answer, checked, with_functions
 from tfraft.cli.app import run
 from tfraft.cli.commands.learn_actions.results import scene_lines
 from tfraft.cli.exit_codes import ExitCode
@@ -112,6 +112,25 @@ def test_each_function_of_a_starter_has_a_rule(step):
     lines = guidance_for(step, failing_from(Milestone.ELECTIONS), step.start, step.start, width=1000).lines
     kinds = "".join("-" if line.startswith("  - ") else "f" for line in lines[1:])
     assert re.fullmatch("(f-+)+", kinds)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("step", ["election", "log"])
+@pytest.mark.parametrize("written", [1, 2])
+def test_correct_functions_lead_to_the_rules_of_the_next_one(tmp_path, step, written):
+    functions = STEPS[step].world.functions
+    code = with_functions(step, *functions[:written])
+    guidance = guidance_for(STEPS[step], checked(tmp_path, step, code), code, STEPS[step].start)
+    assert not guidance.is_begun
+    assert guidance.lines[0].startswith(f"Your code has worked up to {functions[written]}(), ")
+    assert set(re.findall(r"(\w+)\(\)", " ".join(guidance.lines))) == {functions[written]}
+
+
+@pytest.mark.slow
+def test_mistake_before_an_untouched_function_is_not_replaced_by_a_task(tmp_path):
+    step = STEPS["election"]
+    code = with_functions("election", "on_election_timeout").replace("me.current_term += 1", "pass")
+    assert guidance_for(step, checked(tmp_path, "election", code), code, step.start) is None
 
 
 def test_task_of_a_step_needs_no_files_because_a_browser_has_none(monkeypatch):

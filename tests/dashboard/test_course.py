@@ -9,7 +9,7 @@ from playwright.async_api import expect
 
 from tests.course.classroom.leaks import leaks_in
 from tests.course.final.stages import after_milestone
-from tests.course.solutions import changed
+from tests.course.solutions import changed, with_functions
 from tests.dashboard.chromium import browsing, run, take_picture
 from tfraft.course.classroom.starter import copy_package
 from tfraft.course.steps import STEPS
@@ -60,6 +60,21 @@ def test_wrong_election_is_explained_and_passes_after_the_correction(site):
             await page.reload()
             await expect(page.get_by_role("button", name="1 election")).to_have_attribute("data-finished", "")
             await expect(page.get_by_role("textbox", name="Your code")).to_contain_text("election: a solution")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_first_function_leads_to_the_next_one_in_results_that_the_keyboard_reaches(site):
+    async def story():
+        async with browsing(f"{site}/learn/", "course-first", (1440, 900), site=site) as page:
+            await write(page, with_functions("election", "on_election_timeout") + "\n")
+            await page.keyboard.press("Control+Enter")
+            await expect(page.locator("#next")).to_contain_text("worked up to on_request_vote()", timeout=CHECK_MS)
+            await expect(page.locator("#scenes li")).to_have_count(0)
+            await page.keyboard.press("Escape")
+            await page.keyboard.press("Tab")
+            await expect(page.get_by_role("region", name="Results")).to_be_focused()
+            await take_picture(page, "course-first-function")
 
     run(story(), limit_s=LIMIT_S)
 

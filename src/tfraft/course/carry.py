@@ -19,12 +19,12 @@ def carry_code_over(step: str, start: str, codes: Mapping[str, str], starts: Map
 
     `start` is the starter. `codes` has the student's code by step; a missing step gets its starter from `starts`. If
     two files define the same name differently, the name in the later file gets its step as a suffix."""
-    defined_so_far = _definitions(_parsed(start))
+    defined_so_far = _definitions(parse_or_empty(start))
     parts = [start]
     futures: dict[str, None] = {}
     for name in continued_by(step):
         code = codes[name] if name in codes else starts[name]
-        definitions = _definitions(_parsed(code))
+        definitions = _definitions(parse_or_empty(code))
         different = {
             identifier for identifier, text in definitions.items() if defined_so_far.get(identifier, text) != text
         }
@@ -53,7 +53,7 @@ def without_carried(start: str) -> str:
     return start.partition(_HEADING)[0]
 
 
-def _parsed(code: str) -> ast.Module:
+def parse_or_empty(code: str) -> ast.Module:
     """The syntax tree. It is empty if the code has syntax errors, so such code is carried forward unchanged."""
     try:
         return ast.parse(code)
@@ -75,7 +75,7 @@ def _definitions(tree: ast.Module) -> dict[str, str]:
 
 def _renamed(code: str, names: set[str], suffix: str) -> str:
     """The code with a suffix for these names. Attributes, strings and comments stay as they are."""
-    tree = _parsed(code)
+    tree = parse_or_empty(code)
     lines = [line.encode() for line in code.split("\n")]
     ends = []
     for node in ast.walk(tree):
@@ -98,7 +98,7 @@ def _renamed(code: str, names: set[str], suffix: str) -> str:
 
 
 def _without_docstring(code: str) -> str:
-    tree = _parsed(code)
+    tree = parse_or_empty(code)
     lines = code.split("\n")
     if ast.get_docstring(tree) is not None:
         del lines[tree.body[0].lineno - 1 : tree.body[0].end_lineno]

@@ -93,7 +93,7 @@ export class Results {
     if (task) this.#showTask(task);
     if (!explanation) {
       this.#scenes.replaceChildren();
-      this.say("Write the functions below, then check again.");
+      this.say("Write the code that is described below, then check again.");
       return byId("next").scrollIntoView({ block: "nearest" });
     }
     if (milestone) this.#keepScenesOf(milestone);
