@@ -4,6 +4,7 @@ import asyncio
 from contextlib import asynccontextmanager
 from random import Random
 
+import msgspec
 import pytest
 
 from tests.course.solutions import answer, changed, correct_files
@@ -17,6 +18,7 @@ from tfraft.course.syllabus import NODE
 from tfraft.dashboard.cluster_view import OwnCluster
 from tfraft.dashboard.openapi import description
 from tfraft.errors import OutcomeUnknown, SettingError
+from tfraft.trace.step import line_of
 
 PACE = 5.0
 """Time passes faster, so that elections take less than a second."""
@@ -43,6 +45,35 @@ async def test_acknowledged_command_survives_the_loss_of_the_leader(tmp_path):
         assert await execute(cluster, "SET", "greeting", "hello wörld") == b"+OK\r\n"
         await cluster.kill_node(cluster.leader[0])
         assert await execute(cluster, "GET", "greeting") == b"$12\r\nhello w\xc3\xb6rld\r\n"
+
+
+@pytest.mark.slow
+@pytest.mark.virtual_time
+@pytest.mark.parametrize(
+    ("step", "statement", "is_harmless"),
+    [
+        ("election", "me.votes_granted.add(me)", True),
+        ("log", "me.next_index[me] = me.match_index['all'] = 0", True),
+        ("log", "me.next_index['all'] = 1", True),
+        ("log", "me.next_index[reply.server_id] = reply", False),
+        ("persistence", "me.log.append(command)", False),
+        ("persistence", "me.append_command(me)", False),
+    ],
+)
+async def test_object_in_a_field_stops_at_most_its_own_node(tmp_path, step, statement, is_harmless):
+    line = {
+        "election": 'me.role = "leader"',
+        "log": "me.next_index[follower] = me.match_index[follower] + 1",
+        "persistence": "me.append_command(command)",
+    }[step]
+    code = changed(step, line, f"{line}; {statement}")
+    async with cluster_of(tmp_path, {"election", "log", step}, **{step: code}) as cluster:
+        cluster.watch(line_of)
+        for _ in range(300):
+            cluster.pass_time(TICK_S)
+        for member in cluster.members:
+            msgspec.json.encode(await cluster.status(member.server_id))
+        assert all(member.state is NodeState.RUNNING for member in cluster.members) == is_harmless
 
 
 @pytest.mark.virtual_time

@@ -23,10 +23,10 @@ from tfraft.core.base import Snapshot
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.requests import Answer, AnswerStatus, Consistency, MembershipChange, TransferLeadership
 from tfraft.course.node import Functions, StudentNode, TimedCommand, describe_entry
-from tfraft.course.observers import StepMaker
+from tfraft.course.observers import StepMaker, plain_indexes
 from tfraft.course.server import LEADER, Entry, Message, OwnMessage, Server
-from tfraft.course.student import Broken, Mistake, Rule
-from tfraft.course.world import Sent
+from tfraft.course.student import USES_WHAT_EXISTS, Broken, Mistake, Rule
+from tfraft.course.world import VALUE_ERRORS, Sent, describe_value_error
 from tfraft.errors import OutcomeUnknown, Refused, SettingError, Unavailable
 from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
 from tfraft.store import codec, replies
@@ -147,8 +147,11 @@ class StudentCluster(FaultInjection, Cluster):
         try:
             return method(self._nodes[server_id], *arguments)
         except Broken as broken:
-            self._roster.set_state(server_id, NodeState.FAILED, explain_broken_code(broken))
-            return None
+            failure = broken
+        except VALUE_ERRORS as error:
+            failure = Broken(Mistake(USES_WHAT_EXISTS, describe_value_error(error)))
+        self._roster.set_state(server_id, NodeState.FAILED, explain_broken_code(failure))
+        return None
 
     def _post(self, source: Server, target: ServerId, message: Message) -> None:
         self._messages += 1
@@ -244,8 +247,8 @@ class StudentCluster(FaultInjection, Cluster):
         server = node.server
         heard_s = {peer: self._now_s - at_s for peer, at_s in self._heard_at_s.items() if peer != server_id}
         peers = [
-            PeerStatus(peer, server.match_index[peer], next_index, 0, heard_s.get(peer))
-            for peer, next_index in server.next_index.items()
+            PeerStatus(peer, plain_indexes(server.match_index).get(peer, 0), next_index, 0, heard_s.get(peer))
+            for peer, next_index in plain_indexes(server.next_index).items()
         ]
         return NodeStatus(
             server_id=server_id,

@@ -134,6 +134,10 @@ class Election(CheckedWorld):
                 if line and call.function == "on_request_vote_reply":
                     line = call.outline.guard_of(line)
                 self.violates(call, COUNTS_ONLY_VOTES, f"{facts}, and has got those of {join_names(voters)}", line)
+            elif server.role == LEADER and len(votes) > len(voters) and not server.is_majority(len(voters)):
+                # Objects such as replies make each copy of a vote count. The test for a majority is not to blame.
+                facts = f"{server.server_id} has the votes of {join_names(voters)}, but {len(votes)} items in "
+                self.violates(call, COUNTS_ONLY_VOTES, f"{facts}votes_granted", call.wrote("votes_granted"))
         super().check_call(server, before, call, message)
         if server.role == LEADER and before.role != LEADER:
             self.become_leader(server, None)
@@ -190,10 +194,14 @@ class Election(CheckedWorld):
         candidate = request.candidate_id
         term = request.term
         candidate_log_end = (request.last_log_term, request.last_log_index)
+        may_refuse = term < server.current_term or (name, term) in self.votes or candidate_log_end < server.log_end
         if server.voted_for == candidate and before.voted_for != candidate:
+            if call.result is None and not may_refuse:
+                facts = f"{name} sets its voted_for to {candidate}, but returns None, which is a refusal"
+                self.violates(call, VOTES_IF_IT_CAN, f"{facts}. Is `return True` missing?")
             facts = f"{name} refuses {candidate}, and sets its voted_for to {candidate} all the same"
             self.violates(call, KEEPS_VOTE_FREE, facts, call.wrote("voted_for"))
-        if term < server.current_term or (name, term) in self.votes or candidate_log_end < server.log_end:
+        if may_refuse:
             return
         facts = f"{name} has not voted in term {term}, and refuses {candidate}, whose log is up-to-date"
         if term > before.term and server.voted_for not in (None, candidate):

@@ -24,7 +24,7 @@ from tfraft.course.server import (
     RequestVoteReply,
     Server,
 )
-from tfraft.course.student import USES_WHAT_EXISTS, Call, Mistake, Student
+from tfraft.course.student import USES_WHAT_EXISTS, Broken, Call, Mistake, Student
 from tfraft.course.student_api import Me
 from tfraft.record import record
 
@@ -71,6 +71,8 @@ Logs = tuple[tuple[int, ...], ...]
 """The logs at the start of a run: for each server, the terms of its entries."""
 
 EMPTY: Final[Logs] = ((), (), ())
+VALUE_ERRORS: Final = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
+"""What a cluster raises after the student's code has put an invalid value into a dict or a list."""
 _MAX_MESSAGES: Final = 10_000
 """Maximum number of messages that one action sends. Message numbers begin at the action's number times this."""
 
@@ -128,10 +130,9 @@ class CourseWorld:
         self._next_message = action.number * _MAX_MESSAGES
         try:
             self.do(action.what, *action.arguments)
-        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
-            # The student's code has put an invalid value into a dict or a list.
-            facts = f"the cluster cannot go on with what your code has set ({type(error).__name__}: {error})"
-            raise self.student.last_call.breaks(USES_WHAT_EXISTS, facts) from error
+        except VALUE_ERRORS as error:
+            # No line is named: any earlier call may have set the value.
+            raise Broken(Mistake(USES_WHAT_EXISTS, describe_value_error(error))) from error
 
     def do(self, what: str, *arguments: str) -> None:
         """Call the method `_<what>`, such as `_arrival`, as a part of the present action."""
@@ -458,6 +459,11 @@ class CourseWorld:
         verb = "votes for" if granted else "refuses its vote to"
         text = f"{server.server_id} {verb} {request.candidate_id} in term {request.term}"
         self.report_action("HandleRequestVoteRequest", server, text, "§3.4", sent)
+
+
+def describe_value_error(error: Exception) -> str:
+    """The facts of the mistake that has led to one of VALUE_ERRORS."""
+    return f"the cluster cannot go on with what your code has set ({type(error).__name__}: {error})"
 
 
 def log_after(log: list[Entry], request: AppendEntries, base_index: int = 0) -> list[Entry]:
