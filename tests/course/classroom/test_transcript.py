@@ -5,14 +5,36 @@ import json
 import pytest
 
 from tests.course.final.nodes import ANSWER, PROGRESS_MISTAKES, SAFETY_MISTAKES, edited
-from tests.course.solutions import answer, changed
+from tests.course.solutions import answer, changed, correct_files
 from tfraft.course.classroom.transcript import PLAYS_FAIR
 from tfraft.course.classroom.worker import Assignment, GradingSettings, judge_transcript, record_transcript
+from tfraft.course.steps import STEPS
 from tfraft.course.syllabus import SYLLABUS, check_step
 
 pytestmark = pytest.mark.slow
 
+VOTES = ("{me.server_id}\n", "me.votes_granted.add(reply.server_id)")
+STYLES = {
+    "votes with me": ("{me}\n", VOTES[1]),
+    "votes with an object": ("{object()}\n", VOTES[1]),
+    "votes as bytes": ("{me.server_id.encode()}\n", "me.votes_granted.add(reply.server_id.encode())"),
+    "votes as pairs": ("{(me.current_term, me)}\n", "me.votes_granted.add((reply.term, reply.server_id))"),
+    "votes as frozen sets": ("{frozenset([me])}\n", "me.votes_granted.add(frozenset([reply.server_id]))"),
+    "votes in a frozen set": ("frozenset([me.server_id])\n", "me.votes_granted |= {reply.server_id}"),
+    "votes in a dict": ("{me: me}\n", "me.votes_granted[reply.server_id] = reply"),
+    "votes as replies": (VOTES[0], "me.votes_granted.add(reply)"),
+}
 CODES = {
+    **{
+        name: ("election", edited(answer("election"), VOTES[0], new[0], VOTES[1], new[1]))
+        for name, new in STYLES.items()
+    },
+    **{
+        f"{step} {style}": (step, path.read_text(encoding="utf-8"))
+        for step in STEPS
+        for style, path in correct_files(step).items()
+        if style != "answer"
+    },
     **{f"{name} solved": (name, step.answer) for name, step in SYLLABUS.items()},
     **{f"{name} not begun": (name, step.start) for name, step in SYLLABUS.items()},
     "no majority": ("election", changed("election", "> len(me.servers)", ">= len(me.servers)")),
