@@ -5,10 +5,13 @@ import sys
 
 import pytest
 
+from tfraft.course.check_process import check_apart
 from tfraft.course.final.program import FileProgram
 from tfraft.course.own_modules import MODULE, SaveCopier, modules_with_state, switch_to
 from tfraft.course.source import outline_of
+from tfraft.course.steps import STEPS
 from tfraft.course.student import Broken
+from tfraft.course.tried import meaning_of_a_pass
 
 UNUSED = "on_timer = on_message = on_request = print\n"
 
@@ -129,3 +132,13 @@ def test_each_save_of_a_long_log_keeps_what_the_log_had_then():
         log[len(log) - rng.randrange(2) :] = map(Plain, [number] * rng.randrange(3))
         saves.append((copier.copied(log), [entry.terms[:] for entry in log]))
     assert [[entry.terms for entry in saved] for saved, _ in saves] == [expected for _, expected in saves]
+
+
+@pytest.mark.slow
+@pytest.mark.process
+def test_pass_warns_of_each_package_that_the_sandbox_of_a_teacher_lacks(tmp_path):
+    (tmp_path / "helpers.py").write_text("import json, pytest")
+    (tmp_path / "election.py").write_text(f"import helpers, os.path, rich.text\n{STEPS['election'].answer}")
+    lines = meaning_of_a_pass(STEPS["election"], check_apart(STEPS["election"], tmp_path / "election.py", 0))
+    warnings = [line.partition(".")[0] for line in lines if line.startswith("Warning:")]
+    assert warnings == ["Warning:   Your code imports pytest", "Warning:   Your code imports rich"]

@@ -49,6 +49,14 @@ def modules_with_state(outline: Outline, folder: Path) -> set[str]:
     return {name for name in files if name.partition(".")[0] in with_state}
 
 
+def packages_imported_by(path: Path) -> list[str]:
+    """What a file and its helpers import that the sandbox of `learn grade` lacks (see `classroom/sandbox.py`)."""
+    outline = outline_of(path)
+    helpers = _helpers_of(outline, path.absolute().parent)
+    imported = outline.imported.union(*(helper.imported for helper in helpers.values()))
+    return sorted(imported - {*helpers, *sys.stdlib_module_names, "msgspec", "tfraft"})
+
+
 def _helpers_of(outline: Outline, folder: Path) -> dict[str, Outline]:
     """The modules in a folder that a file imports, directly or not, by their names."""
     helpers: dict[str, Outline] = {}

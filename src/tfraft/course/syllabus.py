@@ -16,6 +16,7 @@ from tfraft.course.final.scenarios.cost import COST_SCENES
 from tfraft.course.final.scenarios.scenes import NODE_SEEDS, SCENES, NodeScene
 from tfraft.course.final.scenarios.snapshot_scenes import SNAPSHOT_SCENES
 from tfraft.course.final.verdict import OnFailure, OnProgress, check_node
+from tfraft.course.own_modules import packages_imported_by
 from tfraft.course.steps import STEPS, CourseStep, StepFiles
 from tfraft.errors import SettingError
 from tfraft.record import record
@@ -127,5 +128,7 @@ def check_step(
 
     if isinstance(step, FinalStep):
         program = FileProgram(path, before_run, before_call)
-        return check_node(program, seeds, on_result, first_seed, step.scenes, on_progress, on_failure)
-    return check(step, path, seeds, before_run, on_result, first_seed)
+        report = check_node(program, seeds, on_result, first_seed, step.scenes, on_progress, on_failure)
+    else:
+        report = check(step, path, seeds, before_run, on_result, first_seed)
+    return report if report.failure else replace(report, packages=packages_imported_by(path))

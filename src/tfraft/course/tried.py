@@ -13,6 +13,7 @@ _WITHOUT: Final = {
     "Show it as me.voted_for in Python, or `voted_for` in each answer.",
 }
 """A remark for each value in `Report.not_shown`."""
+_NO_PACKAGES: Final = "A teacher's sandbox lacks it, and an import that fails gets 0 points. Use the standard library."
 
 
 def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100, *, has_options: bool = True) -> list[str]:
@@ -33,4 +34,6 @@ def meaning_of_a_pass(step: AnyStep, report: Report, width: int = 100, *, has_op
     lines += wrap_text("Not tried: ", f"{not_tried}.", width)
     for what in report.not_shown:
         lines += wrap_text("Not seen:  ", _WITHOUT[what], width)
+    for name in report.packages:
+        lines += wrap_text("Warning:   ", f"Your code imports {name}. {_NO_PACKAGES}", width)
     return lines
