@@ -93,10 +93,11 @@ function update(group, id, node, scene, ring, electing) {
   change(timer, "stroke-dasharray", left === null ? "0 100" : `${(left * 100).toFixed(1)} 100`);
   change(timer, "data-low", left !== null && left < 0.3);
   change(body, "d", shape(node?.role ?? "", radius));
-  // On a phone there is no room for captions, but the node itself has room for its term and the leader's star.
+  // On a phone there is no room for captions, but the node itself has room for its term.
   const isCompact = !ring.captions && radius >= COMPACT_FROM;
   change(group, "data-compact", isCompact);
-  write(name, isCompact && node?.role === "leader" ? `${id}★` : id);
+  // The star is part of the name, because small pictures and those of the lessons have no captions.
+  write(name, node?.role === "leader" ? `${id}★` : id);
   change(name, "y", ring.captions ? -2 : isCompact ? 0 : radius * 0.25);
   change(name, "font-size", ring.captions ? 17 : isCompact ? 13 : Math.round(radius * 0.72));
   change(term, "y", isCompact ? 11 : 15);
