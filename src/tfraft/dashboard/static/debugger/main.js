@@ -4,6 +4,7 @@
  */
 
 import { ask, Refused } from "../server/api.js";
+import { characterKeysSwitch, isSwitchedOff } from "../view/character_keys.js";
 import { byId, change, make, write } from "../view/dom.js";
 import { EventList } from "./event_list.js";
 import { MovePanel } from "./moves.js";
@@ -166,7 +167,7 @@ class DebuggerPage {
   /** @param {KeyboardEvent} event */
   onKey(event) {
     if (event.ctrlKey || event.metaKey || event.altKey || event.target instanceof HTMLInputElement) return;
-    if (event.target instanceof HTMLSelectElement) return;
+    if (event.target instanceof HTMLSelectElement || isSwitchedOff(event)) return;
     /** @type {Record<string, (() => void) | undefined>} */
     const actions = {
       arrowleft: () => this.list.step(-1, event.shiftKey),
@@ -203,6 +204,7 @@ function download(name, value) {
 
 const page = new DebuggerPage();
 addEventListener("keydown", (event) => page.onKey(event));
+byId("rerun").after(characterKeysSwitch);
 byId("rerun").addEventListener("click", () => page.rerun());
 for (const id of ["scene", "run"]) {
   byId(id).addEventListener("change", () => {

@@ -1,5 +1,6 @@
 /** The help dialog. */
 
+import { characterKeysSwitch } from "./character_keys.js";
 import { byId, make } from "./dom.js";
 
 /** The keyboard shortcuts in the help dialog. @type {[string, string][]} */
@@ -52,6 +53,7 @@ export function prepareHelp() {
       list(SIGNS),
       make("p", { class: "hint" }, ABOUT),
       make("h2", {}, "Keys"),
+      characterKeysSwitch,
       list(KEYS),
       make(
         "p",

@@ -1,5 +1,6 @@
 /** Keyboard shortcuts, and trace files by drag and drop. */
 
+import { isSwitchedOff } from "./character_keys.js";
 import { byId } from "./dom.js";
 
 /**
@@ -22,7 +23,7 @@ export function listenToKeys({ page, open }) {
     Escape: () => (page.selection = null),
   };
   document.addEventListener("keydown", (event) => {
-    if (page.isLocked) return;
+    if (page.isLocked || isSwitchedOff(event)) return;
     const target = /** @type {Element} */ (event.target);
     if (event.ctrlKey || event.metaKey || event.altKey || target.closest("input[type=text], select, dialog")) return;
     if (event.key === " " && target.closest("button, summary, input")) return;
