@@ -40,6 +40,12 @@ function furtherReading({ further }) {
   return make("p", { class: "hint" }, ...formatted(further.text), " ", link);
 }
 
+/** The first step of the course needs only lessons 1 and 3. */
+function offerOfElection() {
+  const link = make("a", { href: addressOf("Course") }, "write the election yourself");
+  return make("p", {}, "You now know enough to ", link, ", in the course's first step, ", ...formatted("`election`."));
+}
+
 /** A part of the page, like those in view/. */
 class Guide {
   #panel = make("section", { id: "guide", class: "card", "aria-label": "Learn Raft", hidden: true });
@@ -106,7 +112,7 @@ class Guide {
     const next = LESSONS[number]
       ? `lesson ${number + 1}, “${TUTORIAL[number].title}”`
       : "the course, in which you write Raft";
-    const tip = furtherReading(LESSONS[number - 1]);
+    const tip = number === 3 ? offerOfElection() : furtherReading(LESSONS[number - 1]);
     const ending = make("div", {}, excerpt, tip, make("p", { class: "hint" }, `Next: ${next}.`));
     const onwards = LESSONS[number]
       ? { label: "Next lesson", address: `#lesson=${number + 1}` }

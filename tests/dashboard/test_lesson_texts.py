@@ -1,0 +1,42 @@
+"""The lessons name true terms, explain a word before they use it, and lead to the course."""
+
+import pytest
+from playwright.async_api import expect
+
+from tests.dashboard.chromium import browsing, run
+from tests.dashboard.test_returning import at_step
+from tests.dashboard.test_tab import LIMIT_S
+from tests.support.project import SOURCE
+
+pytestmark = [pytest.mark.slow, pytest.mark.process]
+
+AFTER_A_LONE_ELECTION = """async () => {
+    const { BASICS } = await import(new URL("guide/basics.js", document.querySelector("script[src$='/tab.js']").src));
+    const nodes = { s1: { term: 2 }, s2: { term: 1 }, s3: { term: 1 } };
+    return BASICS[4].steps[2]({ down: ["s2", "s3"], nodes, term: 2 }).text;
+}"""
+"""The text of lesson 5, step 3, if s1 has started an election since the power came back."""
+
+
+def test_last_term_before_the_power_failure_leaves_out_later_elections(lessons_url):
+    async def story():
+        async with browsing(f"{lessons_url}/#lessons", "last-term", site=lessons_url) as page:
+            assert "The last term before the power failure was 1." in await page.evaluate(AFTER_A_LONE_ELECTION)
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_commit_index_is_defined_at_its_first_use():
+    guide = SOURCE / "lessons" / "tab" / "guide"
+    text = "".join((guide / name).read_text("utf-8") for name in ("introduction.js", "basics.js", "extensions.js"))
+    assert text.index("commit index") == text.index("**commit index**") + len("**")
+
+
+def test_end_of_lesson_3_offers_the_first_step_of_the_course(lessons_url):
+    async def story():
+        async with browsing(f"{lessons_url}/#lesson=3&step=5", "offer", site=lessons_url) as page:
+            await at_step(page, 5)
+            await page.get_by_role("link", name="write the election yourself").click()
+            await expect(page.get_by_role("heading", name="Write your own Raft")).to_be_visible()
+
+    run(story(), limit_s=LIMIT_S)
