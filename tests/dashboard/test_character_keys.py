@@ -50,3 +50,15 @@ def test_debugger_ignores_letters_once_they_are_switched_off(tmp_path):
             await expect(page.locator("body")).to_have_attribute("aria-busy", "false")
 
     run(story(), limit_s=LIMIT_S)
+
+
+def test_switch_fits_into_the_header_of_a_narrow_debugger(tmp_path):
+    async def story():
+        async with (
+            debugger(tmp_path / "node.py", NODE.answer, "a leader is elected") as url,
+            browsing(url, "debugger-header", (1024, 768)) as page,
+        ):
+            await expect(page.locator("body")).to_have_attribute("aria-busy", "false")
+            assert await page.evaluate("document.documentElement.scrollWidth") == 1024
+
+    run(story(), limit_s=LIMIT_S)
