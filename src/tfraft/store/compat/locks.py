@@ -1,5 +1,7 @@
 """TF.LOCK: the operations of client libraries that use keys as locks.
 
+Old logs contain this command, and must replay to the same state. Never change what it does.
+
 A client holds a lock if it has the token that is the value of the key. Times are in milliseconds. All operations
 return the number of keys, or 0 if they failed.
 

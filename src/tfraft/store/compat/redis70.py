@@ -1,5 +1,8 @@
 """Before cluster version 4, commands behaved as in Redis 7.0 instead of 7.4, and old entries must still do so.
 
+Old logs depend on this file, and must replay to the same state. Never change what it does, even where Redis 7.0 was
+wrong.
+
 Each handler that differs checks `applies`. The code that only the old behaviour needs is in this file.
 """
 

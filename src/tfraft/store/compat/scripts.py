@@ -1,7 +1,7 @@
 """Runs the scripts that are in the log itself, with the same result on every server.
 
-These are the scripts of cluster version 2. Their outcomes must never change, even where they are caused by bugs that
-are fixed for new scripts (see `scripting/effects.py`).
+Old logs contain these scripts, those of cluster version 2, and must replay to the same state. Their outcomes must
+never change, even where they are caused by bugs that are fixed for new scripts (see `scripting/effects.py`).
 
 Time and memory are not measured: a script is stopped after a fixed number of instructions, and may allocate a fixed
 amount of memory. What it has written remains. Garbage counts, too: the collector runs only between scripts, because its

@@ -1,5 +1,8 @@
 """The queues of clients that wait for members of a key, before cluster version 3 (see `store/commands/serving.py`).
 
+Old logs depend on this file: replaying their TF.WAIT commands uses these queues. Keep their behaviour, which servers of
+older releases in the same cluster also have.
+
 A command that may wait is sent as `TF.WAIT command ticket`. The ticket identifies the waiting command. If the command
 finds nothing, its ticket is appended to a queue for each of its keys. All servers apply the same log, so they all have
 the same queues. When a key gets members, each server wakes the tickets that are first in the key's queue, and the

@@ -1,5 +1,8 @@
 """TF.WAIT, in which servers send the commands of waiting clients before cluster version 3 (see `wait_queues.py`).
 
+Old logs contain TF.WAIT and TF.DELIVERED, and must replay to the same state. Never change what they do, nor
+`CONFIRMED_WITHIN_MS`, which decides when an item is put back.
+
 A server may crash after TF.WAIT has taken an item, and before its client has the reply. That would lose the item, and
 a job. So the state keeps what was taken, and puts it back unless TF.DELIVERED confirms it within
 `CONFIRMED_WITHIN_MS` of log time. If the server crashes between the reply and the confirmation, which follows some
