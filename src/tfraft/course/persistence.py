@@ -1,8 +1,19 @@
 """Step 3, persistence: what a student's server must have saved before others may rely on it.
 
 A server makes promises: a candidacy, a vote, acknowledged entries, and as a leader its own copy of what it commits.
-After each promise and each save, the student's `on_restart` builds a second server from the contents of the disk. This
-second server must keep all promises.
+After each new promise and each save, the student's `on_restart` builds a second server from the contents of the disk,
+the *restarted copy*. This copy must keep all promises, and takes no part in the run. Real restarts alone would find a
+missing save only if one happened at the right moment, and the harm would show far from the line that has caused it.
+
+The check never looks for fields in the saved value, so students may save in any format. It also does not require a save
+after every change: a term or an entry on which no other server relies yet may be lost.
+
+`Persistence.check_call` finds the promises of a call, and `_check_disk` compares them with the restarted copy, and
+chooses the line to blame. A `Call` is one finished call of a student's function; `call.wrote(name)` is the line in
+which it last wrote that field, or called that method of `me`. The scenes and hints of the step are at the end.
+
+Some scenes of steps 1 and 2 give the servers logs to begin with (`self.logs`). The student's code has never saved
+those, so such runs have no random restarts, and their promises are not checked.
 """
 
 import ast
@@ -41,12 +52,14 @@ STARTS_AS_FOLLOWER: Final = Rule("A server that starts again is a follower.", "�
 RESTORES_LOG: Final = Rule("A server starts again with a log that it has had.", "§3.8", Guarantee.LOG_MATCHING)
 APPENDS_COMMAND: Final = Rule("A leader appends the command of a client to its log, once.", "§3.5", Guarantee.PROGRESS)
 _SAVES: Final = {"current_term": SAVES_TERM, "voted_for": SAVES_VOTE, "log": SAVES_LOG}
+"""For each field of `Server` that must survive a restart, the rule that its loss breaks."""
 
 
 @dataclass(slots=True)
 class _Promises:
     """The term and the entries of a server that others rely on.
 
+    Votes are not here, but in `Persistence.votes`, which the checks of step 1 fill.
     `appended_by` is the last call that changed the log, and `saved_by` the last call that saved."""
 
     term: int = 0
@@ -70,6 +83,7 @@ class Persistence(Election, Replication):
         super().__init__(student, logs, observer)
         self._promises = {name: _Promises() for name in self.servers}
         self._attributes_of_copy: dict[str, Any] = {}
+        """The student's own attributes of `me` in a restarted copy. They are cleared for each new copy."""
 
     def restart(self, server_id: str) -> None:
         """Restart a server, which loses everything that was only in memory."""
@@ -80,6 +94,7 @@ class Persistence(Election, Replication):
         return () if any(self.logs) else ("restart", rng.choice(list(self.servers)))
 
     def _restart(self, server_id: str) -> None:
+        """The action "restart": replace the server by one that has only its disk, and check what on_restart did."""
         old = self.servers[server_id]
         server = replace(_empty(old, {}), disk=old.disk, state_at_save=old.state_at_save)
         self.servers[server_id] = server
@@ -92,6 +107,7 @@ class Persistence(Election, Replication):
             if server.role != FOLLOWER:
                 facts = f"{server_id} starts again as a {server.role}"
                 self.violates(call, STARTS_AS_FOLLOWER, facts, call.wrote("role"))
+            # The start of any earlier log will do, because the latest changes need not have been saved.
             if all(server.log != had[: len(server.log)] for had in self._promises[server_id].logs):
                 facts = f"{server_id}'s log {describe_change(old.log, server.log)}"
                 self.violates(call, RESTORES_LOG, facts, call.wrote("log"))
@@ -122,11 +138,13 @@ class Persistence(Election, Replication):
             promises.appended_by = call
         if server.disk is not before.disk:
             promises.saved_by = call
+        # Find the promise of this call, if any: its text, the last entry that it covers, and the disk when it was made.
         promise = ""
         promised_index = 0
         disk = server.disk
         if call.function == "on_election_timeout" and self.me(server)._requests:
             promise = f"{name} asks for votes in term {term}"
+            # The requests leave at me.request_votes(), so a save later in the same call comes too late.
             disk = server.disk_at_request
         elif call.function == "on_request_vote" and call.answer:
             promise = f"{name} votes for {server.voted_for} in term {term}"
@@ -139,11 +157,13 @@ class Persistence(Election, Replication):
             promised_index = server.commit_index
         is_new = False
         if promise:
+            # A repeated acknowledgement needs no check. A promise without entries may be a new vote in a known term.
             is_new = term > promises.term or promised_index > len(promises.entries) or promised_index == 0
             promises.term = term
             promises.entries = max(promises.entries, server.log[:promised_index], key=len)
-        if is_new and disk is not server.disk:
+        if is_new and disk is not server.disk:  # The candidate has saved again after it asked for votes.
             self._check_disk(server, disk, promise, call)
+        # Check each save, too: it replaces the whole disk, and may drop what was promised earlier.
         if is_new or server.disk is not before.disk:
             self._check_disk(server, server.disk, promise or f"{name} saves", call)
 
@@ -157,6 +177,7 @@ class Persistence(Election, Replication):
         """The server as it would be after a restart from this disk, and the call of on_restart."""
         promises = self._promises[server.server_id]
         # Reuse the last result if the disk is unchanged: most solutions save the same value after each heartbeat.
+        # Other types are never reused, because the `==` of a student's class may ignore a change.
         if promises.copy is None or type(disk) not in (dict, list, tuple, str) or disk != promises.copy[0].disk:
             self._attributes_of_copy.clear()
             restarted = replace(_empty(server, self._attributes_of_copy), disk=disk)
@@ -166,11 +187,15 @@ class Persistence(Election, Replication):
         return promises.copy
 
     def _check_disk(self, server: Server, disk: Any, promise: str, call: Call) -> None:
-        """Check that the server would keep its promises after a restart from this disk."""
+        """Check that the server would keep its promises after a restart from this disk.
+
+        `promise` begins the message of a violation, and `call` is the call that has promised or saved."""
         name = server.server_id
         promises = self._promises[server.server_id]
         restarted, restart = self._restarted_copy(server, disk)
         vote = self.votes.get((name, restarted.current_term))
+        # A vote for itself or for the term's leader is accepted in place of the real one. Like that, it makes the
+        # server refuse other candidates.
         if restarted.current_term < promises.term:
             lost = "current_term"
             state = f"in term {restarted.current_term}"
@@ -186,6 +211,7 @@ class Persistence(Election, Replication):
         gets = "nothing was saved" if disk is None else f"on_restart() would get {_shown(disk)}"
         facts = f"{promise}; {gets}, and it would start again {state}"
         if disk is not server.disk:
+            # The save comes after the request for votes.
             self.violates(call, _SAVES[lost], facts, call.wrote("request_votes"))
         elif restart is None or promises.saved_by is None or server.state_at_save[lost] != getattr(server, lost):
             # A save is missing after the change.
@@ -194,8 +220,10 @@ class Persistence(Election, Replication):
                 changed_by = promises.appended_by
             self.violates(changed_by, _SAVES[lost], facts)
         elif not _saves_field(promises.saved_by, lost):
+            # The save came in time, but has left out the field.
             self.violates(promises.saved_by, _SAVES[lost], facts, promises.saved_by.wrote("save"))
         else:
+            # The field seems to be saved, so on_restart does not restore it.
             self.violates(restart, _SAVES[lost], facts, restart.wrote(lost))
 
 
@@ -205,7 +233,10 @@ def _empty(server: Server, own: dict[str, Any]) -> Server:
 
 
 def _saves_field(call: Call, name: str) -> bool:
-    """Whether the code that made the saved value has used this field."""
+    """Whether the code that made the saved value has used this field.
+
+    This is a guess from the source, and decides only which line is blamed. The field counts if the statement with
+    me.save() reads it. If the value was made elsewhere, as in `me.save(state)`, any read during the call counts."""
     statements = call.outline.nodes[call.wrote("save") or 0]
     if any(reads_attribute(statement, name) for statement in statements):
         return True
@@ -217,6 +248,7 @@ def _saves_field(call: Call, name: str) -> bool:
 
 
 def _shown(disk: Any) -> str:
+    """The start of a saved value for a message, with each entry shortened to its command."""
     return re.sub(r"Entry\(term=\d+, command=('[^']*'), servers=None\)", r"\1", repr(disk))[:70]
 
 
@@ -310,7 +342,9 @@ def _restarts_twice(world: Persistence) -> None:
 
 
 def _with_entries(scene: CourseScene) -> CourseScene:
-    """The scene in a cluster whose servers have an entry that is committed, and one that is not."""
+    """The scene in a cluster whose servers have an entry that is committed, and one that is not.
+
+    A scene that begins with logs of its own is left as it is."""
 
     def play(world: Persistence) -> None:
         world.elect("s1")

@@ -1,7 +1,23 @@
 """One run as a list of events. The student can leave it after any event, and continue with moves of their own.
 
-The network calls an observer after each event. While a run is recorded, the observer stores the state of the cluster.
-To go back, the scene and the earlier moves are replayed from the tape, and the observer stops each at the right event.
+A *move* is one action of the student, such as dropping a message or crashing a server. It replaces all later events.
+The *world* is the simulated cluster, a `DirectedNetwork`. The *tape* has each call of the student's node with its
+result (see `tape.py`).
+
+The world calls an observer, `RunTimeline._observe`, after each event. While a run is recorded, the observer stores a
+`RunEvent`, which is enough to show the cluster. It is not enough to continue the run: the node's memory may be in
+another process, and cannot be copied. So to go back, the scene and the earlier moves are played again in a new world,
+with the node's answers from the tape. A scene is an ordinary function that cannot be paused, so the observer ends it at
+the right event by raising `_Stop`. This works only if a replay calls the observer exactly as the recording did.
+
+Four numbers say where an event is. They differ, so never use one for another:
+
+    number   its position in `RunTimeline.events`, from 1. The page and `OwnMove.event` use it.
+    count    the calls of the observer so far. A replay stops by it. It also counts events that the timeline leaves out:
+             those of continuations after crashes (see `directed_network.py`) that do not lead to the failure.
+    calls    the length of the tape. Going back cuts the tape there. An event such as a cut link adds no call.
+    end      the length of `world.events`, which also has steps that the observer does not see, such as a client's
+             request. Findings use this unit, and call it a moment.
 """
 
 from bisect import bisect_left
@@ -24,12 +40,16 @@ from tfraft.record import record
 from tfraft.trace.step import Step
 
 WAIT_MS: Final = 100
+"""The simulated time that the move "wait" lets pass."""
 _MAX_IN_FLIGHT: Final = 40
+"""Maximum number of messages in flight that are stored with an event. Those that arrive first are kept."""
 
 
 @record
 class ServerAfterEvent:
-    """A server after an event. `timers` pairs each timer with its remaining milliseconds."""
+    """A server after an event. `timers` pairs each timer with its remaining milliseconds.
+
+    `shown` is the log that the node has last shown, and `variables` are its own variables, in JSON."""
 
     role: str = "down"
     term: int = 0
@@ -43,8 +63,7 @@ class ServerAfterEvent:
 class RunEvent:
     """An event and the cluster after it.
 
-    Its position in the run has three units: `count` is the number of calls of the observer so far, `calls` the length
-    of the tape, and `end` the number of events of the network."""
+    `call` is None unless the event is a call of the node. The top of this file explains `count`, `calls` and `end`."""
 
     what: Step | Handled
     call: TapedCall | None
@@ -95,9 +114,11 @@ class RunTimeline:
         self._tape = Tape(program, [])
         self._count = 0
         self._stops_at: int | None = None
+        """The `count` at which the present replay ends. None while events are recorded."""
         program.recover()
         world = run.played(self._tape, self._observe)
         failures = list(failures_of(run.scene, world))
+        # False sorts first: prefer the given symptom, and then a failure that counts against this scene's milestone.
         failures.sort(key=lambda failure: (failure.finding.symptom is not symptom, failure.is_of_later_milestone))
         self.failure: RunFailure | None = next(iter(failures), None)
         self.world = self.failure.world if self.failure else world
@@ -105,6 +126,7 @@ class RunTimeline:
         # events that lead to the failure.
         ids_in_story = {id(event) for event in self.world.events}
         self.events = [event for event in self.events if id(event.what) in ids_in_story]
+        # The timeline ends where the node has hung or could not start, because later calls only repeat that error.
         for number, event in enumerate(self.events, 1):
             if event.call and event.call.is_fatal:
                 del self.events[number:]
@@ -133,6 +155,7 @@ class RunTimeline:
         event = self.event(move.event)
         self._require_possible(move, event)
         self._program.recover()
+        # Only the world after a move can be continued as it is. The recorded one must stay for `discard_moves`.
         if not self.moves or event is not self.events[-1]:
             self._go_back_to(event)
         self.events = self.events[: move.event]
@@ -146,6 +169,9 @@ class RunTimeline:
         self.failure = next(iter(failures), None)
 
     def _require_possible(self, move: OwnMove, event: RunEvent) -> None:
+        """Raise SettingError unless the move's server exists, and the message, timer or request of its `number`.
+
+        The other moves need no number, and accept only 0."""
         if move.server not in event.servers:
             raise SettingError(f"there is no server {move.server!r:.20}")
         sent = sum(len(past.sent) for past in self.world.events[: event.end] if isinstance(past, Handled))
@@ -156,6 +182,7 @@ class RunTimeline:
             raise SettingError(f"there is nothing to {move.action} after event {move.event}")
 
     def _go_back_to(self, event: RunEvent) -> None:
+        """Make `world` a new cluster in its state right after this event, and forget the later moves and calls."""
         self.moves = [made for made in self.moves if made.count < event.count]
         self._tape = Tape(self._program, self._tape.calls[: event.calls])
         self._count = 0
@@ -170,6 +197,7 @@ class RunTimeline:
         list(failures_of(self.run.scene, world))  # This plays the continuations after crashes.
 
     def _replay_until(self, count: int, play: Callable[[], None]) -> None:
+        """Run `play` without recording, until the observer's call of this `count`. `world` is then its cluster."""
         self._stops_at = count
         try:
             play()
@@ -201,6 +229,7 @@ class RunTimeline:
         self.events.append(event)
 
     def _state_of(self, world: DirectedNetwork, name: str, call: TapedCall | None) -> ServerAfterEvent:
+        """Only a call reveals a server's log and variables, so other events take them from the previous event."""
         host = world.hosts[name]
         before = self.events[-1].servers[name] if self.events else ServerAfterEvent()
         if not host.is_up:  # Its last log is still shown, unless this is a continuation with another disk.
@@ -220,7 +249,9 @@ class RunTimeline:
 
 
 def _make_move(world: DirectedNetwork, move: OwnMove) -> None:
-    """Make a move. The scene's faults end, except for cut links. A move always ends with an event."""
+    """Make a move. The scene's faults end, except for cut links. A move always ends with an event.
+
+    Without an event, the page would have nothing to show, and a replay no `count` at which to stop after the move."""
     world.noise = None
     world.loses_answers = False
     world.run_clocks(world.names)
@@ -266,6 +297,7 @@ def _apply_move(world: DirectedNetwork, move: OwnMove) -> str:
             return f"{WAIT_MS} ms have passed"
         case "audit":
             down = [name for name, host in world.hosts.items() if not host.is_up]
+            # The audit of these milestones restarts no server, and would report a stall without a majority.
             if 2 * len(down) >= len(world.names):
                 for name in down:
                     world.restart(name)
@@ -277,6 +309,9 @@ def _apply_move(world: DirectedNetwork, move: OwnMove) -> str:
 
 
 def _apply_to_message(world: DirectedNetwork, action: str, packet: Packet) -> str:
+    """Deliver, drop or duplicate a message, and return what `_apply_move` does.
+
+    A delivery takes the message out of the network first, or it would arrive a second time."""
     message = f"a message from {packet.source} to {packet.target}"
     if action == "duplicate":
         world.duplicate(packet)
