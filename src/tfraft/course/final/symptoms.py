@@ -335,7 +335,8 @@ UNSTABLE: Final = Symptom(
     "the leader does not stay",
     Rule("A healthy cluster has one leader and keeps it: heartbeats prevent elections.", "§3.4", Guarantee.PROGRESS),
     "Does the leader send heartbeats again and again, well within the election timeout? Does each one restart the "
-    "election timer? Does a leader ignore its own election timer?",
+    "election timer? Does a leader ignore its own election timer? If a leader steps down when no majority replies, "
+    "does a refusal count as a reply?",
 )
 NOT_REPLICATED: Final = Symptom(
     "entries are not replicated",
@@ -399,8 +400,9 @@ NO_HEARTBEAT: Final = (
     "election timeout? Does every follower get a heartbeat, also if there is nothing new?"
 )
 FOLLOWER_TIMES_OUT: Final = (
-    "Does every request of the current leader restart the election timer, also a refused one? Is the election timeout "
-    "much longer than the time between heartbeats?"
+    "Does every request of the current leader restart the election timer, also a refused one? A follower that is far "
+    "behind may refuse requests for longer than an election timeout. Is the election timeout much longer than the time "
+    "between heartbeats?"
 )
 LEADER_TIMES_OUT: Final = "Does a leader cancel its election timer, or do nothing when it elapses?"
 NO_REPLY: Final = (
