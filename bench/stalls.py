@@ -1,15 +1,16 @@
 """How long the leader keeps other clients waiting while it does something large, with a million keys and 2,500 clients.
 
-    python -m bench.stalls [keys] [clients]
+    python -m bench.stalls [keys] [clients] [keys that expire together]
 
-A client sends PING to the leader every millisecond. The table has its longest round trip during each event. The goal is
-less than 20 ms.
+One client sends PING to the leader every millisecond, and another a SET. The table has their longest round trips during
+each event. The goal for PING is less than 20 ms. A write also waits for the work that the log has before it.
 """
 
 import socket
 import sys
 import tempfile
 import threading
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
@@ -21,9 +22,12 @@ from bench.tables import percentile, show
 
 VALUE = b"x" * 100
 AT_A_TIME = 1000
-EXPIRING = 100_000
 LARGE_BYTES = 8 << 20
 LONG_S = 600.0
+
+
+class ErrorReply(Exception):
+    """The server has answered with an error."""
 
 
 class Client:
@@ -46,7 +50,8 @@ class Client:
     def _reply(self) -> bytes:
         line = self._received.readline()
         kind, rest = line[:1], line[1:-2]
-        assert kind != b"-", line
+        if kind == b"-":
+            raise ErrorReply(rest.decode())
         if kind == b"$" and rest != b"-1":
             return self._received.read(int(rest) + 2)[:-2]
         if kind == b"*":
@@ -55,9 +60,11 @@ class Client:
 
 
 class Watch:
-    """Sends a PING every millisecond, and keeps the times of the round trips."""
+    """Sends a command every millisecond, and keeps the times until it has succeeded, and the codes of any errors."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, *words: bytes) -> None:
+        self._words = words
+        self.errors: list[str] = []
         self.times_s: list[float] = []
         self._client = Client(port)
         self._is_over = threading.Event()
@@ -71,10 +78,18 @@ class Watch:
         self._client.close()
 
     def _run(self) -> None:
-        while not self._is_over.wait(0.001):
-            began = monotonic()
-            self._client.ask(b"PING")
-            self.times_s.append(monotonic() - began)
+        began = None
+        while not self._is_over.wait(0.001) or began:
+            began = began or monotonic()
+            try:
+                self._client.ask(*self._words)
+            except ErrorReply as error:  # The time goes on until a command succeeds.
+                self.errors.append(str(error).split()[0])
+                if monotonic() > began + LONG_S:
+                    raise
+            else:
+                self.times_s.append(monotonic() - began)
+                began = None
 
 
 @contextmanager
@@ -98,17 +113,25 @@ def fill(client: Client, prefix: bytes, keys: int, *options: bytes) -> None:
             client.ask(b"MSET", *pairs)
 
 
-def expire(client: Client) -> None:
+def expire(client: Client, keys: int) -> None:
     """Let many keys expire at the same moment, and wait until they are gone."""
     total = int(client.ask(b"DBSIZE"))
     seconds, _ = client.ask(b"TIME").split()
-    at = int(seconds) + 20
-    fill(client, b"short:", EXPIRING, b"EXAT", b"%d" % at)
-    while int(client.ask(b"DBSIZE")) > total:
+    at = int(seconds) + 15 + keys // 20_000  # After the last of them is set.
+    fill(client, b"short:", keys, b"EXAT", b"%d" % at)
+    while not has_at_most(client, total):
         sleep(0.1)
 
 
-def main(keys: int, clients: int) -> None:
+def has_at_most(client: Client, keys: int) -> bool:
+    """False, too, if the read times out behind the expiry."""
+    try:
+        return int(client.ask(b"DBSIZE")) <= keys
+    except ErrorReply:
+        return False
+
+
+def main(keys: int, clients: int, expiring: int) -> None:
     """Measure and print a table."""
     with ExitStack() as stack:
         base = stack.enter_context(tempfile.TemporaryDirectory(prefix="tf-raft-stalls-"))
@@ -126,19 +149,22 @@ def main(keys: int, clients: int) -> None:
             "CLIENT LIST": partial(client.ask, b"CLIENT", b"LIST"),
             "SCAN of all keys": partial(scan, client),
             "a client reads 64 MiB": lambda: [client.ask(word, *large) for word in (b"MGET", b"UNLINK")],
-            f"{EXPIRING:,} keys are set and expire together": partial(expire, client),
+            f"{expiring:,} keys are set and expire together": partial(expire, client, expiring),
             "all keys are written again, with snapshots": partial(fill, client, b"key:", keys),
             "FLUSHALL": lambda: (client.ask(b"FLUSHALL"), sleep(3)),
         }
         rows = []
         for name, event in events.items():
-            watch = Watch(port)
+            pings = Watch(port, b"PING")
+            writes = Watch(port, b"SET", b"key:0", VALUE)
             event()
-            watch.close()
-            times_s = watch.times_s
-            rows.append([name, *(f"{1000 * time_s:.1f} ms" for time_s in (percentile(times_s, 0.99), max(times_s)))])
+            pings.close()
+            writes.close()
+            times_s = percentile(pings.times_s, 0.99), max(pings.times_s), max(writes.times_s)
+            errors = ", ".join(f"{count} {code}" for code, count in Counter(writes.errors).items())
+            rows.append([name, *(f"{1000 * time_s:.1f} ms" for time_s in times_s), errors])
         client.close()
-    show(f"{keys:,} keys, {clients:,} clients", ["", "99th percentile", "longest"], rows)
+    show(f"{keys:,} keys, {clients:,} clients", ["", "PING, 99th percentile", "longest", "longest SET", "errors"], rows)
 
 
 def scan(client: Client) -> None:
@@ -150,4 +176,4 @@ def scan(client: Client) -> None:
 
 if __name__ == "__main__":
     numbers = [int(word) for word in sys.argv[1:]]
-    main(*numbers, *(1_000_000, 2_500)[len(numbers) :])
+    main(*numbers, *(1_000_000, 2_500, 100_000)[len(numbers) :])
