@@ -133,6 +133,32 @@ def test_mistake_before_an_untouched_function_is_not_replaced_by_a_task(tmp_path
     assert guidance_for(step, checked(tmp_path, "election", code), code, step.start) is None
 
 
+def first_words(tmp_path, step, code):
+    return " ".join(guidance_for(STEPS[step], checked(tmp_path, step, code), code, STEPS[step].start).lines)
+
+
+@pytest.mark.slow
+def test_mistake_that_only_a_later_scene_shows_comes_before_the_next_function(tmp_path):
+    code = with_functions("election", "on_election_timeout", "on_request_vote")
+    code = code.replace("me.voted_for not in (None, request.candidate_id)", "False")
+    assert first_words(tmp_path, "election", code).startswith("Before you write on_request_vote_reply(), correct on_")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("step", ["election", "log"])
+@pytest.mark.parametrize("written", [(1,), (2,), (0, 2), (1, 2)], ids=str)
+def test_correct_functions_in_another_order_are_not_blamed(tmp_path, step, written):
+    code = with_functions(step, *(STEPS[step].world.functions[position] for position in written))
+    expected = "Your code has worked up to" if 0 in written else "You have not written"
+    assert first_words(tmp_path, step, code).startswith(expected)
+
+
+@pytest.mark.slow
+def test_function_above_its_empty_twin_is_not_called_unwritten(tmp_path):
+    code = answer("election") + STEPS["election"].start
+    assert "defines on_election_timeout() more than once" in first_words(tmp_path, "election", code)
+
+
 def test_task_of_a_step_needs_no_files_because_a_browser_has_none(monkeypatch):
     step = STEPS["persistence"]
     start = step.start_with({"election": "def with_an_error(:"})
