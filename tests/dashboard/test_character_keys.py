@@ -11,7 +11,7 @@ from tfraft.dashboard.page_server import TracePageServer
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 
-SWITCH = "One-character keys"
+SWITCH = "One-character shortcuts"
 TAKEN = """(keys) => keys.filter((key) => !document.body.dispatchEvent(
     new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true })))"""
 """Presses these keys, and returns those on which the page has acted."""

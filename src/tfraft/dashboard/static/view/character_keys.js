@@ -11,7 +11,7 @@ try {
   // The storage is forbidden, so the choice lasts until the page is loaded again.
 }
 
-export const characterKeysSwitch = make("label", {}, checkbox, " One-character keys");
+export const characterKeysSwitch = make("label", {}, checkbox, " One-character shortcuts");
 
 /** Whether this key is a character, including the space, and the user has switched those off. @param {KeyboardEvent} event */
 export function isSwitchedOff(event) {
