@@ -32,6 +32,9 @@ ONLY_SUCCESSES_COUNT = ("me.seen[sender] = me.now", 'message.get("success", True
 CORRECT = {
     "one entry back": ONE_BACK,
     "one entry back per refusal": ONE_BACK_PER_REFUSAL,
+    "the same with long timeouts": edited(ONE_BACK_PER_REFUSAL, *SLOW),
+    "the same with frequent heartbeats": edited(ONE_BACK_PER_REFUSAL, "HEARTBEAT_MS = 50", "HEARTBEAT_MS = 10"),
+    "the same with a leader that checks its quorum": with_check_quorum(ONE_BACK_PER_REFUSAL),
     "one entry per heartbeat": ONE_PER_HEARTBEAT,
     "one entry per rare heartbeat": edited(ONE_PER_HEARTBEAT, *RARE_HEARTBEATS),
     "many chains of messages": with_group_commit(edited(ONE_BACK, *ONE_ENTRY, *EACH_REPLY_CAUSES_A_REQUEST)),
@@ -41,6 +44,10 @@ MISTAKES = {
     "only accepted requests restart the timer": (edited(ONE_BACK, *ONLY_IF_ACCEPTED), "also a refused one?"),
     "the same with one entry per refusal": (edited(ONE_BACK_PER_REFUSAL, *ONLY_IF_ACCEPTED), "also a refused one?"),
     "the same with long timeouts": (edited(ONE_BACK, *ONLY_IF_ACCEPTED, *SLOW), "also a refused one?"),
+    "the same with long timeouts, and one entry per refusal": (
+        edited(ONE_BACK_PER_REFUSAL, *ONLY_IF_ACCEPTED, "ELECTION_MS = 150", "ELECTION_MS = 490"),
+        "also a refused one?",
+    ),
     "only successes count for the quorum": (
         edited(with_check_quorum(ONE_BACK), *ONLY_SUCCESSES_COUNT),
         "does a refusal count as a reply?",
