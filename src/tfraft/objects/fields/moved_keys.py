@@ -43,7 +43,8 @@ def has_moved(codec: KeyCodec, packed_key: str) -> bool:
     if not has_zone(packed_key):
         return False
     data, _, _ = packed_key.encode().partition(SEPARATOR)
-    then, now = codec.decode(data), codec.unpack(packed_key.encode())
+    then = codec.decode(data)
+    now = codec.unpack(packed_key.encode())
     return sorted(map(encode_unchecked, times_in(then))) != sorted(map(encode_unchecked, times_in(now)))
 
 
