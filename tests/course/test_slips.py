@@ -11,6 +11,12 @@ from tfraft.course.student import ENDS, Mistake, Student
 pytestmark = pytest.mark.slow
 
 OBJECTS = ("me", "object()", "[me]", "{me: me}", "frozenset([me])", "b'x'", "'x'", "None", "1.5", "len")
+ODD_OBJECTS = ("Text(me.role)", "Text(me.server_id)", "'\\ud800'", "Unprintable()")
+CLASSES = """
+class Text(str): ...
+class Unprintable:
+    def __repr__(self): return self.missing
+"""
 AFTER = {
     "election": "me.request_votes()",
     "log": "follower = reply.server_id",
@@ -39,8 +45,9 @@ SLIPS = [
 def test_run_with_any_object_in_a_field_has_a_trace(tmp_path, step, slip):
     world = STEPS[step].world
     path = tmp_path / "slip.py"
-    for value in OBJECTS:
-        path.write_text(changed(step, AFTER[step], f"{AFTER[step]}; {slip.replace('X', value)}"), encoding="utf-8")
+    for value in (*OBJECTS, *ODD_OBJECTS):
+        code = changed(step, AFTER[step], f"{AFTER[step]}; {slip.replace('X', value)}")
+        path.write_text(code + CLASSES, encoding="utf-8")
         student = Student(path, world.functions)
         run = next(run_scene(world, student, STEPS[step].scenes[0]))
         story = CourseStory()
@@ -61,6 +68,18 @@ def test_line_that_stores_the_wrong_object_is_blamed(tmp_path, step, right, wron
 
 
 @pytest.mark.parametrize(("step", "function"), [("election", "on_request_vote"), ("log", "on_append_entries")])
-def test_forgotten_return_is_blamed_on_no_line(tmp_path, step, function):
+def test_forgotten_return_is_named_and_blamed_on_no_line(tmp_path, step, function):
     mistake = checked(tmp_path, step, changed(step, "    return True\n", ""), 0).failure.mistake
-    assert (mistake.function, mistake.line) == (function, None)
+    assert (mistake.function, mistake.line, "`return True`" in mistake.facts) == (function, None, True)
+
+
+def test_vote_that_a_list_counts_twice_is_blamed_on_the_line_that_adds_it(tmp_path):
+    code = changed("election", "{me.server_id}", "[me.server_id]").replace(".add(", ".append(")
+    report = checked(tmp_path, "election", code, 0)
+    assert line_of(tmp_path, "election", report) == "me.votes_granted.append(reply.server_id)"
+
+
+def test_wrong_key_of_match_index_is_not_blamed_on_the_test_for_a_majority(tmp_path):
+    code = changed("log", "me.match_index[follower] = ", "me.match_index[reply] = ")
+    mistake = checked(tmp_path, "log", code, 0).failure.mistake
+    assert (mistake.line, "each key of match_index" in mistake.facts) == (None, True)

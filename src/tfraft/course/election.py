@@ -131,7 +131,8 @@ class Election(CheckedWorld):
                 names = join_names(sorted(counted))
                 facts = f"{server.server_id} counts the votes of {names} in term {server.current_term}"
                 line = call.wrote("votes_granted")
-                if line and call.function == "on_request_vote_reply":
+                # A vote that counts twice is the fault of the line that adds it. For any other, a condition is missing.
+                if line and call.function == "on_request_vote_reply" and not set(counted) <= set(voters):
                     line = call.outline.guard_of(line)
                 self.violates(call, COUNTS_ONLY_VOTES, f"{facts}, and has got those of {join_names(voters)}", line)
             elif server.role == LEADER and len(votes) > len(voters) and not server.is_majority(len(voters)):

@@ -325,9 +325,11 @@ class CheckedWorld(CourseWorld):
             self.violates(call, COMMITS_WHAT_MATCHES, facts, call.computed("commit_index"))
         elif not server.is_majority(copies := self.copies(server, index)):
             facts = f"{name} commits entry {index}, which {copies} of {len(server.servers)} servers are known to have"
-            self.violates(
-                call, NEEDS_MAJORITY, facts, call.tested("servers", "match_index") or call.computed("commit_index")
-            )
+            line = call.tested("servers", "match_index") or call.computed("commit_index")
+            if set(server.match_index) - set(server.servers):  # An earlier call has added something that is counted.
+                facts += ". Is each key of match_index the id of a server?"
+                line = None
+            self.violates(call, NEEDS_MAJORITY, facts, line)
         elif server.term_at(index) != term and copies < len(server.servers):
             # The copies of a later entry count for this one, too.
             own_entries = (later for later in range(index, server.last_index + 1) if server.term_at(later) == term)

@@ -133,8 +133,10 @@ class Replication(CheckedWorld):
                 if index
                 else "no entry is before entry 1"
             )
-            line = call.decided() if call.can_say_yes() else None
-            self.suspects(call, ACCEPTS_WHAT_FITS, f"{has}, and {name} refuses", line)
+            facts = f"{has}, and {name} refuses"
+            if call.result is None and not call.can_say_yes():
+                facts += ", because it returns None. Is `return True` missing?"
+            self.suspects(call, ACCEPTS_WHAT_FITS, facts, call.decided() if call.can_say_yes() else None)
         allowed = (log, log_after(log, request)) if _has_previous_entry(log, request) else (log,)
         is_allowed_prefix = any(server.log == whole[: len(server.log)] for whole in allowed)
         if len(server.log) < kept or not is_allowed_prefix:

@@ -24,6 +24,7 @@ STYLES = {
     "votes in a dict": ("{me: me}\n", "me.votes_granted[reply.server_id] = reply"),
     "votes as replies": (VOTES[0], "me.votes_granted.add(reply)"),
 }
+APPENDS_ME = "me.append_command(me)"
 CODES = {
     **{
         name: ("election", edited(answer("election"), VOTES[0], new[0], VOTES[1], new[1]))
@@ -40,6 +41,7 @@ CODES = {
     "no majority": ("election", changed("election", "> len(me.servers)", ">= len(me.servers)")),
     "an exception": ("log", changed("log", "max(1, ", "max(one, ")),
     "a late save": ("persistence", changed("persistence", "save(me)\n    me.request_votes()", "me.request_votes()")),
+    "me as a command": ("persistence", changed("persistence", "_command(command)", f"_command(command); {APPENDS_ME}")),
     "an unsafe node": ("node", edited(ANSWER, *SAFETY_MISTAKES["a vote is saved after it is sent"])),
     "a node that stalls": ("node", edited(ANSWER, *PROGRESS_MISTAKES["a candidate has no timer"])),
 }
