@@ -122,7 +122,9 @@ def is_documented(way: str, queue: str, failure: str, cell: Cell) -> bool:
     """Whether the only problem of this cell is a limit of the queue that the page describes."""
     if cell.problems in (["worker exits"], ["worker can exit"]):
         return (way, queue) in NEED_A_SUPERVISOR
-    is_only_late = cell.has_started and not cell.lost and cell.resumed_s is not None
+    if cell.problems == ["1 held until a restart"]:  # The node has failed while it sent the worker that job.
+        return queue == "dramatiq"
+    is_only_late = cell.has_started and not (cell.lost or cell.held) and cell.resumed_s is not None
     return is_only_late and (way, queue, failure) == RESUMES_LATE
 
 

@@ -2,7 +2,7 @@
 
 A cell passes if every acknowledged job is executed, the worker does not exit, and work resumes in time: a job that was
 enqueued after the cluster had a leader again is executed within `RESUME_S` of that moment. A worker that has
-exited fails its cell, and is then started again, to tell lost jobs from those that are still in the queue.
+exited or leaves jobs undone fails its cell. It is then started again, to tell lost jobs from those that still wait.
 """
 
 import asyncio
@@ -37,6 +37,8 @@ class Cell:
 
     jobs: int = 0
     lost: int = 0
+    held: int = 0
+    """The jobs that were executed only after a running worker had been restarted."""
     repeated: int = 0
     has_started: bool = True
     """Whether the queue worked before the failure."""
@@ -49,6 +51,8 @@ class Cell:
     def problems(self) -> list[str]:
         """Why the cell fails; empty if it passes."""
         problems = [f"{self.lost} lost"] if self.lost else []
+        if self.held:
+            problems.append(f"{self.held} held until a restart")
         if not self.has_started:
             problems.append("does not start")
         elif self.has_exited:
@@ -103,10 +107,14 @@ async def observe(queue: RunningQueue, has_started: bool, resumed: asyncio.Event
     await holds_within(RESUME_S, queue, lambda: len(queue.acknowledged()) >= count + WARM_UP_JOBS)
     acknowledged = queue.acknowledged()
     await holds_within(REDELIVERY_S, queue, lambda: acknowledged <= queue.executed().keys())
+    cell.has_exited |= queue.has_exited
+    if undone := acknowledged - queue.executed().keys():
+        await queue.restart_worker()
+        await holds_within(REDELIVERY_S, queue, lambda: undone <= queue.executed().keys())
     executed = queue.executed()
     cell.jobs, cell.lost = len(acknowledged), len(acknowledged - executed.keys())
+    cell.held = len(undone) - cell.lost
     cell.repeated = sum(times > 1 for times in executed.values())
-    cell.has_exited |= queue.has_exited
     await queue.stop()
     return cell
 

@@ -77,7 +77,8 @@ class RunningQueue:
         self._processes.append(await self._run((*self.program.producer, str(MAX_JOBS)), self._acknowledged))
 
     async def restart_worker(self) -> None:
-        """Start another worker after the first has ended."""
+        """Kill the worker if it still runs, and start another."""
+        await kill(self._processes.pop(0))
         self._processes.insert(0, await self._run(self.program.worker, self._log))
 
     async def _run(self, command: tuple[str, ...], output: Path) -> asyncio.subprocess.Process:
@@ -89,11 +90,7 @@ class RunningQueue:
         """Kill both, with their children."""
         processes, self._processes = self._processes, []
         for process in processes:
-            if process.returncode is None:
-                kill_children(process.pid)
-            with suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
-            await process.wait()
+            await kill(process)
 
     @property
     def has_exited(self) -> bool:
@@ -107,6 +104,15 @@ class RunningQueue:
     def executed(self) -> Counter[int]:
         """How often each job was executed."""
         return Counter(numbers_in(self._done))
+
+
+async def kill(process: asyncio.subprocess.Process) -> None:
+    """Kill a process with its children."""
+    if process.returncode is None:
+        kill_children(process.pid)
+    with suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+    await process.wait()
 
 
 def kill_children(pid: int) -> None:

@@ -12,6 +12,7 @@ from tests.programs.matrix import Cell, table_of
         (Cell(resumed_s=0.2, repeated=2), "1 s (+2)"),
         (Cell(resumed_s=20.1), "**fails: 21 s**"),
         (Cell(resumed_s=1.0, lost=3), "**fails: 3 lost**"),
+        (Cell(resumed_s=1.0, held=1), "**fails: 1 held until a restart**"),
         (Cell(resumed_s=1.0, has_exited=True), "**fails: worker exits**"),
         (Cell(resumed_s=1.0, can_exit=True), "**fails: worker can exit**"),
         (Cell(resumed_s=1.0, has_started=False), "**fails: does not start**"),
