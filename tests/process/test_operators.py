@@ -1,6 +1,7 @@
 """What operators learn from a real server with TLS and users: metrics, diagnoses and exit codes."""
 
 import asyncio
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from redis import Redis
@@ -8,7 +9,7 @@ from redis.exceptions import NoPermissionError
 
 import tfraft
 from tests.support import bank
-from tests.support.certificates import HERE, authority, write
+from tests.support.certificates import DAYS, HERE, authority, write
 from tests.support.people import cheap, password_of, users_file
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
@@ -23,7 +24,8 @@ pytestmark = pytest.mark.process
 def site(tmp_path_factory):
     with Site(path := tmp_path_factory.mktemp("site")) as site, pytest.MonkeyPatch.context() as monkeypatch:
         cheap(monkeypatch)
-        write(path, "n1", authority().server("n1", HERE, 10))
+        issued_at = datetime.now(UTC) - timedelta(days=DAYS - 10)
+        write(path, "n1", authority().server("n1", HERE, DAYS, issued_at))
         site.environ["TFRAFT_TLS_CA"] = str(path / "n1-ca.crt")
         access = f"--tls-cert={path}/n1.crt", f"--tls-key={path}/n1.key", f"--users={users_file(path / 'users.toml')}"
         redis = f"--resp-listen={site.address('redis')}", "--no-resp-tls"
