@@ -193,8 +193,6 @@ class Durable(Voter, Replica):
 
     def append_command(self, command: str) -> None:
         """Add an entry of the current term with the command of a client at the end of the log."""
-        if not isinstance(command, str | None):
-            raise WrongUse(f"me.append_command() takes the command of the client, not {command!r:.60}")
         self._record_line("log")
         self._server.log.append(Entry(self._server.current_term, command))
 

@@ -24,7 +24,6 @@ STYLES = {
     "votes in a dict": ("{me: me}\n", "me.votes_granted[reply.server_id] = reply"),
     "votes as replies": (VOTES[0], "me.votes_granted.add(reply)"),
 }
-APPENDS_ME = "me.append_command(me)"
 CODES = {
     **{
         name: ("election", edited(answer("election"), VOTES[0], new[0], VOTES[1], new[1]))
@@ -41,7 +40,6 @@ CODES = {
     "no majority": ("election", changed("election", "> len(me.servers)", ">= len(me.servers)")),
     "an exception": ("log", changed("log", "max(1, ", "max(one, ")),
     "a late save": ("persistence", changed("persistence", "save(me)\n    me.request_votes()", "me.request_votes()")),
-    "me as a command": ("persistence", changed("persistence", "_command(command)", f"_command(command); {APPENDS_ME}")),
     "an unsafe node": ("node", edited(ANSWER, *SAFETY_MISTAKES["a vote is saved after it is sent"])),
     "a node that stalls": ("node", edited(ANSWER, *PROGRESS_MISTAKES["a candidate has no timer"])),
 }
@@ -69,6 +67,13 @@ def test_transcript_gets_the_grade_of_the_check(tmp_path, name):
     expected = check_step(SYLLABUS[step], tmp_path / "mine.py", 3)
     assert (report.grade, report.failed, report.is_unsafe) == (expected.grade, expected.failed, expected.is_unsafe)
     assert PLAYS_FAIR not in report.broken_rules
+
+
+@pytest.mark.parametrize("no_op", ["0", "{'op': 'none'}", "me"])
+def test_no_op_of_any_type_gets_full_points_from_check_and_grade(tmp_path, no_op):
+    code = edited(correct_files("persistence")["lazy"].read_text(encoding="utf-8"), '"no-op")', f"{no_op})")
+    report = judged("persistence", transcript_of(tmp_path / "mine.py", "persistence", code))
+    assert (check_step(SYLLABUS["persistence"], tmp_path / "mine.py", 3).grade, report.grade) == (100, 100)
 
 
 def test_transcript_cannot_change_what_a_solution_cannot(tmp_path):
