@@ -8,6 +8,7 @@ from itertools import count
 import pytest
 
 from tests.cli.transcript import Shell, lines
+from tests.support.cluster_lab import make, run
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.clusters.cluster import NodeState
 from tfraft.node.reporting.status import LogEntry, NodeStatus, ObjectStatus, PeerStatus
@@ -165,6 +166,16 @@ def test_log_shows_the_entries_of_the_leader_as_typed_commands(shell: Shell) -> 
         "4 1 (configuration: n1 n2 n3 n4) yes n1 n2 n3 n4",
         "n1, leader of term 1: 4 entries, committed through 4",
     ]
+
+
+def test_log_shows_which_configuration_is_joint():
+    async def main():
+        async with make("memory", 3) as cluster:
+            shell = Shell(cluster)
+            await shell.answer("CHANGE n1,n4,n5")
+            return await shell.answer("LOG")
+
+    assert run(main()).count("joint") == 1
 
 
 @pytest.mark.parametrize(
