@@ -1,4 +1,19 @@
-"""Finds the scripts in a request, also within transactions and other wrappers, and replaces them."""
+"""Finds the scripts in a request, also within transactions and other wrappers, and replaces them.
+
+A script must not enter the log. The leader first makes a draft: it executes the request on trial, and replaces each
+script with a TF.EFFECTS, which has the script's writes and its reply (see `node/service/drafting/`). A wrapper is an
+internal command that contains others: TF.EACH is a batch, TF.EXEC a transaction, and TF.IN selects a database.
+
+Three other kinds of command are found in the same pass, because the leader must examine them, too:
+
+* a TF.EFFECTS from a client, which is refused;
+* a command that repeats an argument too often, which is refused (see `store/repeats.py`);
+* with a memory limit, a command that "expands": it may add far more than its own size (see `store/growth.py`).
+
+The leader asks for every write, so two quick filters examine the encoded bytes first: `_PLAIN` and `_may_have_script`.
+**A new command of these kinds must get through both,** or it enters the log unchecked. Only one that expands needs no
+change here, since its flag suffices.
+"""
 
 import re
 from collections.abc import Callable
@@ -16,9 +31,11 @@ from tfraft.store.transactions import EACH, EXEC, commands_in
 Replace = Callable[[list[bytes]], list[bytes]]
 
 _start_of: Final = itemgetter(slice(5))
+"""The five bytes of an encoded command that `_PLAIN` and `growth.compact_start` examine."""
 _PLAIN: Final = rb"[\x91-\x9f]\xc4..[^VCFU]"
-"""Matches the start of most encoded commands that cannot contain a script. It checks the second letter of the name, so
-it never matches EVAL…, SCRIPT, FCALL…, FUNCTION or TF.…"""
+"""Matches the start of most encoded commands that cannot contain a script. In MessagePack, these bytes are an array of
+1 to 15 words (`repeats.FEW_WORDS`), the mark of a short binary string, its length, and the first two letters of the
+name. The second letter excludes EVAL…, SCRIPT, FCALL…, FUNCTION and TF.…"""
 
 
 def _may_have_script(command: bytes) -> bool:
@@ -32,7 +49,7 @@ def _may_have_script(command: bytes) -> bool:
         or find(b"\6script") >= 0
         or find(b"\10function") >= 0
         or find(b"tf.effects") >= 0
-        or find(b"xread") >= 0
+        or find(b"xread") >= 0  # This and the next two may repeat an argument too often.
         or find(b"xclaim") >= 0
         or find(b"sort") >= 0
     )
@@ -40,6 +57,7 @@ def _may_have_script(command: bytes) -> bool:
 
 @cache
 def _plain_test(is_also_compact: bool) -> Callable[[bytes], object]:
+    """The test for `_PLAIN`. With `is_also_compact`, it also fails for a command that may expand."""
     condition = b"(?=%b)" % compact_start().pattern if is_also_compact else b""
     return re.compile(condition + _PLAIN, re.DOTALL | re.IGNORECASE).match
 
