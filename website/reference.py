@@ -1,6 +1,7 @@
 """Writes the parts of the documentation that are generated from the code: `make reference`.
 
 In each of these pages, everything after the line `MARK` is generated. The text above it is written by hand.
+In the page on the architecture, only the sizes of the packages are generated.
 """
 
 import json
@@ -17,6 +18,7 @@ from website.tables import bugs, faults, metrics, redis_commands, settings
 
 ROOT: Final = Path(__file__).parents[1]
 MARK: Final = "<!-- `make reference` writes the rest of this page from the code. -->"
+PACKAGE_ROW: Final = re.compile(r"\| `(\w+)/` \| ([\d,]+) \|")
 
 GENERATED: Final[dict[str, Callable[[], Iterator[str]]]] = {
     "docs/reference/cli.md": commands,
@@ -37,7 +39,21 @@ def current(page: str) -> str:
     return re.sub(r"\n{3,}", "\n\n", text).rstrip() + "\n"
 
 
+def lines_in(package: str) -> int:
+    """The lines of Python in a package of tfraft, to the nearest hundred."""
+    files = (ROOT / "src" / "tfraft" / package).rglob("*.py")
+    return round(sum(file.read_bytes().count(b"\n") for file in files), -2)
+
+
+def write_package_sizes() -> None:
+    """Update the second column in the table of packages."""
+    page = ROOT / "docs" / "architecture.md"
+    text = PACKAGE_ROW.sub(lambda row: f"| `{row[1]}/` | {lines_in(row[1]):,} |", page.read_text(encoding="utf-8"))
+    page.write_text(text, encoding="utf-8")
+
+
 if __name__ == "__main__":
     for name in GENERATED:
         (ROOT / name).write_text(current(name), encoding="utf-8")
+    write_package_sizes()
     EXCERPTS.write_text(json.dumps(list(lessons()), indent=2) + "\n", encoding="utf-8")

@@ -6,16 +6,29 @@ import re
 import pytest
 
 from tests.docs.blocks import PAGES
-from tests.support.project import ROOT, source_files
+from tests.support.project import ROOT, SOURCE, source_files
 from tests.support.systems import needs_unix
+from tests.upgrade.releases import RELEASES
 from tfraft.clusters.local.client_port import DEFAULT_PORT
-from website.reference import GENERATED, current
+from website.reference import GENERATED, PACKAGE_ROW, current, lines_in
 
 
 @needs_unix("the pages include `tf-raft chaos`")
 @pytest.mark.parametrize("page", GENERATED)
 def test_generated_page_is_current(page):
     assert PAGES[page] == current(page), "run `make reference`"
+
+
+def test_architecture_gives_the_size_of_each_package():
+    """The tolerance spares ordinary changes a run of `make reference`."""
+    stated = {name: int(lines.replace(",", "")) for name, lines in PACKAGE_ROW.findall(PAGES["docs/architecture.md"])}
+    counted = {path.parent.name: lines_in(path.parent.name) for path in SOURCE.glob("*/__init__.py")}
+    assert stated == pytest.approx(counted, rel=0.1, abs=200), "run `make reference`"
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=str)
+def test_changelog_gives_the_commit_of_each_release(release):
+    assert re.search(rf"\n## {release.package_version}\n\nCommit .*`{release.commit}`", PAGES["CHANGELOG.md"])
 
 
 def links_in(page):
