@@ -1,6 +1,24 @@
 """The runs of the scenes about reads and repeated requests. `plays.py` has those of the earlier milestones.
 
-`directed_network.py` explains the methods of `world`.
+Each function scripts one run, in which a typical mistake gives a client a wrong answer. It asserts nothing: the answers
+are judged afterwards. A function runs only if a scene in `scenes.py` lists it, which also chooses its arguments and the
+number of servers. Each run is followed by the *audit*, which heals the cluster, repeats requests, and reads and writes.
+
+`directed_network.py` and `../network.py` have the methods of `world`. These are used most:
+
+elect(a, *voters)   try to elect a. Afterwards, only these servers are connected, and only the clock of a runs.
+lead(a, *voters)    the same, and then write once. An earlier leader that is not among the voters still claims to lead.
+request(a, verb)    send a new request, by default APPEND to the key x, and wait a limited time for its answer
+ask, ask_again      send a new request, or a *copy* of an earlier one with the same client and number, without waiting
+serve()             connect all servers, and require the answer to a new request
+connect(*groups)    replace all links; without arguments, cut them all
+between(a, b)       all messages that a has ever sent to b; `delayed` delivers them again, even over a cut link
+
+A run must suit every correct design, so it cannot rely on the contents of messages, or on whether a leader appends a
+no-op. A message takes TICK_MS. With the recommended heartbeats every 50 ms, `6 * TICK_MS` is time for one heartbeat,
+and RETRY_MS for several. Numbers without a stated reason may be changed, but another number may let a wrong node pass.
+After a change, run `tests/course/final/`, which has correct and wrong nodes. The example of a failure in
+`docs/reference/course.md` comes from `repeated_request`, and must change with it.
 """
 
 from tfraft.course.final.network import TICK_MS
@@ -24,7 +42,9 @@ def read_at_old_leader(world: DirectedNetwork) -> None:
 
 
 def read_with_one_follower(world: DirectedNetwork) -> None:
-    """Only s2 confirms that s1 still leads, but again and again."""
+    """Only s2 confirms that s1 still leads, but again and again. A leader must count servers, and not replies.
+
+    This needs five servers: with three, s1 and s2 would be a majority."""
     world.lead("s1", *world.names)
     world.run(RETRY_MS)
     world.lead("s3", "s4", "s5")
@@ -56,7 +76,10 @@ def read_at_new_leader(world: DirectedNetwork, *followers: str) -> None:
 
 
 def read_in_a_later_term(world: DirectedNetwork) -> None:
-    """s1 has served many reads in term 1, and gets those replies again when it leads and is deposed once more."""
+    """s1 has served many reads in term 1, and gets those replies again when it leads and is deposed once more.
+
+    A node may number its rounds of reads from the start in each term. After several reads, the old replies have higher
+    numbers than the new read, and seem to confirm it."""
     world.lead("s1", "s2", "s3")
     for _ in range(5):
         world.request("s1", "GET")
@@ -71,7 +94,10 @@ def read_in_a_later_term(world: DirectedNetwork) -> None:
 
 
 def read_after_old_requests(world: DirectedNetwork, restarts: bool) -> None:
-    """s2 refuses the many heartbeats of term 1 when s1 leads again, so that the replies have its new term."""
+    """s2 refuses the many heartbeats of term 1 when s1 leads again, so that the replies have its new term.
+
+    The reads and the wait give these heartbeats high numbers, if the node numbers them. s1 is then deposed, and must
+    not take the refusals for the confirmation of a read."""
     world.lead("s1", "s2", "s3")
     for _ in range(5):
         world.request("s1", "GET")
@@ -137,7 +163,10 @@ def equal_commands(world: DirectedNetwork) -> None:
 
 
 def two_digits(world: DirectedNetwork) -> None:
-    """Request 11 of c1 is not request 1 of c11."""
+    """Request 11 of c1 is not request 1 of c11, although both are "c111" if client and number are joined.
+
+    A new request comes from the first client that is not waiting. So c1 sends the first 11, the next 10 keep c1 to c10
+    waiting, and the last comes from c11."""
     for _ in range(11):
         world.serve()
     for _ in range(10):
@@ -167,7 +196,10 @@ def uncommitted_request(world: DirectedNetwork, verb: str, leader: str) -> None:
 
 
 def replaced_requests(world: DirectedNetwork, leader: str, before: int, after: int) -> None:
-    """s1 gets requests again whose entries s2 has replaced. Other writes come before and after `leader` is elected."""
+    """s1 gets requests again whose entries s2 has replaced. Other writes come before and after `leader` is elected.
+
+    `before` and `after` are the numbers of these writes. They decide which entries take the indexes of the three
+    requests."""
     world.lead("s1", "s2", "s3")
     world.connect()
     calls = [world.request("s1", verb, TICK_MS, key) for verb, key in (("APPEND", "x"), ("SET", "y"), ("GET", "x"))]

@@ -1,6 +1,20 @@
-"""Plans the runs of the fault search (see `__init__.py`).
+"""Plans the runs of the fault search, which looks for mistakes in a student's node that no scene aims at.
 
-Each run is a scene of its own, whose title is enough to play it again.
+A *history* is a short scripted run of three servers (`histories.py`). A *call* is one call of the student's code on any
+server, such as for a message or a timer; the calls of a run are numbered from 1. Calls of one *kind* probably take the
+same path through that code (`kinds.py`), so only the earliest of them gets faults. The search has three parts:
+
+1. It plays each history without a fault, and records the earliest call of each kind.
+2. For each such call and each fault, it plays the history again up to that call, and causes the fault (`faults.py`):
+   "loss" of what the call has sent, "old messages" that arrive again, or "crash N" after N saves, sends and replies.
+3. It plays each history with *copies*: after each new kind of call, the server gets old messages again.
+
+Each run is a scene of its own, whose title is enough to play it again. "search: history 2, call 6, crash 1" has the
+name `search-history-2-call-6-crash-1` for `--scene` (see `name_of` in `debugger/targets.py`). So `_NAME` must change
+with the titles, and list each new fault of `faults.py`. Otherwise `--scene` refuses the name of a failed run.
+`docs/reference/course.md` quotes one name.
+
+The plan must not depend on the contents of messages or saves: grading plays the search again without them.
 """
 
 import re
@@ -17,22 +31,28 @@ from tfraft.course.final.search.kinds import EventSorter, SearchEventKind
 from tfraft.course.final.symptoms import Milestone
 
 MAX_FAULTS: Final = 600
-"""Maximum number of runs with a fault. A typical node needs about 300; the limit is for a node whose events are all
-different."""
+"""Maximum number of runs in part 2; the longest are left out. A typical node needs about 300, and the limit bounds the
+time for a node whose calls are all of different kinds. It may be changed, but a lower one lets more mistakes pass."""
 MAY_HAVE_MOVED: Final = "An edit can move the events of this run, so only the whole check shows that a mistake is gone."
+"""Shown when a single run of the search passes: after an edit, its number may belong to another call."""
 _NAME: Final = re.compile(
     r"search(?P<snapshots>-with-snapshots)?-history-(?P<history>[1-9][0-9]{0,3})"
     r"((?P<copies>-copies)|-call-(?P<call>[1-9][0-9]{0,8})-(?P<fault>loss|old-messages|crash-[1-9][0-9]{0,3}))?"
 )
+"""The name of a run. The limits on digits are arbitrary, and far above the numbers of any real run."""
 
 
 def is_run_of_the_search(title: str) -> bool:
-    """Whether this title, or name for `--scene`, is that of a run whose course depends on the student's code."""
+    """Whether this title, or name for `--scene`, is that of a run whose course depends on the student's code.
+
+    So the title of no scene in `scenarios/` may begin with "search"."""
     return title.lower().startswith("search")
 
 
 class _FirstEvent(NamedTuple):
-    """The earliest event of a kind, and the faults to inject there. These tuples sort by the length of their runs."""
+    """The earliest event of a kind, and the faults to inject there.
+
+    `call` must be the first field: the tuples then sort by the length of their runs. Short runs are easier to debug."""
 
     call: int
     history: int
@@ -49,7 +69,8 @@ class FailureSearch:
         self._milestone = Milestone.SNAPSHOTS if has_snapshots else Milestone.CLIENTS
         self._histories = dict(enumerate(HISTORIES_WITH_SNAPSHOTS if has_snapshots else HISTORIES, 1))
         self._first_events: dict[tuple[SearchEventKind, int], _FirstEvent] = {}
-        """The key is a kind and 0, or a kind and the number of a history that `has_own_kinds`."""
+        """The key is a kind and 0, or a kind and the number of a history that `has_own_kinds`. In such a history, a
+        call that takes or installs a snapshot gets faults even if another history has an earlier one of its kind."""
 
     @classmethod
     def scene_named(cls, name: str) -> NodeScene | None:
@@ -93,6 +114,7 @@ class FailureSearch:
     def _scene(self, history: int, faults: str, play: Play) -> NodeScene:
         title = f"{self._title}: history {history}{faults}"
         preparation = self._histories[history].preparation
+        # The runs with faults or copies have an audit of their own in `faults.py`.
         return NodeScene(self._milestone, title, [play], preparation=preparation, needs_audit=False)
 
     def _record_kinds(self, world: DirectedNetwork, history: int) -> None:
@@ -102,8 +124,8 @@ class FailureSearch:
 
         def note(event: Handled) -> None:
             nonlocal calls
-            calls += 1
-            if event.turn is None:
+            calls += 1  # `with_fault` must count in the same way, or its fault hits another call.
+            if event.turn is None:  # The code has failed, or a crash has interrupted the call.
                 return
             kind = sorter.kind_of(event)
             is_own = kind.has_snapshot and self._histories[history].has_own_kinds
