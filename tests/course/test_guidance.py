@@ -154,6 +154,21 @@ def test_correct_functions_in_another_order_are_not_blamed(tmp_path, step, writt
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("step", "name"), [(step, name) for step in STEPS for name in STEPS[step].world.functions])
+def test_function_that_always_raises_is_never_said_to_have_worked(tmp_path, step, name):
+    code = f"{STEPS[step].start}\ndef {name}(*arguments):\n    return 1 / 0\n"
+    guidance = guidance_for(STEPS[step], checked(tmp_path, step, code), code, STEPS[step].start)
+    assert guidance is None or "has worked" not in " ".join(guidance.lines)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("broken", ["may_change", "is_committed", "steps_down"])
+def test_function_that_has_run_does_not_vouch_for_one_that_has_not(tmp_path, broken):
+    code = with_functions("membership", "configuration") + f"\ndef {broken}(*arguments):\n    return 1 / 0\n"
+    assert "has worked" not in first_words(tmp_path, "membership", code)
+
+
+@pytest.mark.slow
 def test_function_above_its_empty_twin_is_not_called_unwritten(tmp_path):
     code = answer("election") + STEPS["election"].start
     assert "defines on_election_timeout() more than once" in first_words(tmp_path, "election", code)
