@@ -7,13 +7,19 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
+from cryptography import x509
 
 from tests.support.certificates import DAYS, HERE, authority, of_client, of_server, write
 from tests.support.company_authority import issue, issue_authority
+from tests.support.recorder import run_virtually
 from tests.support.systems import needs_unix
+from tfraft.adapters.network.access.guard import Guard
 from tfraft.errors import SettingError
 from tfraft.security.authority import Authority, KeyPair
+from tfraft.security.certificate_checks import trial_handshake
+from tfraft.security.server_names import servers_named_by
 from tfraft.security.tls import Tls
+from tfraft.server.access import Guards
 
 
 def files(directory: Path) -> tuple[Path, Path, Path]:
@@ -101,6 +107,67 @@ def test_certificate_that_expires_soon_causes_a_warning(tmp_path: Path) -> None:
     assert "ends today" in tls.warning(now + timedelta(days=DAYS - 1, hours=1))
     assert "has ended" in tls.warning(now + timedelta(days=DAYS + 1))
     assert Tls(tmp_path / "n1-ca.crt").warning() == ""
+
+
+def test_running_server_warns_within_a_minute_and_not_every_minute(tmp_path, caplog):
+    root = issue_authority("root")
+    signer = Authority(KeyPair(root.pem, root.key_pem))
+    new, old = (issue("n1", root, days=days) for days in ((0, 100), (-99, 1)))
+    tls = write(tmp_path, "n1", KeyPair(new.pem, new.key_pem), signer)
+
+    async def count_warnings_each_minute():
+        warning = asyncio.create_task(Guards(Guard(tls)).warn())
+        await asyncio.sleep(1)
+        write(tmp_path, "n1", KeyPair(old.pem, old.key_pem), signer)
+        counts = []
+        for _ in range(3):
+            counts.append(sum(record.name == "tfraft.server.access" for record in caplog.records))
+            await asyncio.sleep(60)
+        warning.cancel()
+        return counts
+
+    assert run_virtually(count_warnings_each_minute(), limit_s=600) == [0, 1, 1]
+
+
+def extension(identifier, der):
+    return x509.UnrecognizedExtension(x509.ObjectIdentifier(identifier), bytes.fromhex(der))
+
+
+def for_clients_and(use):
+    return x509.ExtendedKeyUsage([x509.ExtendedKeyUsageOID.CLIENT_AUTH, x509.ObjectIdentifier(use)])
+
+
+NETSCAPE_TYPE = "2.16.840.1.113730.1.1"
+UNUSUAL_EXTENSIONS = {
+    "nsCertType=client,email": extension(NETSCAPE_TYPE, "030205a0"),
+    "nsCertType for both, in two bytes": extension(NETSCAPE_TYPE, "030307c080"),
+    "msSGC": for_clients_and("1.3.6.1.4.1.311.10.3.3"),
+    "nsSGC": for_clients_and("2.16.840.1.113730.4.1"),
+    "empty list of TLS features": extension("1.3.6.1.5.5.7.1.24", "3000"),
+}
+
+
+@pytest.mark.parametrize(
+    ("kind", "holder"),
+    [
+        ("nsCertType=client,email", "root"),
+        ("nsCertType=client,email", "intermediate"),
+        ("nsCertType for both, in two bytes", "server"),
+        ("msSGC", "root"),
+        ("nsSGC", "root"),
+        ("empty list of TLS features", "intermediate"),
+        ("empty list of TLS features", "server"),
+    ],
+)
+def test_unusual_chain_that_openssl_accepts_names_its_server(kind, holder, tmp_path):
+    more = {"root": [], "intermediate": [], "server": [], holder: [UNUSUAL_EXTENSIONS[kind]]}
+    root = issue_authority("root", more=more["root"])
+    intermediate = issue_authority("intermediate", root, more=more["intermediate"])
+    own = issue("n1", intermediate, names=["n1"], extensions=more["server"])
+    pair = KeyPair(own.pem + intermediate.pem, own.key_pem)
+    tls = write(tmp_path, "n1", pair, Authority(KeyPair(root.pem, root.key_pem)))
+    connection = trial_handshake(tls.client(), tls.server(require_certificates=True), "n1")
+    assert (servers_named_by(connection, ""), tls.warning()) == ({"n1"}, "")
 
 
 def test_only_the_authority_that_has_signed_a_certificate_counts_for_its_expiry(tmp_path):
