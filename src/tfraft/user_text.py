@@ -19,9 +19,21 @@ _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", cod
 UTF16_MARKS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 _SHOWN_CHARACTERS: Final = 200
-_LOGIN: Final = re.compile(r"(?>[^@]*?://|(?![./~]|\w:[\\/])(?=[^:]*:))(.+@)", re.DOTALL)
-"""The group is all between :// and the last @, since a password may contain any character. Without ://, it starts at
-the beginning, if the text has a colon and is not a path."""
+_BEFORE_PATH: Final = re.compile(
+    r"""(?!.*(?:redis|valkey)s?://)  # The URL of a Redis has no path, and its password needs no escapes.
+    [^@/]*://
+    (?: [^/:@]*  # There is no login.
+      | (?:[^/]*@)? (?:[\w-]+\.[\w.-]*|localhost|\[[\w:.%]+\]) (?::\d{1,5})?
+      | [^/]*@ [\w-]+ :\d{1,5}
+    ) (?=/) (?!.*://)  # A second URL may have its own login.""",
+    re.VERBOSE | re.DOTALL | re.IGNORECASE,
+)
+"""A URL up to its path, if the text before the first slash clearly ends in a host. Otherwise, that slash may be part of
+a password: ftp://ada:p@ss/word@host has the same form as ftp://ada:password@nas/db@monday."""
+_LOGIN: Final = re.compile(r"(?>[^@]*?://(?:[\w-]+:(?=\d{1,5}/))?|(?![./~]|\w:[\\/])(?=[^:]*:))(.+@)", re.DOTALL)
+"""The group is all between :// and the last @, since a password may contain any character. It leaves out a name that
+may be a host, as in ftp://nas:2121/db@monday. Without ://, it starts at the beginning, if the text has a colon and is
+not a path."""
 _SECRET_PARAMETER: Final = re.compile(r"([?&,;][\w-]*(?:password|token|sig|signature)=).+", re.DOTALL | re.IGNORECASE)
 _BASE64: Final = re.compile(r"[A-Za-z0-9+/]{60,}")
 """A line of PEM has 64 such characters, and so has the shortest key."""
@@ -98,6 +110,17 @@ def is_file_contents(text: str) -> bool:
     return any(len(run) / 4 < sum(map(str.isupper, run)) < len(run) * 3 / 4 for run in runs)
 
 
+def login_in(text: str) -> str:
+    """The part of a URL that may be a user and a password, with its @; empty if there is none."""
+    # An @ in a secret parameter or in the path does not end a login.
+    if parameter := _SECRET_PARAMETER.search(text):
+        text = text[: parameter.start()]
+    if before_path := _BEFORE_PATH.match(text):
+        text = before_path[0]
+    login = _LOGIN.match(text)
+    return login[1] if login and ":" in login[0] else ""
+
+
 def without_secrets(text: str, given: str | None = None) -> str:
     """`text` with an ellipsis in place of the login of a URL, a password in its query, or the contents of a file.
 
@@ -108,9 +131,8 @@ def without_secrets(text: str, given: str | None = None) -> str:
         replacements[given] = "…"
     if parameter := _SECRET_PARAMETER.search(given):
         replacements[parameter[0]] = f"{parameter[1]}…"
-        given = given[: parameter.start()]  # An @ in this password does not end a login.
-    if (login := _LOGIN.match(given)) and ":" in login[0]:
-        replacements[login[1]] = "…@"
+    if login := login_in(given):
+        replacements[login] = "…@"
     for secret, replacement in replacements.items():
         as_repr = repr(secret)[1:-1]  # As it appears in a message that uses `!r`.
         text = text.replace(secret, replacement).replace(as_repr, replacement)

@@ -58,6 +58,14 @@ def traceback_of(call):
         (f"redis://host?db=0&password={PASSWORD}", "redis://host?db=0&password=…"),
         ("host:6380,password=s3cr,ssl=True", "host:6380,password=…"),
         ("https://ada:s3cr@host/monday?X-Amz-Signature=s3cr", "https://…@host/monday?X-Amz-Signature=…"),
+        ("ftp://ada:s3cr@files.example/ada@corp.example/monday", "ftp://…@files.example/ada@corp.example/monday"),
+        ("sftp://ada@corp.example:s3cr@nas:22/db@monday", "sftp://…@nas:22/db@monday"),
+        ("ftp://ada:s3cr@s3cr/s3cr@files.example/monday", "ftp://…@files.example/monday"),
+        ("ftp://ada.king:/s3cr@files.example/monday", "ftp://…@files.example/monday"),
+        ("ftp://ada:1234/s3cr@files.example/monday", "ftp://ada:…@files.example/monday"),
+        ("zip://folder/monday::ftp://ada:s3cr@host/all.zip", "zip://…@host/all.zip"),
+        ("redis://s3cr/s3cr@host", "redis://…@host"),
+        ("valkeys://ada.king:1234/s3cr@host", "valkeys://…@host"),
     ],
 )
 def test_password_in_an_address_is_hidden(given, shown):
@@ -70,6 +78,11 @@ def test_password_in_an_address_is_hidden(given, shown):
         "host:70001",
         "http://host:7001/",
         "ada@host:7001",
+        "ftp://files.example:2121/ada@corp.example/monday",
+        "simplecache::ftp://localhost:2121/ada@corp.example/monday",
+        "webdav://[::1]:8080/12:00/db@monday",
+        "s3://bucket/db@monday",
+        "file:///backups/db@monday",
         "ada@corp.key",
         "/keys/12:00/ada@corp.key",
         r"C:\Users\ada@corp\n1.key",
@@ -113,6 +126,44 @@ def test_refusal_of_a_new_address_does_not_show_its_password():
 
 def test_prompt_does_not_repeat_the_password_of_a_pasted_url():
     assert "unknown command rediss://…@host." in Shell(FakeCluster()).type("rediss://ada:s3cr@host")
+
+
+@pytest.fixture
+def refusing_ftp(monkeypatch):
+    """Every FTP server refuses the connection, and no name is looked up."""
+
+    def refuse(*_, **__):
+        raise ConnectionRefusedError("Connection refused")
+
+    monkeypatch.setattr("ftplib.FTP.connect", refuse)
+
+
+@pytest.mark.usefixtures("refusing_ftp")
+@pytest.mark.parametrize(
+    ("start", "shown"),
+    [
+        ("127.0.0.1:2121/ada", "127.0.0.1:2121/ada"),
+        ("ada:s3cr@127.0.0.1:2121/ada", "…@127.0.0.1:2121/ada"),
+        ("nas:2121/ada", "nas:…"),
+    ],
+)
+def test_failed_backup_and_restore_name_host_and_reason_despite_an_at_sign_in_the_path(start, shown, capsys):
+    url = f"ftp://{start}@corp.example/monday"
+    message = f"ftp://{shown}@corp.example/monday cannot be used: Connection refused"
+    assert message in traceback_of(place_of(url).create)
+    assert main(["restore", url, "--check"]) == 2
+    assert capsys.readouterr().err == f"error: {message}\n"
+
+
+@pytest.mark.usefixtures("refusing_ftp")
+@pytest.mark.parametrize("start", ["", "7391", "s3cr", "s3cr@s3cr", "s3cr:7391", "!$*"])
+@pytest.mark.parametrize("character", "/@:#?[]")
+@pytest.mark.parametrize("scheme", ["ftp", "memory"])
+def test_no_part_of_a_password_with_a_delimiter_is_shown(scheme, character, start):
+    place = place_of(f"{scheme}://ada:{start}{character}s3cr@127.0.0.1/monday")
+    with pytest.raises(TfRaftError, match=r"…@127\.0\.0\.1/monday") as caught:
+        next(place.read())
+    assert re.findall(r"s3cr|7391|[!$*]", str(caught.value)) == []
 
 
 def test_name_of_a_backup_keeps_an_at_sign_in_its_path():
