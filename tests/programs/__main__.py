@@ -43,6 +43,8 @@ NEED_A_SUPERVISOR = {("proxy", "arq"), ("proxy", "celery"), ("sentinel", "celery
 """The page says that these workers can exit. Such a cell shows as failed, but only another problem fails the run."""
 RESUMES_LATE = ("sentinel", "celery", "leader frozen")
 """The same for this worker's pause: it is the sum of its own timeouts at the frozen server."""
+ONLY_REFUSALS = ("memory limit", "disk limit")
+"""In these failures, no connection breaks: a node closes one only to refuse a request, which then takes no job."""
 
 
 def environment(name: str) -> Path:
@@ -122,8 +124,8 @@ def is_documented(way: str, queue: str, failure: str, cell: Cell) -> bool:
     """Whether the only problem of this cell is a limit of the queue that the page describes."""
     if cell.problems in (["worker exits"], ["worker can exit"]):
         return (way, queue) in NEED_A_SUPERVISOR
-    if cell.problems == ["1 held until a restart"]:  # The node has failed while it sent the worker that job.
-        return queue == "dramatiq"
+    if cell.problems == ["1 held until a restart"]:  # The connection broke while the node sent the worker that job.
+        return queue == "dramatiq" and failure not in ONLY_REFUSALS
     is_only_late = cell.has_started and not (cell.lost or cell.held) and cell.resumed_s is not None
     return is_only_late and (way, queue, failure) == RESUMES_LATE
 

@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.programs.__main__ import is_documented
+from tests.programs.failures import FAILURES
 from tests.programs.matrix import Cell, table_of
 
 
@@ -21,6 +23,19 @@ from tests.programs.matrix import Cell, table_of
 )
 def test_cell_shows_its_time_or_why_it_fails(cell, text):
     assert str(cell) == text
+
+
+@pytest.mark.parametrize(
+    ("queue", "held", "excused"),
+    [
+        ("dramatiq", 1, ["killed", "frozen", "cut-off", "follower", "no-quorum", "rolling", "staggered"]),
+        ("dramatiq", 2, []),
+        ("rq", 1, []),
+    ],
+)
+def test_only_one_held_job_of_dramatiq_is_excused_and_only_where_a_connection_breaks(queue, held, excused):
+    cell = Cell(resumed_s=1.0, held=held)
+    assert [failure.name for failure in FAILURES if is_documented("proxy", queue, failure.title, cell)] == excused
 
 
 def test_table_has_a_row_for_each_queue_and_counts_the_failures():
