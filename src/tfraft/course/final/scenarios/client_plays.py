@@ -2,7 +2,7 @@
 
 Each function scripts one run, in which a typical mistake gives a client a wrong answer. It asserts nothing: the answers
 are judged afterwards. A function runs only if a scene in `scenes.py` lists it, which also chooses its arguments and the
-number of servers. Each run is followed by the *audit*, which heals the cluster, repeats requests, and reads and writes.
+number of servers. Each run is followed by the audit, which heals the cluster, repeats requests, and reads and writes.
 
 `directed_network.py` and `../network.py` have the methods of `world`. These are used most:
 
