@@ -338,10 +338,11 @@ def test_each_public_name_can_be_imported() -> None:
 def test_names_imported_for_type_checkers_are_the_public_names() -> None:
     tree = ast.parse(Path(tfraft.__file__).read_text())
     imported = {
-        name.asname  # Without `as`, a name is not exported.
+        name.asname
         for node in ast.walk(tree)
         if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("tfraft")
         for name in node.names
+        if name.asname  # Without `as`, a name is not exported.
     }
     assert imported == set(tfraft.__all__)
 
