@@ -3,7 +3,7 @@
 import asyncio
 import subprocess
 import sys
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 
 import pytest
 
@@ -75,6 +75,48 @@ async def test_timeout_at_a_leader_that_does_not_answer_says_that_it_may_be_busy
             assert reason.endswith("the leader n1 does not answer: it may be busy with a long command")
             proxy.flowing.set()
             await reading
+
+
+class NarrowRelay(Relay):
+    """Once `is_narrow`, it passes on only 1,000 bytes from the server for each message of the client."""
+
+    is_narrow = False
+
+    def __init__(self, target):
+        super().__init__(target)
+        self.has_request = asyncio.Event()
+
+    async def _copy(self, reader, writer):
+        is_from_server = writer.get_extra_info("sockname")[1] == int(self.address.rpartition(":")[2])
+        with suppress(ConnectionError):
+            while data := await reader.read(1000):
+                if not is_from_server:
+                    self.has_request.set()
+                elif self.is_narrow:
+                    await self.has_request.wait()
+                    self.has_request.clear()
+                writer.write(data)
+                await writer.drain()
+        writer.close()
+
+
+@pytest.mark.ci
+async def test_timeout_behind_a_large_answer_names_the_link():
+    async with Hosted("n1") as hosted, NarrowRelay(hosted.address("n1")) as link:
+        await hosted.leader()
+        async with await aconnect(link.address, timeout_s=FOREVER_S) as client:
+            await client.set("large", bytes(1_000_000))
+            link.is_narrow = True
+            reading = asyncio.create_task(client.get("large"))
+            reason = "there is no leader"
+            while "there is no leader" in reason:  # Until a check has got no answer.
+                with pytest.raises(Unavailable) as raised:
+                    await client.with_timeout(0.1).get("large")
+                reason = str(raised.value)
+            link.is_narrow = False
+            link.has_request.set()
+            await reading
+    assert reason.endswith("the link to n1 is still carrying a large request or answer: allow a longer timeout")
 
 
 async def test_read_leaves_a_frozen_follower():

@@ -44,6 +44,11 @@ class FollowedServer(TcpRequester):
         """The server's latest description of itself. None while it is unreachable, or if it is too old to send one."""
         self.is_silent = False
         """Whether the latest check got no answer."""
+        self.is_transferring = False
+        """Whether a part of a large request or answer crossed the link during the latest check.
+
+        On a narrow link, the ping waits behind that transfer, so a healthy server is silent, too. A server that is
+        frozen, or busy with a long command, neither sends nor reads."""
         self._on_slow = on_slow
         self._on_relative = on_relative
         self._watchdog: asyncio.Task[None] | None = None
@@ -124,10 +129,15 @@ class FollowedServer(TcpRequester):
             if has_new_slow_request or now - checked_at >= PING_INTERVAL_S:
                 checked_at = now
                 may_leave = self._on_slow(self)
+                progress_count = self._progress_count()
                 works = await self._ping()
+                self.is_transferring = self._progress_count() > progress_count
                 if may_leave and not works:
                     self.leave()
         self._watchdog = None
+
+    def _progress_count(self) -> int:
+        return 0 if self._link is None else self._link.update_progress_count()
 
     async def _ping(self) -> bool:
         """Ping the server, and update `is_silent`. Returns False if it does not answer, or reports no leader."""
