@@ -49,3 +49,11 @@ def test_status_warns_and_fails(on_both):
 def test_lock_warns(on_both, capfd):
     assert run(["lock", "job", "--ttl", "600", "--connect", on_both.address, "--", "true"]) == 0
     assert "belong to several clusters" in capfd.readouterr().err
+
+
+def test_prompt_warns(on_both, monkeypatch):
+    Path("commands").write_text("GET a\n")
+    with Path("commands").open() as commands:
+        monkeypatch.setattr("sys.stdin", commands)
+        assert on_both("prompt") == 0
+    assert "warning: the addresses lead to several clusters" in on_both.err

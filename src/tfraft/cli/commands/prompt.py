@@ -62,10 +62,16 @@ class RemoteMessages:
             leader_line = f"{leader_id} leads term {term}"
         else:
             leader_line = "no leader now: STATUS shows the state of each node"
-        return [f"tf-raft {__version__} — {members}", leader_line, banner.HINT + "\n"]
+        return [f"tf-raft {__version__} — {members}", leader_line, *_warnings(cluster), banner.HINT + "\n"]
 
     def pipe_greeting(self, cluster: Cluster) -> Sequence[str]:
-        return []
+        return _warnings(cluster)
 
     def farewell(self, cluster: Cluster, running: int, took_s: float) -> str:
         return ""
+
+
+def _warnings(cluster: Cluster) -> list[str]:
+    if isinstance(cluster, RemoteCluster) and cluster.survey.ambiguity:
+        return [escaped(f"warning: {cluster.survey.ambiguity}")]
+    return []
