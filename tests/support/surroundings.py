@@ -2,6 +2,8 @@
 
 import os
 
+from tfraft.system.capacity import ROOT_VARIABLE
+
 TERMINAL = ("COLUMNS", "LINES", "COLORTERM", "NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE", "PY_COLORS", "PYTHON_COLORS")
 SETTINGS = ("TFRAFT_", "OTEL_", "PROMPT_TOOLKIT_", "REDISCLI_", "NOTIFY_SOCKET", "WATCHDOG_", "STARTED_BY_MAKE")
 """How the names begin of the variables that configure tf-raft or its libraries."""
@@ -20,4 +22,5 @@ def reset_surroundings():
     if without_proxy != "*":
         hosts = f"{without_proxy},{LOOPBACK}" if without_proxy else LOOPBACK
         os.environ.update(no_proxy=hosts, NO_PROXY=hosts)
+    os.environ[ROOT_VARIABLE] = os.devnull  # Servers would warn of the memory limit of a container.
     os.umask(0o022)

@@ -107,6 +107,7 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
         "When the warning of that expiry begins: 30 days or a fifth of the lifetime before it, whichever is less.",
     ),
     "process_resident_memory_bytes": ("gauge", "Memory of the node's process."),
+    "container_memory_limit_bytes": ("gauge", "The memory limit of the server's container, if it has one."),
     "resp_connections": ("gauge", "Redis clients that are connected."),
     "resp_commands_total": ("counter", "Commands of Redis clients, by name and outcome. Refused ones did not run."),
     "resp_command_duration_seconds": ("histogram", "The time from a command to its reply, for a sample of commands."),

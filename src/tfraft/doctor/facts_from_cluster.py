@@ -7,6 +7,7 @@ from dataclasses import field
 from typing import Final
 
 from tfraft.adapters.network.absence import NotJoined, StillStarting
+from tfraft.adapters.network.lookups import CANNOT_LOOK_UP
 from tfraft.clusters.cluster import Cluster, Member, NodeState
 from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
 from tfraft.doctor.quorum import working_voters
@@ -58,6 +59,8 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
     except NotJoined as error:
         return StatusReply(failure=str(error).partition(": ")[2], is_waiting=True)
     except Unavailable as error:
+        if CANNOT_LOOK_UP in str(error):
+            return StatusReply(failure=f"this machine {str(error).partition(': ')[2]}")
         # The text before the last colon describes the attempts of the network library.
         return StatusReply(failure=f"there is no answer ({str(error).rpartition(': ')[2]})")
     uncertainty_s = (time.time() - requested_at_s) / 2

@@ -22,7 +22,7 @@ from tfraft.doctor.mismatches import (
 from tfraft.doctor.objects import deploy_blocked
 from tfraft.doctor.overload import overloaded, slow_commands
 from tfraft.doctor.quorum import down, nobody_answers, too_few_voters
-from tfraft.doctor.setup import closed_redis_port, expiring_certificates, wrong_setup
+from tfraft.doctor.setup import closed_redis_port, expiring_certificates, small_container, wrong_setup
 from tfraft.doctor.versions import held_back, too_old, versions
 
 Rule = Callable[[Facts], Iterable[Diagnosis]]
@@ -45,6 +45,7 @@ RULES: Final[tuple[Rule, ...]] = (
     no_member,
     expiring_certificates,
     wrong_setup,
+    small_container,
     closed_redis_port,
     deploy_blocked,
     objects_missing,

@@ -6,8 +6,9 @@ from typing import Final
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import duration, join_names
-from tfraft.node.reporting.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus, SetupProblem
 from tfraft.server.health.client_addresses import wrong_address
+from tfraft.server.health.container_memory import ContainerMemory
 from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
 
 _CRITICAL = ("two-clusters", "certificate-refused")
@@ -33,15 +34,29 @@ def wrong_setup(facts: Facts) -> Iterator[Diagnosis]:
     """A server reports a problem of its own files, or differs from the others in what it has loaded."""
     problems = setup_problems(facts.cluster.statuses.values())
     for problem, servers in servers_by_problem(problems).items():
-        subject = servers[0] if len(servers) == 1 else f"Each of {', '.join(servers)}"
-        yield Diagnosis(
-            problem.kind,
-            Severity.CRITICAL if problem.kind in _CRITICAL else Severity.WARNING,
-            f"{subject} {problem.summary}.",
-            problem.why,
-            problem.remedy,
-            tuple(servers),
-        )
+        yield _diagnosis(problem, tuple(servers))
+
+
+def _diagnosis(problem: SetupProblem, servers: tuple[str, ...]) -> Diagnosis:
+    subject = servers[0] if len(servers) == 1 else f"Each of {', '.join(servers)}"
+    severity = Severity.CRITICAL if problem.kind in _CRITICAL else Severity.WARNING
+    return Diagnosis(problem.kind, severity, f"{subject} {problem.summary}.", problem.why, problem.remedy, servers)
+
+
+def small_container(facts: Facts) -> Iterator[Diagnosis]:
+    """The memory limit of a container does not suit `max_memory_bytes`.
+
+    That setting must be equal on all servers, so the advice is that for the smallest container."""
+    found = {}
+    for server, status in facts.cluster.statuses.items():
+        setting = int(status.shared_settings.get("max_memory_bytes", 0))
+        for metric, _, limit in status.metrics:
+            if metric == "container_memory_limit_bytes" and (problem := ContainerMemory(int(limit)).problem(setting)):
+                found[server] = limit, problem
+    if found:
+        _, problem = min(found.values(), key=lambda pair: pair[0])
+        servers = tuple(server for server, (_, other) in found.items() if other == problem)
+        yield _diagnosis(problem, servers)
 
 
 def closed_redis_port(facts: Facts) -> Iterator[Diagnosis]:

@@ -14,6 +14,11 @@ from typing import Final
 _ROOT: Final = Path("/")
 _VERSION_2: Final = ""
 """The tree of version 2 names no controller."""
+_NO_LIMIT_BYTES: Final = 1 << 60
+"""Version 1 has no word for "no limit", and shows a number near 2**63 instead."""
+ROOT_VARIABLE: Final = "_TFRAFT_CGROUP_ROOT"
+"""For tests: where `container_memory_bytes` finds /proc and /sys. Otherwise the servers of all tests would warn of the
+container in which the tests run."""
 
 
 def usable_workers(bytes_each: int, *, beyond_cores: int = 0, root: Path = _ROOT) -> int:
@@ -35,12 +40,25 @@ def cgroup_limit_bytes(root: Path) -> float:
     return min((limit for (limit,) in _limits(root, _VERSION_2, "memory.max")), default=inf)
 
 
+def container_memory_bytes() -> int | None:
+    """The memory that control groups of either version allow, but at most that of the machine; None without a limit."""
+    limit = _lowest_memory_limit(Path(os.environ.get(ROOT_VARIABLE, _ROOT)))
+    if limit >= _NO_LIMIT_BYTES:
+        return None
+    import psutil
+
+    return int(min(limit, psutil.virtual_memory().total))
+
+
 def _usable_memory_bytes(root: Path) -> int:
     import psutil
 
-    limits = [psutil.virtual_memory().available, cgroup_limit_bytes(root)]
-    limits += [limit for (limit,) in _limits(root, "memory", "memory.limit_in_bytes")]
-    return int(min(limits))
+    return int(min(psutil.virtual_memory().available, _lowest_memory_limit(root)))
+
+
+def _lowest_memory_limit(root: Path) -> float:
+    version_1 = [limit for (limit,) in _limits(root, "memory", "memory.limit_in_bytes")]
+    return min([cgroup_limit_bytes(root), *version_1])
 
 
 def _limits(root: Path, controller: str, *files: str) -> Iterator[list[int]]:

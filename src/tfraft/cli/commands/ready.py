@@ -70,6 +70,8 @@ def request_readiness(settings: ServeSettings) -> tuple[bool, str]:
         connection.request("GET", "/readyz")
         answer = connection.getresponse()
         return answer.status == 200, answer.read().decode(errors="replace").strip()
+    except socket.gaierror as error:
+        raise Unavailable(f"cannot look up {host}: {error.strerror}") from None
     except (OSError, HTTPException) as error:
         raise Unavailable(f"{settings.id} does not answer at {settings.http}: {error}") from None
     finally:

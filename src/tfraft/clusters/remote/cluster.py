@@ -15,6 +15,7 @@ from typing import Final, NoReturn, Self
 from tfraft.adapters.network.absence import NOT_JOINED, NotJoined, StillStarting, reason_at
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.server import connector, identify
+from tfraft.adapters.network.lookups import why_unresolved
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
 from tfraft.clusters.leadership import Leadership
@@ -141,7 +142,7 @@ class RemoteCluster(UnsupportedOperations, StoreCommands, Cluster):
             return Member(server_id, address, state, reason_at(address, obstacle))
         if address in self._survey.foreign_addresses:
             return Member(server_id, address, NodeState.FAILED, f"another cluster has answered at {address}")
-        return Member(server_id, address, NodeState.FAILED, f"no answer at {address}")
+        return Member(server_id, address, NodeState.FAILED, why_unresolved(address) or f"no answer at {address}")
 
     def _require(self, server_id: ServerId) -> str:
         """The address of a member. Raises SettingError if there is no such member."""

@@ -1,0 +1,86 @@
+"""`serve` and `doctor` warn if a container would kill a server before it refuses data."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import psutil
+import pytest
+
+from tests.support.node_lab import Lab
+from tests.support.server_processes import Site
+from tfraft.doctor.facts import Facts
+from tfraft.doctor.setup import small_container
+from tfraft.server.health.cluster_status import ClusterStatus
+from tfraft.server.health.container_memory import ContainerMemory
+from tfraft.system.capacity import ROOT_VARIABLE, container_memory_bytes
+
+MB, MIB = 10**6, 2**20
+VERSION_1, VERSION_2 = "4:memory:/pod/a\n0::/", "0::/pod/a"
+NONE_IN_VERSION_1 = 9223372036854771712
+
+
+def write_groups(root, groups, files):
+    contents = {f"sys/fs/cgroup/{name}": f"{value}\n" for name, value in files.items()}
+    for name, text in {"proc/self/cgroup": groups, **contents}.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+@pytest.mark.parametrize(
+    ("groups", "files", "expected"),
+    [
+        ("", {}, None),
+        (VERSION_2, {"pod/a/memory.max": "max"}, None),
+        (VERSION_2, {"pod/a/memory.max": 300 * MB}, 300 * MB),
+        (VERSION_2, {"pod/a/memory.max": "max", "pod/memory.max": 300 * MB}, 300 * MB),
+        (VERSION_2, {"pod/a/memory.max": 9000 * MB}, 4000 * MB),
+        (VERSION_1, {"memory/pod/a/memory.limit_in_bytes": NONE_IN_VERSION_1}, None),
+        (VERSION_1, {"memory/pod/a/memory.limit_in_bytes": 300 * MB}, 300 * MB),
+        (
+            VERSION_1,
+            {"memory/pod/a/memory.limit_in_bytes": NONE_IN_VERSION_1, "memory/memory.limit_in_bytes": 300 * MB},
+            300 * MB,
+        ),
+    ],
+)
+def test_limit_is_the_lowest_of_the_groups_and_the_machine(tmp_path, monkeypatch, groups, files, expected):
+    monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(total=4000 * MB))
+    monkeypatch.setenv(ROOT_VARIABLE, str(tmp_path))
+    write_groups(tmp_path, groups, files)
+    assert container_memory_bytes() == expected
+
+
+@pytest.mark.parametrize("setting", [0, 290 * MB, 2000 * MB])
+def test_half_of_the_limit_is_advised(setting):
+    assert ContainerMemory(300 * MB).problem(setting).remedy == "Set max_memory_bytes to 150000000 on all servers."
+
+
+def test_advised_value_ends_the_warning():
+    assert ContainerMemory(300 * MB).problem(150 * MB) is None
+
+
+@pytest.mark.parametrize("setting", [0, 64 * MIB])
+def test_container_of_128_mib_is_too_small(setting):
+    assert ContainerMemory(128 * MIB).problem(setting).summary == "has a container that is too small"
+
+
+def test_doctor_advises_one_value_for_containers_of_different_sizes():
+    status = Lab().node.status()
+    statuses = {
+        server: replace(status, server_id=server, metrics=list(ContainerMemory(limit).samples()))
+        for server, limit in {"a": 900 * MB, "b": 300 * MB, "c": 300 * MB}.items()
+    }
+    found = [(one.servers, one.remedy) for one in small_container(Facts(ClusterStatus({}, statuses)))]
+    assert found == [(("b", "c"), "Set max_memory_bytes to 150000000 on all servers.")]
+
+
+@pytest.mark.process
+def test_serve_and_doctor_warn_but_the_cluster_is_not_degraded(tmp_path):
+    write_groups(tmp_path, VERSION_1, {"memory/pod/memory.limit_in_bytes": 300 * MB})
+    with Site(tmp_path) as site:
+        site.environ[ROOT_VARIABLE] = str(tmp_path)
+        server = site.serve("n1", "--bootstrap")
+        server.wait_until_it_leads()
+        assert server.says("Set max_memory_bytes to 150000000")
+        assert "Set max_memory_bytes to 150000000" in site.tf_raft("doctor", at="n1").stdout
+        assert "degraded" not in site.tf_raft("status", at="n1").stdout
