@@ -52,7 +52,29 @@ class Deadline:
         """Called when each server has been asked in vain. Only `PollDeadline` reacts to that."""
 
 
-class PollDeadline(Deadline):
+class SlidingDeadline(Deadline):
+    """A deadline whose timeout restarts whenever there is progress. It ends `within_s` from now at the latest.
+
+    Progress is an answer, or a large transfer that is still moving (see `transfers.py`)."""
+
+    __slots__ = ("_latest", "extended_by")
+
+    def __init__(self, timeout_s: float, within_s: float = inf) -> None:
+        super().__init__(min(timeout_s, within_s))
+        self._latest = self.began_at + within_s
+        self.extended_by: set[object] = set()
+        """The attempts whose transfers have restarted the timeout since the last answer."""
+
+    def note_progress(self) -> None:
+        self.extended_by.clear()
+        self.restart(ago_s=0.0)
+
+    def restart(self, ago_s: float) -> None:
+        """Count the timeout from `ago_s` before now, unless that would shorten it."""
+        self.at = max(self.at, min(self._time() - ago_s + self.timeout_s, self._latest))
+
+
+class PollDeadline(SlidingDeadline):
     """The deadline of a request that a server holds for long. It ends early if no server takes it for `search_s`."""
 
     __slots__ = ("_search_ends_at", "_search_s")
@@ -67,19 +89,6 @@ class PollDeadline(Deadline):
         self._search_ends_at = min(self._search_ends_at, now + self._search_s)
         if now >= self._search_ends_at:
             self.at = now
-
-
-class SlidingDeadline(Deadline):
-    """A deadline whose timeout restarts whenever there is progress. It ends `within_s` from now at the latest."""
-
-    __slots__ = ("_latest",)
-
-    def __init__(self, timeout_s: float, within_s: float = inf) -> None:
-        super().__init__(min(timeout_s, within_s))
-        self._latest = self.began_at + within_s
-
-    def note_progress(self) -> None:
-        self.at = min(self._time() + self.timeout_s, self._latest)
 
 
 class ReadRotation:

@@ -63,11 +63,6 @@ class TcpPeerConnection(TcpRequester):
             self._outbox.put(message)
             self.keep_connected()
 
-    @property
-    def partial_reads(self) -> int:
-        """See `ports.partial_reads_of`."""
-        return 0 if self._link is None else self._link.update_progress_count()
-
     def samples(self) -> Iterable[Sample]:
         """The number of dropped messages."""
         return self._outbox.samples(self.server_id)
