@@ -248,7 +248,9 @@ class SnapshotStore(Protocol):
         """Start writing a snapshot of the state at `base`. At most two are open: a local one, and a received one."""
 
     def read(self, snapshot: Snapshot, offset: int, size_bytes: int, on_read: "OnRead") -> None:
-        """Pass this part of `snapshot` to `on_read`; None if it is no longer the latest one or cannot be read."""
+        """Pass this part of `snapshot` to `on_read`; None if it is no longer the latest one or cannot be read.
+
+        Answer in the order of the calls. Otherwise a follower drops the early parts, and they must be sent again."""
 
     def pieces(self, snapshot: Snapshot) -> Iterator[bytes]:
         """The verified data of `snapshot`, the latest one, in pieces of any size. Blocks.
