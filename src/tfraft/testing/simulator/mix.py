@@ -30,6 +30,7 @@ from tfraft.testing.simulator.random_streams import Draw, RandomStreams, pick, u
 
 SHARES: Final = {
     "drills": 0.25,
+    "narrow link": 0.2,
     "python": 0.6,
     "Redis programs": 0.6,
     "outage": 0.25,
@@ -223,6 +224,23 @@ def with_drills(plan: Plan) -> Plan:
     return replace(with_healthy_cluster(plan), has_drills=True, has_python_client=True, redis_clients=redis_clients)
 
 
+def with_narrow_link_drill(plan: Plan, *, needs_snapshot: bool) -> Plan:
+    """`plan`, which has drills, with a follower that returns behind a narrow link."""
+    return replace(
+        plan,
+        has_narrow_link_drill=True,
+        config=replace(plan.config, keep_entries=0) if needs_snapshot else plan.config,
+        # The drawn limits cause a snapshot every few writes, and each would start the transfer again.
+        settings=replace(
+            plan.settings,
+            snapshot_log_entries=NodeSettings().snapshot_log_entries,
+            snapshot_log_bytes=NodeSettings().snapshot_log_bytes,
+        ),
+        # With random delays, a simulated disk would shuffle the pieces of a snapshot. A real one reads them in order.
+        save_time_s=0.0,
+    )
+
+
 def with_healthy_cluster(plan: Plan) -> Plan:
     """`plan` without random faults, and with the default timeouts and limits, so that time can be checked."""
     config = RaftConfig(max_inflight=8, lease_reads=plan.config.lease_reads, overlap_from_s=plan.config.overlap_from_s)
@@ -258,6 +276,9 @@ def apply_mix(plan: Plan, *, draws_clients: bool = True, draws_faults: bool = Tr
         return plan
     plan = replace(plan, has_rare_cases=draws_clients and has(plan, "rare cases"))
     if may_drill and tolerates_a_failure(plan.servers) and has(plan, "drills"):
+        if has(plan, "narrow link"):
+            needs_snapshot = RandomStreams(plan.seed).stream("mix", "narrow link")() < 0.5
+            return with_narrow_link_drill(with_drills(plan), needs_snapshot=needs_snapshot)
         return with_drills(plan)
     has_overload = has(plan, "overload") or has(plan, "overload of commands")
     if may_drill and has_overload and plan.has_rare_cases:

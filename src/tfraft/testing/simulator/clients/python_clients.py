@@ -16,6 +16,7 @@ from typing import Any, Final, TypeVar, cast
 
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.request import QueuedResult
+from tfraft.client.sending.leavable_peer import make_leavable
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.client.settings import CallSettings
 from tfraft.core.configuration import ServerId
@@ -30,13 +31,14 @@ from tfraft.errors import (
     TfRaftError,
     Unavailable,
 )
-from tfraft.ports import PeerFactory
+from tfraft.ports import PeerConnection, PeerFactory
 from tfraft.record import record
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.checks.excuses import Excuses, Setback
 from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
 from tfraft.testing.simulator.checks.overload_checker import OverloadChecker
 from tfraft.testing.simulator.checks.service_checker import ServiceChecker
+from tfraft.testing.simulator.clients.patient_peer import SimulatedPatientPeer
 from tfraft.testing.simulator.clients.stream_connection import StreamConnection
 from tfraft.testing.simulator.loops.task_loop import TaskLoop
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
@@ -134,6 +136,7 @@ class PythonClient(ABC):
         self._former_sessions: frozenset[int] = frozenset()
         self._value_count = 0
         self._cut_off_until = -inf
+        self._transfers_until = 0.0
         self._replaced_at = -inf
         """When the client last switched to a recovered cluster."""
         self._late_at = -inf
@@ -191,9 +194,21 @@ class PythonClient(ABC):
     def _update_members(self) -> None:
         self._cluster.set_members({server: server for server in self._world.servers()})
 
-    def _connect(self, server: ServerId, address: str) -> _Peer:
+    def _connect(self, server: ServerId, address: str) -> _Peer | SimulatedPatientPeer:
         connection = self._world.connect(self._name, server)
-        return _Peer(connection, self._sessions, self._former_sessions, self._transmit, self._record_late)
+        peer = _Peer(connection, self._sessions, self._former_sessions, self._transmit, self._record_late)
+        if self._world.plan.has_rare_cases:
+            return SimulatedPatientPeer(make_leavable(cast(PeerConnection, peer)), self._progress_count)
+        return peer
+
+    def _progress_count(self) -> int:
+        """A number that grows during `_transfer_slowly`."""
+        return int(1e6 * min(self._world.loop.now, self._transfers_until))
+
+    def _transfer_slowly(self, seconds: float) -> None:
+        """Like `_cut_off`, but bytes are moving meanwhile, as when a large request fills a narrow link."""
+        self._cut_off(seconds)
+        self._transfers_until = self._cut_off_until
 
     def _record_late(self) -> None:
         self._late_at = self._world.loop.now

@@ -40,6 +40,8 @@ SHORT_TIMEOUT_PROBABILITY: Final = 0.4
 CANCEL_PROBABILITY: Final = 0.1
 REPLACE_CLUSTER_PROBABILITY: Final = 0.2
 """The probabilities that a program has a short timeout, that it is cancelled, and that the cluster is replaced."""
+SLOW_TRANSFER_PROBABILITY: Final = 0.5
+"""The probability that a pipeline needs longer than its short timeout to cross the link, in runs with rare cases."""
 ACKNOWLEDGE_PROBABILITY: Final = 0.2
 INTERRUPTED_AFTER_S: Final = 0.01
 ROUND_TRIP_S: Final = 0.1
@@ -194,6 +196,8 @@ class PythonPrograms(PythonClient):
             steps = [new_step() for _ in range(pick(draw, PIPELINE_LENGTHS))]
             self._record_sent(steps)
             queued = [pipeline.execute(*step.words) for step in steps]
+            if self._world.plan.has_rare_cases and timeout_s < TIMEOUT_S and draw() < SLOW_TRANSFER_PROBABILITY:
+                self._transfer_slowly(3 * timeout_s)
             sending = send_with_block() if draw() < 0.5 else pipeline.execute()
             result = await self._attempt("a pipeline", sending, self._request_s * len(steps))
             for step, command in zip(steps, queued, strict=True):

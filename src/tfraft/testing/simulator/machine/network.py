@@ -96,6 +96,10 @@ class Link:
     busy_until: float = 0.0
     """When the last message will have left its sender."""
     last_arrival_at: float = 0.0
+    bytes_per_s: float | None = None
+    """The bandwidth, if it differs from that of the other links."""
+    sent_bytes: int = 0
+    """The size of all messages that were sent with a limited bandwidth."""
 
     def block(self) -> None:
         """Add a block. Messages pass only if there is none."""
@@ -207,8 +211,10 @@ class SimulatedNetwork:
         if self._recode is not None:
             message = self._recoded(self._recode, message)
         deliver = partial(self._deliver, source, self._servers[source].life, target, message)
-        if link_quality.bytes_per_s is not None:
-            delay_s += self._occupy(source, target, size_of(message) / link_quality.bytes_per_s)
+        if bytes_per_s := link.bytes_per_s or link_quality.bytes_per_s:
+            size_bytes = size_of(message)
+            link.sent_bytes += size_bytes
+            delay_s += self._occupy(source, target, size_bytes / bytes_per_s)
         arrival_at = self._loop.now + delay_s
         if link_quality.keeps_order:
             arrival_at = max(arrival_at, link.last_arrival_at)
