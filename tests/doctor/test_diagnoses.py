@@ -28,6 +28,7 @@ from tfraft.core.config import RaftConfig
 from tfraft.core.effects import Save
 from tfraft.core.requests import ClientRequest, RegisterClient
 from tfraft.doctor.catching_up import lagging
+from tfraft.doctor.connections import slow_answers
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.facts_from_addresses import FactCollector
@@ -186,6 +187,22 @@ async def test_follower_with_slow_replies_is_reported() -> None:
         slow, _ = others(cluster)
         await cluster.slow(slow, 0.22)
         assert (await found("slow-answers", cluster)).servers == (slow,)
+
+
+@pytest.mark.parametrize(
+    ("condition", "blames_timeout"), [({}, True), ({"catching_up": True}, False), ({"is_behind": True}, False)]
+)
+def test_longer_election_timeout_is_not_advised_for_a_follower_that_catches_up(condition, blames_timeout):
+    async def story():
+        async with make("memory", 3, **CALM) as cluster:
+            await caught_up(cluster)
+            return leader_of(cluster)[0], (await facts_of(cluster)).cluster.statuses
+
+    leader, statuses = run(story())
+    peers = [replace(peer, answered_s=600.0) for peer in statuses[leader].peers]
+    followers = [replace(status, **condition) for server, status in statuses.items() if server != leader]
+    diagnoses = slow_answers(facts(replace(statuses[leader], peers=peers), *followers))
+    assert ["election_timeout_s" in diagnosis.remedy for diagnosis in diagnoses] == [blames_timeout] * 2
 
 
 # --- Disks, logs, snapshots ---

@@ -61,13 +61,20 @@ def slow_answers(facts: Facts) -> Iterator[Diagnosis]:
         if peer.answered_s is None or not leader.election_timeout_s:
             continue
         if peer.answered_s >= leader.election_timeout_s / 2 and facts.reaches(peer.server_id, leader.server_id):
-            yield Diagnosis(
-                "slow-answers",
-                Severity.WARNING,
-                f"{peer.server_id} takes too long to answer.",
-                f"Its latest reply to {leader.server_id} took {duration(peer.answered_s)}, including its disk; "
-                f"after {duration(leader.election_timeout_s)} without a heartbeat, others start an election.",
-                "Use an election_timeout_s of at least ten times this duration on all servers, or a faster network "
-                "between them.",
-                (peer.server_id,),
-            )
+            why = f"Its latest reply to {leader.server_id} took {duration(peer.answered_s)}, including its disk"
+            status = facts.cluster.statuses.get(peer.server_id)
+            if peer.snapshot_bytes or (status is not None and (status.catching_up or status.is_behind)):
+                # This duration is that of a queue, and says nothing about the election timeout.
+                why += ": it is catching up, so heartbeats wait behind the data that it lacks."
+                remedy = (
+                    "Nothing, if tf-raft status shows that it makes progress. If it never catches up, write less, or "
+                    "use a faster network or disk."
+                )
+            else:
+                why += f"; after {duration(leader.election_timeout_s)} without a heartbeat, others start an election."
+                remedy = (
+                    "Use a faster network between them. Or, if replies are this slow even without large writes, use an "
+                    "election_timeout_s of at least ten times this duration on all servers."
+                )
+            what = f"{peer.server_id} takes too long to answer."
+            yield Diagnosis("slow-answers", Severity.WARNING, what, why, remedy, (peer.server_id,))
