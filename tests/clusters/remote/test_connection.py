@@ -14,12 +14,14 @@ from tests.support.recorder import DEADLINE_S, eventually
 from tests.support.relay import Relay
 from tests.support.systems import needs_linux, takes_long
 from tfraft import Consistency, aconnect
+from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.tcp import requester, sessions
 from tfraft.clusters.remote import connect, connection
+from tfraft.clusters.remote.followed_server import FollowedServer
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration
-from tfraft.core.requests import AddServer, RemoveServer, TransferLeadership
+from tfraft.core.requests import AddServer, ClientQuery, RemoveServer, TransferLeadership
 from tfraft.errors import Unavailable
 from tfraft.server.access import Guards
 
@@ -117,6 +119,28 @@ async def test_timeout_behind_a_large_answer_names_the_link():
             link.has_request.set()
             await reading
     assert reason.endswith("the link to n1 is still carrying a large request or answer: allow a longer timeout")
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize(("is_moving", "leaves"), [(False, True), (True, False)])
+async def test_read_stays_at_a_silent_server_only_while_its_answer_is_arriving(is_moving, leaves):
+    class SilentServer(FollowedServer):
+        has_left = False
+
+        @property
+        def partial_reads(self):
+            return int(1000 * self._loop.time()) if is_moving else 0
+
+        def keep_connected(self):
+            """There is no socket."""
+
+        def leave(self):
+            self.has_left = True
+
+    server = SilentServer("n1:7001", lambda: None, NO_CREDENTIALS, on_slow=lambda _: True, on_relative=lambda: None)
+    await server.request(ClientQuery(b"large"), 5.0)
+    await server.close()
+    assert server.has_left is leaves
 
 
 async def test_read_leaves_a_frozen_follower():

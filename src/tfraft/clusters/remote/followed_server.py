@@ -129,15 +129,13 @@ class FollowedServer(TcpRequester):
             if has_new_slow_request or now - checked_at >= PING_INTERVAL_S:
                 checked_at = now
                 may_leave = self._on_slow(self)
-                progress_count = self._progress_count()
+                progress_count = self.partial_reads
                 works = await self._ping()
-                self.is_transferring = self._progress_count() > progress_count
-                if may_leave and not works:
+                self.is_transferring = self.partial_reads > progress_count
+                is_only_delayed = self.is_silent and self.is_transferring
+                if may_leave and not works and not is_only_delayed:
                     self.leave()
         self._watchdog = None
-
-    def _progress_count(self) -> int:
-        return 0 if self._link is None else self._link.update_progress_count()
 
     async def _ping(self) -> bool:
         """Ping the server, and update `is_silent`. Returns False if it does not answer, or reports no leader."""
