@@ -33,7 +33,7 @@ def write_groups(root, groups, files):
         (VERSION_2, {"pod/a/memory.max": "max"}, None),
         (VERSION_2, {"pod/a/memory.max": 300 * MB}, 300 * MB),
         (VERSION_2, {"pod/a/memory.max": "max", "pod/memory.max": 300 * MB}, 300 * MB),
-        (VERSION_2, {"pod/a/memory.max": 9000 * MB}, 4000 * MB),
+        (VERSION_2, {"pod/a/memory.max": 9000 * MB}, None),
         (VERSION_1, {"memory/pod/a/memory.limit_in_bytes": NONE_IN_VERSION_1}, None),
         (VERSION_1, {"memory/pod/a/memory.limit_in_bytes": 300 * MB}, 300 * MB),
         (
@@ -43,7 +43,7 @@ def write_groups(root, groups, files):
         ),
     ],
 )
-def test_limit_is_the_lowest_of_the_groups_and_the_machine(tmp_path, monkeypatch, groups, files, expected):
+def test_limit_is_the_lowest_of_the_groups_if_the_machine_has_more(tmp_path, monkeypatch, groups, files, expected):
     monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(total=4000 * MB))
     monkeypatch.setenv(ROOT_VARIABLE, str(tmp_path))
     write_groups(tmp_path, groups, files)

@@ -14,8 +14,6 @@ from typing import Final
 _ROOT: Final = Path("/")
 _VERSION_2: Final = ""
 """The tree of version 2 names no controller."""
-_NO_LIMIT_BYTES: Final = 1 << 60
-"""Version 1 has no word for "no limit", and shows a number near 2**63 instead."""
 ROOT_VARIABLE: Final = "_TFRAFT_CGROUP_ROOT"
 """For tests: where `container_memory_bytes` finds /proc and /sys. Otherwise the servers of all tests would warn of the
 container in which the tests run."""
@@ -41,13 +39,13 @@ def cgroup_limit_bytes(root: Path) -> float:
 
 
 def container_memory_bytes() -> int | None:
-    """The memory that control groups of either version allow, but at most that of the machine; None without a limit."""
-    limit = _lowest_memory_limit(Path(os.environ.get(ROOT_VARIABLE, _ROOT)))
-    if limit >= _NO_LIMIT_BYTES:
-        return None
+    """The memory that control groups of either version allow; None unless that is less than the machine has.
+
+    Version 1 has no word for "no limit", and shows a number near 2**63 instead."""
     import psutil
 
-    return int(min(limit, psutil.virtual_memory().total))
+    limit = _lowest_memory_limit(Path(os.environ.get(ROOT_VARIABLE, _ROOT)))
+    return int(limit) if limit < psutil.virtual_memory().total else None
 
 
 def _usable_memory_bytes(root: Path) -> int:
