@@ -1,6 +1,7 @@
 """Compares a tf-raft cluster with other systems.
 
     python -m bench.compare [rounds] [seconds] [delay of a sync in ms]
+    python -m bench.compare sustained [rounds] [share of the writes]
 
 In each round, every system is started, gets all loads, and is stopped before the next one starts. The rounds are
 interleaved, so that changes in the machine's speed affect all systems alike. The table has medians, and ratios to etcd.
@@ -10,6 +11,9 @@ fails a load is started again for the next one, and the table shows the failure.
 
 With a delay, strace imitates slow disks, and the result is a Markdown table of latencies for the systems that sync on
 a majority. These loads, and all that mix reads and writes, come from `mixed.py`; the others from independent programs.
+
+Rounds of a few seconds mostly miss snapshots. `sustained` compares tf-raft and RedisRaft with enough writes to include
+them, on a new cluster for each load and round. A share such as 0.01 makes it a quick trial.
 """
 
 import json
@@ -18,6 +22,7 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from importlib.util import find_spec
 from pathlib import Path
 from statistics import median
@@ -32,6 +37,8 @@ SLOW_DISK_LOADS = (Load(1, reads=True), *READS_BESIDE_WRITERS, Load(1), Load(10)
 LOADS: tuple[Load, ...] = (Load(1), Load(50), Load(256), Load(50, in_flight=16), Load(50, reads=True))
 LOADS += (*READS_BESIDE_WRITERS, Load(10, reads=True, neighbours=10), Load(10, neighbours=10))
 LOADS += (Load(50, runs_job=True), *(Load(50, value_bytes=size) for size in (1_000, 10_000, 100_000)))
+SUSTAINED_WRITES = {100: 600_000, 1_000: 300_000, 10_000: 60_000}
+"""The number of writes for each size of values. With these, the log of each system grows enough for a snapshot."""
 PROGRAMS = {Etcd.name: ("etcd", "h2load"), RedisAlone.name: ("redis-server",)}
 MODULES = {PySyncObj.name: ("pysyncobj",)}
 
@@ -94,6 +101,8 @@ def run_load(system: System, load: Load, seconds: float) -> Figure:
         figure = system.run(load, seconds)
     if not load.reads and system.written() <= before:
         raise RuntimeError("it has written nothing")
+    if load.requests:
+        return replace(figure, snapshots=system.snapshots())
     return figure
 
 
@@ -147,6 +156,34 @@ def latency_table(results: Results, loads: Sequence[Load]) -> str:
     return "\n".join(lines)
 
 
+def sustained_row(load: Load, name: str, rounds: list[Figure | None]) -> str:
+    """A row of Markdown with the medians of the rounds, but the longest wait of all of them."""
+    figures = list(filter(None, rounds))
+    if None in rounds:
+        name += f", {rounds.count(None)} of {len(rounds)} failed"
+    size = f"{load.value_bytes} B" if load.value_bytes < 1000 else f"{load.value_bytes // 1000} KB"
+    start = f"| {load.requests:,} of {size} | {name} |"
+    if not figures:
+        return start + " |" * 4
+    per_s = median(figure.per_s for figure in figures)
+    p99_ms = 1000 * median(figure.p99_s for figure in figures)
+    longest_ms = 1000 * max(figure.longest_s for figure in figures)
+    snapshots = median(figure.snapshots for figure in figures)
+    return f"{start} {per_s:,.0f} | {p99_ms:.1f} ms | {longest_ms:,.0f} ms | {snapshots:g} |"
+
+
+def sustained(rounds: int, share: float) -> None:
+    """Measure the sustained loads with this share of their writes, and print a Markdown table."""
+    lines = [f"{rounds} rounds with 50 clients   ({machine()})", ""]
+    lines += ["| writes | system | per second | p99 | longest wait | snapshots |", "|---" * 6 + "|"]
+    kinds = list(filter(installed, (TfRaft, RedisRaft)))
+    for value_bytes, writes in SUSTAINED_WRITES.items():
+        load = Load(50, value_bytes=value_bytes, requests=max(1, round(share * writes)))
+        results = measure(kinds, [load], rounds, seconds=0)
+        lines += [sustained_row(load, name, by_load[load]) for name, by_load in results.items()]
+    print("\n".join(lines))
+
+
 def main(rounds: int, seconds: float, sync_delay_s: float = 0.0) -> None:
     """Measure all systems that are installed, and print the results."""
     title = f"{rounds} rounds of {seconds:g} s"
@@ -162,8 +199,14 @@ def main(rounds: int, seconds: float, sync_delay_s: float = 0.0) -> None:
 
 
 if __name__ == "__main__":
-    main(
-        rounds=int(sys.argv[1]) if len(sys.argv) > 1 else 3,
-        seconds=float(sys.argv[2]) if len(sys.argv) > 2 else 3.0,
-        sync_delay_s=float(sys.argv[3]) / 1000 if len(sys.argv) > 3 else 0.0,
-    )
+    if sys.argv[1:2] == ["sustained"]:
+        sustained(
+            rounds=int(sys.argv[2]) if len(sys.argv) > 2 else 3,
+            share=float(sys.argv[3]) if len(sys.argv) > 3 else 1.0,
+        )
+    else:
+        main(
+            rounds=int(sys.argv[1]) if len(sys.argv) > 1 else 3,
+            seconds=float(sys.argv[2]) if len(sys.argv) > 2 else 3.0,
+            sync_delay_s=float(sys.argv[3]) / 1000 if len(sys.argv) > 3 else 0.0,
+        )

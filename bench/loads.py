@@ -43,6 +43,8 @@ class Load:
     runs_job: bool = False
     neighbours: int = 0
     """Further clients, which are not measured. They write beside readers, and read beside writers."""
+    requests: int = 0
+    """If this is set, the load ends after this many requests, however long they take."""
 
     def __str__(self) -> str:
         what = "the script JOB" if self.runs_job else "GET" if self.reads else "SET"
@@ -62,15 +64,21 @@ class Figure:
     p50_s: float
     p99_s: float
     times_s: list[float] = field(default_factory=list)
+    longest_s: float = 0.0
+    """The longest wait. Only redis-benchmark reports it, and counts a wait of more than 3 s as 3 s."""
+    snapshots: int = 0
+    """The number of snapshots that the leader has taken. Only loads with `requests` count them."""
 
 
 def by_redis_benchmark(port: int, load: Load, seconds: float) -> Figure:
-    """Run a load against a RESP server, for about `seconds`."""
+    """Run a load against a RESP server, for about `seconds` unless the load has a number of requests."""
+    if load.requests:
+        return _redis_benchmark(port, load, load.requests, timeout_s=600)
     rehearsal = _redis_benchmark(port, load, max(load.clients * load.in_flight * 4, 500))
     return _redis_benchmark(port, load, max(int(rehearsal.per_s * seconds), 1000))
 
 
-def _redis_benchmark(port: int, load: Load, requests: int) -> Figure:
+def _redis_benchmark(port: int, load: Load, requests: int, timeout_s: float = 120) -> Figure:
     command = ["redis-benchmark", "-p", str(port), "--csv", "-n", str(requests), "-d", str(load.value_bytes)]
     command += [
         "-c",
@@ -82,10 +90,10 @@ def _redis_benchmark(port: int, load: Load, requests: int) -> Figure:
     ]
     job = ["EVAL", " ".join(JOB.split()), "0", JOB_OPTIONS]
     command += job if load.runs_job else ["-t", "get" if load.reads else "set"]
-    printed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=120).stdout
+    printed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=timeout_s).stdout
     # The first column is the command, whose quotes are not escaped.
-    per_s, _, _, p50_ms, _, p99_ms, _ = (float(cell.strip('"')) for cell in printed.strip().rsplit(",", 7)[1:])
-    return Figure(per_s, p50_ms / 1000, p99_ms / 1000)
+    per_s, _, _, p50_ms, _, p99_ms, max_ms = (float(cell.strip('"')) for cell in printed.strip().rsplit(",", 7)[1:])
+    return Figure(per_s, p50_ms / 1000, p99_ms / 1000, longest_s=max_ms / 1000)
 
 
 def by_h2load(url: str, load: Load, seconds: float) -> Figure:
@@ -121,8 +129,13 @@ def grpc_frame(message: bytes) -> bytes:
 
 
 def protobuf_field(number: int, data: bytes) -> bytes:
-    """A protobuf field with fewer than 128 bytes."""
-    return bytes([number << 3 | 2, len(data)]) + data
+    """A protobuf field of the type `bytes`, with a number below 16."""
+    head = [number << 3 | 2]
+    length = len(data)
+    while length >= 128:
+        head.append(length & 127 | 128)
+        length >>= 7
+    return bytes([*head, length]) + data
 
 
 def etcd_revision(url: str) -> int:

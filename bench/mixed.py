@@ -23,10 +23,10 @@ TIMEOUT_S = 30.0
 
 @record
 class Client:
-    """Functions that check that a key has VALUE, and that set a key to VALUE. Both raise if they fail."""
+    """Functions that check that a key has VALUE, and that set a key, by default to VALUE. Both raise if they fail."""
 
     read: Callable[[bytes], object]
-    write: Callable[[bytes], object]
+    write: Callable[..., object]
 
 
 Connect = Callable[[], AbstractContextManager[Client]]
@@ -46,7 +46,7 @@ def redis_client(port: int) -> Iterator[Client]:
 
         yield Client(
             read=lambda key: call([b"GET", key], _bulk_string(VALUE)),
-            write=lambda key: call([b"SET", key, VALUE], b"+OK\r\n"),
+            write=lambda key, value=VALUE: call([b"SET", key, value], b"+OK\r\n"),
         )
 
 
@@ -69,7 +69,10 @@ def etcd_client(url: str) -> Iterator[Client]:
             if VALUE not in reply:
                 raise RuntimeError(f"unexpected reply: {reply!r}")
 
-        yield Client(read=read, write=lambda key: put(protobuf_field(1, key) + protobuf_field(2, VALUE), TIMEOUT_S))
+        def write(key: bytes, value: bytes = VALUE) -> None:
+            put(protobuf_field(1, key) + protobuf_field(2, value), TIMEOUT_S)
+
+        yield Client(read=read, write=write)
 
 
 def by_threads(connect: Connect, load: Load, seconds: float, read_pause_s: float = 0.0) -> Figure:

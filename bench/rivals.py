@@ -85,6 +85,10 @@ class System:
         """A number that grows with each write, to verify that writes are executed."""
         raise NotImplementedError
 
+    def snapshots(self) -> int:
+        """The number of snapshots that the leader has taken."""
+        raise NotImplementedError
+
     def spawn(self, *command: str) -> None:
         """Start a process of this system."""
         if self.sync_delay_s:
@@ -114,9 +118,10 @@ class TfRaft(System):
 
     def start(self) -> None:
         ports = free_ports(6)
+        self.peer_ports = ports[:3]
         self.resp_ports = ports[3:]
         first = self.address = f"127.0.0.1:{ports[0]}"
-        for place, (port, resp_port) in enumerate(zip(ports[:3], self.resp_ports, strict=True), 1):
+        for place, (port, resp_port) in enumerate(zip(self.peer_ports, self.resp_ports, strict=True), 1):
             how = ["--bootstrap"] if place == 1 else ["--join", first]
             data = str(self.directory / f"n{place}")
             command = [sys.executable, "-m", "tfraft", "serve", "--id", f"n{place}", "--data-dir", data, *how]
@@ -153,6 +158,10 @@ class TfRaft(System):
     def written(self) -> int:
         return int(self._raft_section(self.leading_port())["raft_commit_index"])
 
+    def snapshots(self) -> int:
+        (count,) = re.findall(r"rdb_saves:(\d+)", redis_says(self.leading_port(), "INFO", "persistence"))
+        return int(count)
+
 
 class Etcd(System):
     """Three etcd members; the load is sent to the leader."""
@@ -161,15 +170,25 @@ class Etcd(System):
 
     def start(self) -> None:
         ports = free_ports(6)
-        peers = [f"http://127.0.0.1:{port}" for port in ports[3:]]
+        self.peer_ports = ports[3:]
+        peers = [f"http://127.0.0.1:{self.advertised(port)}" for port in self.peer_ports]
         self.urls = [f"http://127.0.0.1:{port}" for port in ports[:3]]
         cluster = ",".join(f"m{place}={peer}" for place, peer in enumerate(peers))
         for place, (url, peer) in enumerate(zip(self.urls, peers, strict=True)):
             command = ["etcd", "--name", f"m{place}", "--data-dir", str(self.directory / f"m{place}")]
             command += ["--listen-client-urls", url, "--advertise-client-urls", url]
-            command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
+            command += ["--listen-peer-urls", f"http://127.0.0.1:{self.peer_ports[place]}"]
+            command += ["--initial-advertise-peer-urls", peer, *self.settings_of(place + 1)]
             self.spawn(*command, "--initial-cluster", cluster, "--log-level", "error")
         until(lambda: etcd_revision(self.urls[0]) > 0, "etcd leads")
+
+    def advertised(self, port: int) -> int:
+        """The port at which the others reach the member that listens at `port`."""
+        return port
+
+    def settings_of(self, place: int) -> tuple[str, ...]:
+        """Additional arguments for member number `place`."""
+        return ()
 
     @staticmethod
     def takes(load: Load) -> bool:
@@ -237,6 +256,9 @@ class RedisRaft(System):
 
     def written(self) -> int:
         return int(self._field("raft_commit_index"))
+
+    def snapshots(self) -> int:
+        return int(self._field("raft_snapshots_created"))
 
     def _field(self, name: str) -> str:
         """A field of INFO at the first server, which leads."""

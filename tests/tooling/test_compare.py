@@ -6,8 +6,8 @@ from functools import partial
 
 import pytest
 
-from bench.compare import latency_table, measure, report
-from bench.loads import Figure, Load
+from bench.compare import latency_table, measure, report, sustained_row
+from bench.loads import Figure, Load, protobuf_field
 from bench.mixed import READ_KEY, WRITTEN_KEY, by_threads, redis_client
 from bench.rivals import System
 from tests.support.systems import needs_unix
@@ -93,6 +93,30 @@ def test_the_latency_table_shows_milliseconds_and_failed_rounds():
         "|---|---|---|",
         "| GET, 1 client beside 10 writers | 1.0 (2.0), 1 of 2 failed | 2 of 2 failed |",
     ]
+
+
+def test_a_sustained_load_counts_the_snapshots_of_a_new_system_in_each_round():
+    class Compacting(Healthy):
+        def snapshots(self):
+            return self.writes
+
+    load = Load(50, requests=1000)
+    rounds = measure([Compacting], [load], rounds=2, seconds=0)["healthy"][load]
+    assert [figure.snapshots for figure in rounds] == [1, 1]
+
+
+def test_a_sustained_row_has_medians_but_the_longest_wait_of_all_rounds():
+    load = Load(50, value_bytes=10_000, requests=60_000)
+    rounds = [Figure(1000.0 * n, 0.0, 0.002 * n, longest_s=0.1 * n, snapshots=n) for n in (1, 9, 2)]
+    assert [sustained_row(load, "a", [*rounds, None]), sustained_row(load, "b", [None])] == [
+        "| 60,000 of 10 KB | a, 1 of 4 failed | 2,000 | 4.0 ms | 900 ms | 2 |",
+        "| 60,000 of 10 KB | b, 1 of 1 failed | | | | |",
+    ]
+
+
+@pytest.mark.parametrize(("length", "head"), [(127, b"\x12\x7f"), (128, b"\x12\x80\x01"), (300, b"\x12\xac\x02")])
+def test_a_protobuf_field_has_its_length_as_a_varint(length, head):
+    assert protobuf_field(2, b"x" * length) == head + b"x" * length
 
 
 @pytest.mark.parametrize("refused", [[b"GET", READ_KEY], [b"SET", WRITTEN_KEY]])
