@@ -12,6 +12,7 @@
     faults/             faults, shortages, upgrades, backups, and the actions of operators
     membership_changes  the random membership changes that an operator requests
     drills              one fault at a time, with bounds on time and work
+    narrow_link         the drill in which a follower returns behind a narrow link
     clients/            the clients, their operations, and how their requests reach a node
     ledger, shop        the replicated objects that clients call
     checks/, violation  checks of logs, messages, servers, answers and reads, and the exception that they raise
