@@ -12,7 +12,7 @@ from tfraft.core.messages import AppendEntries, AppendEntriesReply, InstallSnaps
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, SnapshotNotWritten, StorageFailed, TfRaftError
 from tfraft.node.reporting.status import EventKind
 from tfraft.node.settings import NodeSettings
-from tfraft.node.snapshotting.snapshots import FIRST_SAVE_POLL_S, RECEIVE_AGAIN_S
+from tfraft.node.snapshotting.snapshots import FINISH_POLL_S, RECEIVE_AGAIN_S
 from tfraft.ports import StateMachine
 from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope
@@ -250,5 +250,17 @@ def test_a_new_server_completes_no_snapshot_before_its_first_save() -> None:
     store.writers[0].written()
     was_finishing = store.writers[0].is_finishing
     lab.saved()
-    lab.loop.advance(lab.loop.time() + FIRST_SAVE_POLL_S)
+    lab.loop.advance(lab.loop.time() + FINISH_POLL_S)
     assert (was_finishing, store.writers[0].is_finishing) == (False, True)
+
+
+def test_a_snapshot_is_not_completed_before_a_cancelled_one() -> None:
+    """The cancelled one could otherwise replace its file just before it is installed."""
+    lab, store, _ = received()
+    store.writers[0].written()
+    lab.receive(piece(*snapshot_of(8), 0))
+    store.writers[1].written()
+    was_finishing = store.writers[1].is_finishing
+    store.writers[0].finished()
+    lab.loop.advance(lab.loop.time() + FINISH_POLL_S)
+    assert (was_finishing, store.writers[1].is_finishing) == (False, True)
