@@ -106,7 +106,7 @@ async def test_server_warns_if_its_name_is_a_loopback_address(name, caplog, tmp_
     name.ip_address = "127.0.1.1"
     text = (
         f"{name.host} is 127.0.1.1 on this machine (see /etc/hosts), so other machines cannot connect to "
-        f"{name.address}   (set listen to 0.0.0.0:{name.port}, and advertise to {name.address})"
+        f"{name.address}   (if they should, set listen to 0.0.0.0:{name.port}, and advertise to {name.address})"
     )
     await serve_until_logged(
         text, caplog, listen=name.address, join=(f"127.0.0.1:{name.port}",), data_dir=str(tmp_path)
@@ -120,4 +120,14 @@ async def test_no_warning_for_an_intended_loopback_address_or_a_name_with_a_publ
     await warn_of_local_names(
         ServeSettings(id="n1", data_dir="unused", listen=listen, advertise=name.address, insecure=True)
     )
+    assert caplog.text == ""
+
+
+async def test_no_warning_for_a_name_that_says_localhost(name, caplog, monkeypatch):
+    async def look_up(host):
+        return [(0, 0, 0, "", ("127.0.0.1", 0))]
+
+    monkeypatch.setattr("tfraft.server.link_checks.look_up", look_up)
+    listen = f"localhost.localdomain:{name.port}"
+    await warn_of_local_names(ServeSettings(id="n1", data_dir="unused", listen=listen, insecure=True))
     assert caplog.text == ""
