@@ -13,14 +13,16 @@ from grpc import ChannelConnectivity
 
 from tests.adapters.network.grpc_lab import foreign_server, serving, streaming
 from tests.adapters.network.relay import Relay
+from tests.paper.snapshots import snapshot_at
 from tests.support.recorder import Recorder, eventually, run, vote
 from tfraft.adapters.network import outbox
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import channel, running_server
 from tfraft.adapters.network.grpc.channel import Context, GrpcChannel
 from tfraft.adapters.network.grpc.server import GrpcPeerConnection, connect
+from tfraft.core.config import RaftConfig
 from tfraft.core.entry import Entries, Entry, EntryKind
-from tfraft.core.messages import AppendEntries
+from tfraft.core.messages import AppendEntries, InstallSnapshot
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 
 
@@ -184,8 +186,8 @@ async def test_open_stream_does_not_delay_the_stop_of_its_server(monkeypatch: py
     await peer.close()
 
 
-async def test_waiting_messages_are_sent_in_one_batch() -> None:
-    """Messages that accumulate during a write are sent together in the next one, which makes a stream fast."""
+async def batch_lengths(messages):
+    """How many of these messages each write of a stream carries, if all of them are waiting."""
     batches: list[int] = []
 
     async def exchange(requests: AsyncIterator[pb.Batch], context: Context) -> None:
@@ -195,8 +197,20 @@ async def test_waiting_messages_are_sent_in_one_batch() -> None:
 
     async with foreign_server(exchange=streaming(exchange)) as address:
         peer = GrpcPeerConnection("n2", address)
-        for term in range(100):
-            peer.send(vote(term))
-        await eventually(lambda: sum(batches) == 100)
-        assert batches == [100]
+        for message in messages:
+            peer.send(message)
+        await eventually(lambda: sum(batches) == len(messages))
         await peer.close()
+    return batches
+
+
+async def test_waiting_messages_are_sent_in_one_batch() -> None:
+    """Messages that accumulate during a write are sent together in the next one, which makes a stream fast."""
+    assert await batch_lengths([vote(term) for term in range(100)]) == [100]
+
+
+async def test_each_piece_of_a_snapshot_is_sent_alone() -> None:
+    """A follower replies only when a whole batch has arrived, which must not take an election timeout."""
+    data = bytes(RaftConfig().snapshot_piece_bytes)
+    piece = InstallSnapshot(1, "n1", snapshot_at(3), 0, len(data), data)
+    assert await batch_lengths([piece] * 4) == [1] * 4
