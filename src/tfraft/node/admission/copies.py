@@ -72,22 +72,26 @@ class Copies:
         self._raft.settled.append(Settled(on_answer, answer))
 
     def _try_join_entry(self, index: int, request: ClientRequest, on_answer: OnAnswer) -> bool:
-        proposals = self._raft.proposals
-        if index not in proposals:
+        raft = self._raft
+        # A committed entry that a turn has had no time to apply waits among the orphans (see `Raft.requeue`).
+        position = index, raft.log.term_at(index)
+        is_requeued = index <= raft.commit_index and position in raft.orphans
+        if index not in raft.proposals and not is_requeued:
             return False
-        entry = self._raft.log.entry(index)
+        entry = raft.log.entry(index)
         if entry.kind is not EntryKind.COMMAND or not _is_copy_of(CommandEnvelope.decode(entry.data), request):
             return False
-        proposals[index] = Joined(proposals[index], on_answer)
+        if is_requeued:
+            raft.orphans[position] = Joined(raft.orphans[position], on_answer)
+        else:
+            raft.proposals[index] = Joined(raft.proposals[index], on_answer)
         return True
 
-    def forget_answered(self) -> None:
-        """Free `indexes`, once most of its writes have been answered."""
-        proposals = self._raft.proposals
-        if not proposals:
-            self.indexes.clear()
-        elif len(self.indexes) > 4 * len(proposals):
-            self.indexes = {numbers: index for numbers, index in self.indexes.items() if index in proposals}
+    def forget_before(self, first_unapplied: int) -> None:
+        """Free `indexes`, once most of its writes have been applied."""
+        unapplied_count = self._raft.log.last_index - first_unapplied + 1
+        if len(self.indexes) > 4 * unapplied_count:
+            self.indexes = {numbers: index for numbers, index in self.indexes.items() if index >= first_unapplied}
 
 
 def _is_copy_of(original: ClientRequest | CommandEnvelope, request: ClientRequest) -> bool:
