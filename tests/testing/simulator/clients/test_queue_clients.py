@@ -74,7 +74,8 @@ def test_simulator_finds_a_bug_that_loses_jobs():
 @pytest.mark.slow
 def test_simulator_finds_a_bug_that_revives_a_deleted_queue():
     with apply_patches([Patch(Deliveries, "forget_key", lambda self, place: None)]):
-        found = (run_plan(plan_of(seed), Trace()).violation for seed in range(SEEDS))
+        # About one seed in ten finds it.
+        found = (run_plan(plan_of(seed), Trace()).violation for seed in range(3 * SEEDS))
         assert any("what was deleted stays deleted" in str(violation) for violation in found)
 
 
