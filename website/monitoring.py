@@ -1,11 +1,12 @@
 """Writes the alert rules for Prometheus and the Grafana dashboard in deploy/: `python -m website.monitoring`."""
 
 import json
+import re
 from pathlib import Path
 from textwrap import indent
 from typing import Any, Final
 
-from tfraft.dashboard.metrics import METRICS, PREFIX
+from tfraft.dashboard.metrics import METRICS, PREFIX, family_of
 from tfraft.record import record
 from tfraft.security.certificate_checks import WARN_BEFORE
 
@@ -26,12 +27,13 @@ class Alert:
 
 @record
 class Chart:
-    """A panel of the Grafana dashboard."""
+    """A panel of the Grafana dashboard. With `sum_by`, it adds up the servers of each cluster, by these labels."""
 
     title: str
     expression: str
     legend: str
     unit: str
+    sum_by: str = ""
 
 
 # The expressions are PromQL, whose comments are copied to the file. `up` is Prometheus' own metric for its targets: a
@@ -161,24 +163,38 @@ ALERTS: Final = (
     ),
 )
 
+# A rate needs two samples, and by default Prometheus takes one per minute. So the panels use five minutes.
+# `$__rate_interval` would not help: Grafana assumes a sample every 15 s, unless it is told otherwise.
+
+
+def _rate_from_zero(counter: str, labels: str) -> str:
+    """The rate of a counter that gets a series for these `labels` only when it first counts something.
+
+    `rate` ignores the first value of a series, which may be 500 failures. But if the server has answered a scrape
+    without the series, all of its value has been counted since then."""
+    scrapes = "sum_over_time(tfraft_up[5m])"
+    is_new = f"count_over_time({counter}[5m]) < ignoring ({labels}) group_left () {scrapes}"
+    return f"({counter} and {is_new}) / 300 or rate({counter}[5m])"
+
+
 PANELS: Final = (
     Chart(title="Leader", expression="tfraft_is_leader", legend="{{node}}", unit="short"),
     Chart(title="Term", expression="tfraft_term", legend="{{node}}", unit="short"),
     Chart(
         title="Committed commands per second",
-        expression="rate(tfraft_store_commands_total[1m])",
+        expression="rate(tfraft_store_commands_total[5m])",
         legend="{{node}}",
         unit="ops",
     ),
     Chart(
         title="Commit latency, 99th percentile",
-        expression="histogram_quantile(0.99, rate(tfraft_commit_duration_seconds_bucket[1m]))",
+        expression="histogram_quantile(0.99, rate(tfraft_commit_duration_seconds_bucket[5m]))",
         legend="{{node}}",
         unit="s",
     ),
     Chart(
         title="Disk sync latency, 99th percentile",
-        expression="histogram_quantile(0.99, rate(tfraft_wal_fsync_duration_seconds_bucket[1m]))",
+        expression="histogram_quantile(0.99, rate(tfraft_wal_fsync_duration_seconds_bucket[5m]))",
         legend="{{node}}",
         unit="s",
     ),
@@ -188,30 +204,34 @@ PANELS: Final = (
     Chart(title="Round trip time to followers", expression="tfraft_peer_rtt_seconds", legend="{{peer}}", unit="s"),
     Chart(
         title="Requests by outcome",
-        expression="sum by (outcome) (rate(tfraft_proposals_total[1m]))",
+        expression="rate(tfraft_proposals_total[5m])",
         legend="{{outcome}}",
         unit="ops",
+        sum_by="outcome",
     ),
     Chart(
         title="Redis commands",
-        expression="sum by (command) (rate(tfraft_resp_commands_total[1m]))",
+        expression=_rate_from_zero("tfraft_resp_commands_total", "command, outcome"),
         legend="{{command}}",
         unit="ops",
+        sum_by="command",
     ),
     Chart(
         title="Failed Redis commands",
-        expression='sum by (command, outcome) (rate(tfraft_resp_commands_total{outcome!="ok"}[1m]))',
+        expression=_rate_from_zero('tfraft_resp_commands_total{outcome!="ok"}', "command, outcome"),
         legend="{{command}} {{outcome}}",
         unit="ops",
+        sum_by="command, outcome",
     ),
     Chart(title="Redis clients", expression="tfraft_resp_connections", legend="{{node}}", unit="short"),
     Chart(title="Watches", expression="tfraft_watches", legend="{{node}}", unit="short"),
     Chart(title="Locks", expression="tfraft_locks", legend="{{node}}", unit="short"),
     Chart(
         title="Calls of objects",
-        expression="sum by (object, outcome) (rate(tfraft_object_calls_total[1m]))",
+        expression=_rate_from_zero("tfraft_object_calls_total", "object, outcome"),
         legend="{{object}} {{outcome}}",
         unit="ops",
+        sum_by="object, outcome",
     ),
     Chart(title="Keys", expression="tfraft_store_keys", legend="{{node}}", unit="short"),
     Chart(title="Memory", expression="tfraft_process_resident_memory_bytes", legend="{{node}}", unit="bytes"),
@@ -269,13 +289,28 @@ def _panel(number: int, chart: Chart) -> dict[str, Any]:
         "datasource": {"type": "prometheus", "uid": "${prometheus}"},
         "gridPos": {"x": 8 * (number % 3), "y": 8 * (number // 3), "w": 8, "h": 8},
         "fieldConfig": {"defaults": {"unit": chart.unit}, "overrides": []},
-        "targets": [{"refId": "A", "expr": chart.expression, "legendFormat": chart.legend}],
+        "targets": [{"refId": "A", "expr": _query(chart), "legendFormat": "{{job}} {{cluster_id}} " + chart.legend}],
     }
 
 
+def _query(chart: Chart) -> str:
+    """The expression of a panel, with the first 8 characters of the cluster's id as a label.
+
+    One job of Prometheus may scrape several clusters, whose servers have the same names. A server that has never
+    reported its cluster is shown without that label."""
+    server = "job, namespace, instance, node"
+    info = f"topk by ({server}) (1, last_over_time(tfraft_cluster_info[5m]))"
+    short_id = f'label_replace({info}, "cluster_id", "$1", "cluster_id", "(.{{8}}).*")'
+    query = f"({chart.expression}) * on ({server}) group_left (cluster_id) {short_id}"
+    query += f" or ignoring (cluster_id) ({chart.expression})"
+    return f"sum by (job, namespace, cluster_id, {chart.sum_by}) ({query})" if chart.sum_by else query
+
+
 def _meaning(expression: str) -> str:
-    """The descriptions of the metrics in an expression."""
-    return " ".join(summary for name, (_, summary) in METRICS.items() if PREFIX + name in expression)
+    """The description of the first metric in an expression."""
+    name = re.findall(PREFIX + "([a-z_]+)", expression)[0]
+    _, summary = METRICS[family_of(name)]
+    return summary
 
 
 FILES: Final = {"prometheus-alerts.yml": alert_rules, "grafana-dashboard.json": grafana}
