@@ -4,13 +4,16 @@ import json
 import shlex
 import subprocess
 import sys
+from contextlib import contextmanager
 from functools import partial
 
 import pytest
 
 from tests.course.final.nodes import ANSWER, JAVASCRIPT, needs_node
 from tests.course.solutions import answer, changed
+from tests.support.systems import needs_unix
 from tfraft.cli.app import run
+from tfraft.cli.commands.learn_actions.progress import progress, remember
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.course.check_process import check_apart
 from tfraft.course.steps import STEPS
@@ -40,6 +43,34 @@ def test_new_creates_a_file_once(folder, capsys):
     assert (folder / "election.py").read_text(encoding="utf-8") == STEPS["election"].start
     assert learn("new", "election") == ExitCode.USAGE
     assert "election.py exists already" in capsys.readouterr().err
+
+
+@contextmanager
+def full_disk():
+    """Files can be created, but stay empty."""
+    import resource
+
+    limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (0, limits[1]))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+
+
+@needs_unix("limits the size of files")
+def test_new_can_be_repeated_after_a_full_disk(capsys):
+    with full_disk():
+        refused = learn("new", "election")
+    assert (refused, learn("new", "election")) == (ExitCode.USAGE, 0)
+
+
+@needs_unix("limits the size of files")
+def test_full_disk_does_not_erase_the_progress(folder, capsys):
+    remember(STEPS["election"], folder, finished=True)
+    with full_disk():
+        remember(STEPS["election"], folder, hints=1)
+    assert progress(folder) == {"election": {"finished": True}}
 
 
 def test_hints_are_revealed_one_at_a_time(capsys):

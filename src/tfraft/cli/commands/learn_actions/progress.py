@@ -2,6 +2,7 @@
 
 import json
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -66,8 +67,13 @@ def remember(step: AnyStep, folder: Path, **values: Any) -> None:
     steps.setdefault(step.name, {}).update(values)
     known = _stored()
     known[os.path.realpath(folder)] = steps
-    try:
-        _file().parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        _file().write_text(json.dumps(known), encoding="utf-8")
-    except OSError:
-        pass  # The course works without it.
+    # Writing in place would erase all progress on a full disk, and a second terminal could read half of the file.
+    target = Path(os.path.realpath(_file()))
+    draft = target.with_suffix(f".{os.getpid()}")
+    with suppress(OSError):  # The course works without it.
+        target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        try:
+            draft.write_text(json.dumps(known), encoding="utf-8")
+            draft.replace(target)
+        finally:
+            draft.unlink(missing_ok=True)
