@@ -15,7 +15,7 @@ import pytest
 from playwright.async_api import expect
 
 from tests.dashboard.browser import Browser
-from tests.dashboard.chromium import CHROMIUM, run, take_picture
+from tests.dashboard.chromium import CHROMIUM, browsing, run, take_picture
 from tests.dashboard.test_lesson_workers import wait_for_lesson
 from tests.dashboard.test_page import LIMIT_S, dashboard, leader_in
 from tests.support import recorder
@@ -156,6 +156,30 @@ def test_printed_option_works_for_each_command_that_serves_a_page(words, tmp_pat
             assert [(await Browser(url).get("/", Host=host)).status for host in (NAME, "other.example")] == [200, 421]
 
     recorder.run(story(), limit_s=LIMIT_S)
+
+
+def test_lesson_asks_for_its_output_in_the_way_that_the_proxy_of_jupyter_streams(lessons_url):
+    async def story():
+        async with browsing("about:blank", "lesson-accept", may_complain=True) as page:
+            async with page.expect_request("**/workers/*") as request:
+                await page.goto(f"{lessons_url}/")
+            assert await (await request.value).header_value("Accept") == "text/event-stream"
+
+    run(story(), LIMIT_S)
+
+
+def test_lesson_names_the_option_if_the_proxy_hides_its_name_in_host(lessons_url):
+    async def as_proxy(route):
+        headers = {**route.request.headers, "origin": f"https://{NAME}"}
+        await route.fulfill(response=await route.fetch(headers=headers))
+
+    async def story():
+        async with browsing("about:blank", "lesson-refused", may_complain=True) as page:
+            await page.route("**/workers/*", as_proxy)
+            await page.goto(f"{lessons_url}/")
+            await expect(page.locator(".ended")).to_contain_text("--http-hosts NAME")
+
+    run(story(), LIMIT_S)
 
 
 @pytest.mark.parametrize("accept", ["*/*", "application/json", "text/html, image/gif, image/jpeg, */*; q=0.2"])

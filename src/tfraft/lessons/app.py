@@ -21,6 +21,7 @@ from tfraft.dashboard.page_files import STATIC, without_caching
 from tfraft.dashboard.responses import json_response
 from tfraft.lessons.page import TAB, lessons_page, meta
 from tfraft.lessons.worker_pool import WorkerPool
+from tfraft.system.owners import process_owner
 from tfraft.system.shell import activation_command
 
 NAVIGATION: Final = """<nav id="site" aria-label="Site">
@@ -41,6 +42,7 @@ def lessons_app(workers: WorkerPool, hosts: Iterable[str]) -> ASGIApp:
         '<link rel="stylesheet" href="tab/frame.css">',
     )
     page = page.replace("<header", f"{NAVIGATION}\n  <header", 1)
+    page = page.replace(meta("tfraft-owner", ""), meta("tfraft-owner", process_owner()))
 
     async def pass_messages(request: Request) -> Response:
         with suppress(ClientDisconnect):

@@ -1,10 +1,20 @@
-"""The owners and modes of files. Windows has neither: there, a new file inherits the access rules of its directory."""
+"""The owner of this process, and the owners and modes of files.
+
+Files on Windows have neither: there, a new file inherits the access rules of its directory.
+"""
 
 import os
 import stat
 import sys
 from contextlib import suppress
 from pathlib import Path
+
+
+def process_owner() -> str:
+    """A text that tells the user of this process from the other users of the machine."""
+    if hasattr(os, "getuid"):
+        return str(os.getuid())
+    return os.environ.get("USERNAME", "")  # Windows has no numeric ids, and Pyodide has no users.
 
 
 def copy_owner_and_mode(file: int, original: os.stat_result) -> None:

@@ -3,7 +3,8 @@
  * The site replaces this file by website/tab/connection.js, whose workers run in the browser.
  */
 
-import { contentOf } from "../server/api.js";
+import { contentOf, Refused } from "../server/api.js";
+import { ownerChecked } from "../server/owner.js";
 
 /** Whether the worker computes the stories of bugs. Otherwise they are files. */
 export const COMPUTES_STORIES = true;
@@ -32,7 +33,7 @@ class RemoteWorker extends EventTarget {
 
   constructor() {
     super();
-    const started = pageShown().then(() => this.#post(this.#address));
+    const started = ownerChecked.then(pageShown).then(() => this.#post(this.#address));
     this.#sent = started;
     started.then((response) => this.#read(response)).catch((error) => this.#fail(error));
     // A browser may keep a page for its Back button.
@@ -58,12 +59,13 @@ class RemoteWorker extends EventTarget {
 
   /** @param {string} address @param {string} [body] */
   async #post(address, body) {
-    const headers = { "X-Tfraft-Token": contentOf("tfraft-worker-token") };
+    // With any other Accept, jupyter-server-proxy holds a response back until it ends, and a worker's output never does.
+    const headers = { "X-Tfraft-Token": contentOf("tfraft-worker-token"), Accept: "text/event-stream" };
     const { signal } = this.#connection;
     const response = await fetch(address, { method: "POST", headers, body, signal }).catch(noAnswer);
     if (response.ok) return response;
-    const { detail = "" } = await response.json().catch(() => ({}));
-    throw new Error(`tf-raft has refused this page with status ${response.status}. ${detail}`);
+    const { message } = new Refused(await response.json().catch(() => ({})));
+    throw new Error(`tf-raft has refused this page with status ${response.status}. ${message}`);
   }
 
   /** @param {Response} response */

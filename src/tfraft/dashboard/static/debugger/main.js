@@ -4,6 +4,7 @@
  */
 
 import { ask, Refused } from "../server/api.js";
+import { ownerChecked } from "../server/owner.js";
 import { characterKeysSwitch, isSwitchedOff } from "../view/character_keys.js";
 import { byId, change, make, write } from "../view/dom.js";
 import { EventList } from "./event_list.js";
@@ -185,7 +186,8 @@ class DebuggerPage {
 }
 
 /** @param {object} body */
-function request(body) {
+async function request(body) {
+  await ownerChecked;
   return ask("POST", "v1/debugger", body);
 }
 

@@ -4,18 +4,23 @@ const TOKEN = "X-Tfraft-Token";
 
 const ABANDONED = "The server does not answer. The page has withdrawn the request, but it may have arrived before.";
 
+/** The server's hint for this problem tells programs to send the token. A page always sends one, so its own is old. */
+const WRONG_TOKEN = "urn:tf-raft:the-token-is-missing";
+const OUTDATED = "This page is from another run of tf-raft: reload this page.";
+
 /** Aborts the requests that are under way. */
 let underWay = new AbortController();
 
 /** An error response of the server (RFC 9457). */
 export class Refused extends Error {
-  /** @param {{title?: string, detail?: string, hint?: string, status?: number}} problem */
-  constructor({ title, detail, hint, status }) {
+  /** @param {{type?: string, title?: string, detail?: string, hint?: string, status?: number}} problem */
+  constructor({ type, title, detail, hint, status }) {
     const what = detail ?? title ?? "The server refuses the request without a reason.";
     // The page shows the status, so it omits the advice on how a program gets it.
     const advice = hint?.startsWith("GET /v1/status") ? "" : hint;
     // Neither is always a complete sentence: they start in lower case, and most have no full stop.
-    super(advice ? `${what.replace(/\.$/, "")}; ${advice}` : what);
+    const message = advice ? `${what.replace(/\.$/, "")}; ${advice}` : what;
+    super(type === WRONG_TOKEN ? OUTDATED : message);
     this.status = status;
   }
 }
