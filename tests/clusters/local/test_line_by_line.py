@@ -158,6 +158,13 @@ async def test_picture_links_to_a_dashboard_while_that_runs():
         assert "href" not in cluster._repr_html_()
 
 
+async def test_picture_on_jupyterhub_also_links_to_the_dashboard_through_the_proxy(monkeypatch):
+    monkeypatch.setenv("JUPYTERHUB_SERVICE_PREFIX", "/user/ada/")
+    async with QuickCluster(1) as cluster, Dashboard(cluster, "127.0.0.1:0") as dashboard:
+        port = dashboard.url.rpartition(":")[2]
+        assert f'href="/user/ada/proxy/{port}/"' in cluster._repr_html_()
+
+
 @pytest.mark.virtual_time
 async def test_status_prints_briefly():
     async with MemoryCluster(1) as cluster:
