@@ -7,6 +7,7 @@ others keep trying to get the lock, so one of them takes over when that process 
 
 import asyncio
 import atexit
+import inspect
 import logging
 import os
 import sys
@@ -20,6 +21,7 @@ from typing import Any, Final
 
 import msgspec
 
+from tfraft.adapters.state.lock import LOCK_NAME
 from tfraft.core.state import Role
 from tfraft.dashboard.of_server import run_dashboard_and_trace
 from tfraft.embedded import forks
@@ -44,6 +46,10 @@ logger = logging.getLogger(__name__)
 RESTART_PAUSE_S: Final = 2.0
 """The pause before a node restarts after an error that may be temporary, as a service manager would restart it."""
 
+_OLDER_CODE: Final = (
+    "%s is already running, and keeps the classes that it was started with. To run edited methods, restart the whole "
+    "program, or the notebook's kernel. To avoid that, see docs/reference/embedded.md#editing-a-class"
+)
 _GREEN_THREADS: Final = (
     ("gevent", "gevent.monkey", "is_module_patched", "threading"),
     ("eventlet", "eventlet.patcher", "is_monkey_patched", "thread"),
@@ -181,9 +187,15 @@ class NodeThread:
                 return ServerDirectory.open(self._settings.data_path, self._settings.id)
             except DataLocked as error:
                 if not self.ready.done():
-                    logger.info("%s runs in another process, and this one stands by: %s", self._settings.id, error)
+                    self._report_standby(error)
                 self._set_ready()
             await asyncio.sleep(LOCK_RETRY_S)
+
+    def _report_standby(self, error: DataLocked) -> None:
+        if _may_run_older_code(self._settings.data_path / LOCK_NAME, self._classes):
+            logger.warning(_OLDER_CODE, self._settings.id)
+        else:
+            logger.info("%s runs in another process, and this one stands by: %s", self._settings.id, error)
 
     @asynccontextmanager
     async def _while_node_runs(self, node: RaftNode, guards: Guards) -> AsyncIterator[None]:
@@ -206,6 +218,25 @@ class NodeThread:
             details = None if isinstance(error, TfRaftError) else error
             logger.error("%s has failed, and %s: %s", self._settings.id, outcome, error, exc_info=details)
         self.error = error
+
+
+def _may_run_older_code(lock: Path, classes: Sequence[type[ReplicatedBase]]) -> bool:
+    """Whether this process or its parent has taken the `lock`, and one of the `classes` may have been edited since.
+
+    Such a node outlives each edit: it is that of an earlier run of a notebook cell, or of the parent of a reloader.
+    The holder alone does not show that, because the workers of `uvicorn.run` also import what their parent has run. Nor
+    do the times alone: during a graceful restart, new workers stand by until the old ones have ended."""
+    try:
+        if int(lock.read_bytes()) not in (os.getpid(), os.getppid()):
+            return False
+        locked_at_s = lock.stat().st_mtime
+    except (OSError, ValueError):  # The holder has not written its process id yet.
+        return False
+    bases = [base for cls in classes for base in cls.__mro__ if base is not object]
+    try:
+        return any(os.path.getmtime(inspect.getfile(base)) > locked_at_s for base in bases)
+    except (OSError, TypeError):  # A class in a notebook has no file.
+        return True
 
 
 def _check_real_threads() -> None:
