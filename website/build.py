@@ -3,6 +3,7 @@
 index.html   the introduction, the lessons and the live cluster; `live/` has its files, and the same page
 museum/      the gallery of bugs
 learn/       the course
+licences.txt the notices of all packages whose files the site contains
 website/     the first page of the manual, whose other pages have the paths that they have in the repository
 
 All links are relative, so the folder works under any path of any web server.
@@ -20,6 +21,7 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from website.course import build as course
+from website.licences import manual_notices, write_licences
 from website.museum import build as museum
 from website.tab import build as tab
 
@@ -30,10 +32,12 @@ PORT: Final = 8000
 def build(site: Path, *, with_answers: bool = True) -> None:
     """Write the site into a folder that is new, or holds an older site."""
     print("Building the cluster, the museum, the course and the manual; this takes about a minute ...", flush=True)
-    tab.build(site / "live", with_answers=with_answers)
+    notices = tab.build(site / "live", with_answers=with_answers)
     museum.build(site / "museum")
-    course.build(site / "learn", with_answers=with_answers)
+    notices += course.build(site / "learn", with_answers=with_answers)
     _build_manual(site)
+    notices += manual_notices(site / "_static")
+    write_licences(site / "licences.txt", notices)
     (site / "index.html").write_text(tab.page(site / "live", from_root=True), encoding="utf-8")
     # Without this file, GitHub Pages leaves out the folders whose names start with an underscore.
     (site / ".nojekyll").touch()

@@ -20,14 +20,15 @@ from tfraft.course.guidance import hints_for
 from tfraft.course.syllabus import SYLLABUS, AnyStep, milestones_of, seeds_of
 from website.course.task import task_and_code
 from website.frame import framed, replaced
+from website.licences import bundle_notices
 
 HERE: Final = Path(__file__).parent
 PAGE: Final = HERE / "page"
 STATIC: Final = HERE.parents[1] / "src" / "tfraft" / "dashboard" / "static"
 
 
-def build(site: Path, *, with_answers: bool = True) -> None:
-    """Write the page into `site`, which must not exist yet or hold an older one."""
+def build(site: Path, *, with_answers: bool = True) -> list[str]:
+    """Write the page into `site`, which must not exist yet or hold an older one. Returns the licence notices."""
     live = site.parent / "live"
     shutil.rmtree(site, ignore_errors=True)
     site.mkdir(parents=True)
@@ -35,7 +36,7 @@ def build(site: Path, *, with_answers: bool = True) -> None:
         shutil.copy(PAGE / name, site)
     for name in ("checks.py", "running.py"):
         shutil.copy(HERE / name, site)
-    _bundle(site)
+    notices = _bundle(site)
     steps = [_step(step, with_answers) for step in SYLLABUS.values()]
     (site / "steps.json").write_text(json.dumps(steps), encoding="utf-8")
     (site / "sandbox.html").write_text(_sandbox(), encoding="utf-8")
@@ -46,10 +47,11 @@ def build(site: Path, *, with_answers: bool = True) -> None:
     (site / "index.html").write_text(framed(index, "../", "Course"), encoding="utf-8")
     (site / "replay.html").write_text(_replay(site.name), encoding="utf-8")
     (site / "run.html").write_text(_run_page(site.name, download), encoding="utf-8")
+    return notices
 
 
-def _bundle(site: Path) -> None:
-    """Write one script for each page; that of the course includes the editor."""
+def _bundle(site: Path) -> list[str]:
+    """Write one script for each page; that of the course includes the editor. Returns the licence notices."""
     with TemporaryDirectory() as name:
         scratch = Path(name)
         for file in ("package.json", "package-lock.json"):
@@ -59,7 +61,8 @@ def _bundle(site: Path) -> None:
         esbuild = scratch / "node_modules" / ".bin" / "esbuild"
         options = ("--bundle", "--minify", "--format=esm", "--target=es2022", "--log-level=warning")
         pages = (str(scratch / "page" / name) for name in ("main.js", "run.js"))
-        _execute(str(esbuild), *pages, *options, f"--outdir={site}")
+        _execute(str(esbuild), *pages, *options, f"--outdir={site}", f"--metafile={scratch / 'meta.json'}")
+        return bundle_notices(scratch / "meta.json")
 
 
 def _step(step: AnyStep, with_answers: bool) -> dict[str, Any]:
