@@ -55,6 +55,19 @@ export class Editor {
     this.#isUser = true;
   }
 
+  /**
+   * Show the text that another tab has saved, and leave the cursor where it is.
+   *
+   * This cannot be undone: an undo that was meant for a typing error would remove all the work of the other tab.
+   *
+   * @param {string} text
+   */
+  follow(text) {
+    const { head } = this.view.state.selection.main;
+    this.open(text);
+    this.view.dispatch({ selection: { anchor: Math.min(head, this.view.state.doc.length) } });
+  }
+
   /** Replace the text, so that the user can undo it. @param {string} text */
   replace(text) {
     this.view.dispatch({ changes: { from: 0, to: this.view.state.doc.length, insert: text } });

@@ -5,7 +5,7 @@ import { Editor } from "./editor.js";
 import { linkTo, readLink } from "./link.js";
 import { Python } from "./python.js";
 import { Results, byId } from "./results.js";
-import { recall, remember } from "./store.js";
+import { codeToEdit, recall, remember, saveCode, unsavedSteps } from "./store.js";
 
 /**
  * @typedef {object} Step
@@ -57,12 +57,13 @@ class Course {
     this.stop();
     this.step = step;
     this.#isShared = shared !== null;
-    const code = shared ?? recall(step.name).code;
+    const code = shared ?? codeToEdit(step.name);
     const isWaiting = code === undefined && Object.keys(this.#earlierCode(step)).length > 0;
     this.editor.open(isWaiting ? WAITING : (code ?? step.start), this.#isShared || isWaiting);
     const opening = isWaiting ? this.#startOf(step) : Promise.resolve(null);
     const opened = opening.then((start) => {
-      if (start !== null && this.#opening === opened) this.editor.open(start);
+      // An upload may have given the step its code meanwhile.
+      if (start !== null && this.#opening === opened) this.editor.open(codeToEdit(step.name) ?? start);
     });
     this.#opening = opened;
     byId("hint").hidden = !Object.keys(step.hints).length;
@@ -156,9 +157,20 @@ class Course {
 
   /** @param {string} text */
   #save(text) {
-    if (!this.#isShared && !remember(this.step.name, { code: text })) {
-      this.results.say("This browser does not keep your code: download it.");
+    if (this.#isShared) return;
+    saveCode(this.step.name, text);
+    this.#showProgress();
+  }
+
+  /** Show what other tabs have saved. The code of a link, and code that this tab could not save, stay in the editor. */
+  #followOtherTabs() {
+    const code = this.#isShared ? undefined : codeToEdit(this.step.name);
+    if (code !== undefined && code !== this.editor.text) {
+      this.#opening = Promise.resolve();
+      this.editor.follow(code);
     }
+    this.#showHints();
+    this.#showProgress();
   }
 
   /** @param {Step} step @param {number} number */
@@ -179,8 +191,11 @@ class Course {
     }
     const isWhole = this.step.name === "node" && recall("node").finished;
     const hasCore = recall("persistence").finished || (recall("election").finished && recall("log").finished);
-    byId("run").hidden = !isWhole && !hasCore;
+    const unsaved = unsavedSteps();
+    // That page takes the code from the storage, so it would run older code, or none.
+    byId("run").hidden = (!isWhole && !hasCore) || unsaved.length > 0;
     byId("run").setAttribute("href", isWhole ? "run.html?node" : "run.html");
+    showUnsaved(unsaved);
   }
 
   #listen() {
@@ -198,6 +213,12 @@ class Course {
       "shared-close": () => this.open(this.step),
     };
     for (const [id, action] of Object.entries(actions)) byId(id).addEventListener("click", () => void action());
+    addEventListener("storage", () => this.#followOtherTabs());
+    // A page in the back/forward cache misses the events of the storage.
+    addEventListener("pageshow", ({ persisted }) => persisted && this.#followOtherTabs());
+    addEventListener("beforeunload", (event) => {
+      if (unsavedSteps().length) event.preventDefault();
+    });
     const file = /** @type {HTMLInputElement} */ (byId("file"));
     file.addEventListener("change", async () => {
       const [chosen] = file.files ?? [];
@@ -261,12 +282,22 @@ class Course {
 
   async #keep() {
     const code = this.editor.text;
-    const own = recall(this.step.name).code ?? this.step.start;
+    const step = this.step;
+    const own = codeToEdit(step.name) ?? step.start;
     const text = "Your own code for this step is lost.";
-    if (own !== this.step.start && !(await confirmed("Replace your code?", text, "Replace it"))) return;
-    remember(this.step.name, { code });
-    this.open(this.step);
+    if (own !== step.start && !(await confirmed("Replace your code?", text, "Replace it"))) return;
+    saveCode(step.name, code);
+    this.open(step);
   }
+}
+
+/** Warn for as long as there are steps whose code is not saved. @param {string[]} steps */
+function showUnsaved(steps) {
+  const warning = byId("unsaved");
+  const text = `This browser has not saved your code for: ${steps.join(", ")}. Download it before you leave this page.`;
+  warning.hidden = !steps.length;
+  // A screen reader would repeat the warning after each key.
+  if (warning.textContent !== text) warning.textContent = text;
 }
 
 /** Ask the user. @param {string} question @param {string} text @param {string} yes @returns {Promise<boolean>} */

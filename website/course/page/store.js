@@ -1,37 +1,105 @@
-/** What this browser remembers of the course: the code, the hints shown so far, the milestone, and the finished steps. */
+/** What this browser remembers of the course: the code, the hints shown so far, the milestone, and the finished steps.
+ *
+ * All tabs share the storage. Each field of each step has its own key, so a tab writes only what it has changed. With
+ * one key for everything, a check that ends in one tab could write back the old code of another.
+ *
+ * A tab replaces stored code only if its editor has shown that code. Whatever it cannot store, for that reason or
+ * because the storage is full or forbidden, it keeps in memory while the page lives.
+ */
 
+/** Earlier releases stored one object with all steps under this key. It is still read, but never written. */
 const KEY = "tf-raft learn";
+const FIELDS = ["code", "hints", "milestone", "finished"];
 
-/** @typedef {{code?: string, hints?: number, milestone?: string, finished?: boolean}} Known */
+/** @typedef {{hints?: number, milestone?: string, finished?: boolean}} Progress */
+/** @typedef {Progress & {code?: string}} Known */
 
-/** @returns {Record<string, Known>} */
-function read() {
+/** The values that are not in the storage, by key. @type {Map<string, unknown>} */
+const unsaved = new Map();
+/** For each step that the editor has shown, the stored code on which its text is based. @type {Map<string, unknown>} */
+const editedFrom = new Map();
+
+const keyOf = (/** @type {string} */ step, /** @type {string} */ field) => `${KEY}/${step}/${field}`;
+
+/** The value of a JSON text; undefined if the text is missing or damaged. @param {string | null} text */
+function parsed(text) {
   try {
-    const known = JSON.parse(localStorage.getItem(KEY) ?? "{}");
-    return typeof known === "object" && known !== null ? known : {};
+    return JSON.parse(text ?? "");
   } catch {
-    return {};
+    return undefined;
   }
+}
+
+/** A stored value. Throws if the storage is forbidden. @param {string} step @param {string} field */
+function stored(step, field) {
+  return parsed(localStorage.getItem(keyOf(step, field))) ?? parsed(localStorage.getItem(KEY))?.[step]?.[field];
 }
 
 /** What is remembered of a step. @param {string} step @returns {Known} */
 export function recall(step) {
-  return read()[step] ?? {};
+  /** @type {Record<string, unknown>} */
+  const known = {};
+  for (const field of FIELDS) {
+    try {
+      known[field] = unsaved.get(keyOf(step, field)) ?? stored(step, field);
+    } catch {
+      // The storage is forbidden.
+    }
+  }
+  return known;
+}
+
+/** Remember the progress in a step. @param {string} step @param {Progress} progress */
+export function remember(step, progress) {
+  for (const [field, value] of Object.entries(progress)) {
+    const key = keyOf(step, field);
+    try {
+      localStorage.setItem(key, JSON.stringify(value));
+      unsaved.delete(key);
+    } catch {
+      unsaved.set(key, value);
+    }
+  }
+}
+
+/** The code of a step, if it has any. From now on, `saveCode` may replace it. @param {string} step */
+export function codeToEdit(step) {
+  const { code } = recall(step);
+  if (!unsaved.has(keyOf(step, "code"))) editedFrom.set(step, code);
+  return code;
+}
+
+/** The steps whose code is lost when this page closes. */
+export function unsavedSteps() {
+  return [...editedFrom.keys()].filter((step) => unsaved.has(keyOf(step, "code")));
 }
 
 /**
- * Remember something of a step. Returns false if the browser does not allow it.
+ * Remember the code of a step, and try again to store that of the other unsaved steps.
  *
- * @param {string} step
- * @param {Known} news
+ * @param {string} step  `codeToEdit` must have been called for it.
+ * @param {string} code
  */
-export function remember(step, news) {
-  const known = read();
-  known[step] = { ...known[step], ...news };
-  try {
-    localStorage.setItem(KEY, JSON.stringify(known));
-    return true;
-  } catch {
-    return false;
+export function saveCode(step, code) {
+  unsaved.set(keyOf(step, "code"), code);
+  for (const name of unsavedSteps()) {
+    try {
+      storeCode(name);
+    } catch {
+      // The storage is full or forbidden, so the step stays unsaved.
+    }
   }
+}
+
+/** Move unsaved code to the storage, unless another tab has put other code there. @param {string} step */
+function storeCode(step) {
+  const key = keyOf(step, "code");
+  const code = unsaved.get(key);
+  const current = stored(step, "code");
+  if (current !== code) {
+    if (current !== undefined && current !== editedFrom.get(step)) return;
+    localStorage.setItem(key, JSON.stringify(code));
+  }
+  editedFrom.set(step, code);
+  unsaved.delete(key);
 }

@@ -4,12 +4,28 @@ import { make } from "./dom.js";
 
 const STORAGE_KEY = "tfraft-character-keys";
 const checkbox = make("input", { type: "checkbox", checked: true });
-try {
-  checkbox.checked = localStorage.getItem(STORAGE_KEY) !== "false";
-  checkbox.addEventListener("change", () => localStorage.setItem(STORAGE_KEY, String(checkbox.checked)));
-} catch {
-  // The storage is forbidden, so the choice lasts until the page is loaded again.
+
+function load() {
+  try {
+    checkbox.checked = localStorage.getItem(STORAGE_KEY) !== "false";
+  } catch {
+    // The storage is forbidden.
+  }
 }
+
+function save() {
+  try {
+    localStorage.setItem(STORAGE_KEY, String(checkbox.checked));
+  } catch {
+    // The storage is full or forbidden, so the choice lasts until the user leaves the page.
+  }
+}
+
+load();
+checkbox.addEventListener("change", save);
+addEventListener("storage", ({ key }) => key === STORAGE_KEY && load());
+// A page in the back/forward cache misses the events of the storage.
+addEventListener("pageshow", ({ persisted }) => persisted && load());
 
 export const characterKeysSwitch = make("label", {}, checkbox, " One-character shortcuts");
 

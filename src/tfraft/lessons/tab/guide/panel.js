@@ -18,7 +18,7 @@ import { INTRODUCTION } from "./introduction.js";
 import { restart } from "./lab.js";
 import { LessonView } from "./lesson_view.js";
 import { ServerDataView } from "./server_data.js";
-import { isSolved, markSolved } from "./solved.js";
+import { markSolved, tickOf } from "./solved.js";
 import { formatted } from "./steps.js";
 
 const LESSONS = [...BASICS, ...EXTENSIONS];
@@ -124,12 +124,7 @@ class Guide {
 
   #list() {
     const items = LESSONS.map(({ summary }, row) =>
-      make(
-        "li",
-        {},
-        make("a", { href: `#lesson=${row + 1}` }, TUTORIAL[row].title, isSolved(row + 1) ? " ✓" : ""),
-        summary,
-      ),
+      make("li", {}, make("a", { href: `#lesson=${row + 1}` }, TUTORIAL[row].title, tickOf(row + 1)), summary),
     );
     const about = "Each takes five minutes: you predict, watch a real cluster, and see a bug break the rule.";
     const next = make(

@@ -1,9 +1,15 @@
-/** Remembers in the browser which exercises the reader has solved. Without storage, the lessons still work. */
+/** Remembers in the browser which exercises the reader has solved. Without storage, it does so while the page lives. */
 
 const keyOf = (/** @type {number} */ lesson) => `tfraft-lesson-${lesson}`;
 
+/** @type {Set<number>} */
+const solvedHere = new Set();
+/** The latest tick of each lesson. @type {Map<number, Text>} */
+const ticks = new Map();
+
 /** @param {number} lesson */
 export function markSolved(lesson) {
+  solvedHere.add(lesson);
   try {
     localStorage.setItem(keyOf(lesson), "solved");
   } catch {
@@ -12,10 +18,26 @@ export function markSolved(lesson) {
 }
 
 /** @param {number} lesson */
-export function isSolved(lesson) {
+function isSolved(lesson) {
   try {
-    return localStorage.getItem(keyOf(lesson)) !== null;
+    return solvedHere.has(lesson) || localStorage.getItem(keyOf(lesson)) !== null;
   } catch {
     return false;
   }
 }
+
+/** A text that is empty until the lesson is solved, in this tab or in another. @param {number} lesson */
+export function tickOf(lesson) {
+  const tick = new Text();
+  ticks.set(lesson, tick);
+  showTicks();
+  return tick;
+}
+
+function showTicks() {
+  for (const [lesson, tick] of ticks) tick.data = isSolved(lesson) ? " ✓" : "";
+}
+
+addEventListener("storage", showTicks);
+// A page in the back/forward cache misses the events of the storage.
+addEventListener("pageshow", showTicks);
