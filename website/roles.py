@@ -25,7 +25,7 @@ Changes = dict[tuple[str, str], set[str]]
 """The transitions from one role to another."""
 Sent = dict[str, Counter[str]]
 """The number of messages sent in each role, by kind."""
-OF_ROLE: Final = 0.1
+OF_ROLE: Final = 0.05
 """Minimum share of a kind of message for a role. A few are sent after a role change, because they waited for the
 disk."""
 
