@@ -192,13 +192,38 @@ def test_code_of_an_earlier_release_can_be_continued(site):
     known = json.dumps({"election": {"code": "# old", "finished": True}, "log": {"code": "# log"}})
 
     async def story():
-        async with first_tab(site, script=f"localStorage.setItem('tf-raft learn', {known!r})") as page:
+        async with first_tab(site, script=f"localStorage['tf-raft learn'] ??= {known!r}") as page:
             await expect(editor(page)).to_have_text("# old")
             await write(page, "# new")
             await page.reload()
             await expect(editor(page)).to_have_text("# new")
             await expect(step(page, "election")).to_have_attribute("data-finished", "")
             await expect_saved(page, "log", "# log")
+
+    run(story(), LIMIT_S)
+
+
+def test_code_that_an_open_tab_of_an_earlier_release_saves_is_followed(site):
+    known = json.dumps({"election": {"code": "# from the old tab"}})
+
+    async def story():
+        async with first_tab(site) as page:
+            await write(page, "# from the new tab")
+            await (await another_tab(page)).evaluate("known => localStorage.setItem('tf-raft learn', known)", known)
+            await expect(editor(page)).to_have_text("# from the old tab")
+
+    run(story(), LIMIT_S)
+
+
+def test_code_outlasts_a_cleared_storage_with_a_warning(site):
+    async def story():
+        async with first_tab(site) as page:
+            await write(page, "# mine")
+            await (await another_tab(page)).evaluate("localStorage.clear()")
+            await expect(warning(page)).to_be_visible()
+            await step(page, "log").click()
+            await step(page, "election").click()
+            await expect(editor(page)).to_have_text("# mine")
 
     run(story(), LIMIT_S)
 

@@ -294,7 +294,9 @@ class Course {
 /** Warn for as long as there are steps whose code is not saved. @param {string[]} steps */
 function showUnsaved(steps) {
   const warning = byId("unsaved");
-  const text = `This browser has not saved your code for: ${steps.join(", ")}. Download it before you leave this page.`;
+  const text =
+    `This browser has not saved your code for: ${steps.join(", ")}. Download it before you leave this page. ` +
+    "The storage is full, forbidden or cleared, or another tab has saved other code.";
   warning.hidden = !steps.length;
   // A screen reader would repeat the warning after each key.
   if (warning.textContent !== text) warning.textContent = text;

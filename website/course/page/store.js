@@ -1,13 +1,14 @@
 /** What this browser remembers of the course: the code, the hints shown so far, the milestone, and the finished steps.
  *
- * All tabs share the storage. Each field of each step has its own key, so a tab writes only what it has changed. With
- * one key for everything, a check that ends in one tab could write back the old code of another.
+ * All tabs share the storage. The code of all steps is under one key, where a tab of an earlier release also reads and
+ * writes it. Each field of the progress has its own key: otherwise a check that ends in one tab could write back the
+ * old code while the student types in another.
  *
  * A tab replaces stored code only if its editor has shown that code. Whatever it cannot store, for that reason or
  * because the storage is full or forbidden, it keeps in memory while the page lives.
  */
 
-/** Earlier releases stored one object with all steps under this key. It is still read, but never written. */
+/** Has one object with all steps. Earlier releases also stored the progress in it. */
 const KEY = "tf-raft learn";
 const FIELDS = ["code", "hints", "milestone", "finished"];
 
@@ -64,8 +65,11 @@ export function remember(step, progress) {
 
 /** The code of a step, if it has any. From now on, `saveCode` may replace it. @param {string} step */
 export function codeToEdit(step) {
+  const key = keyOf(step, "code");
+  const isErased = recall(step).code === undefined && editedFrom.get(step) !== undefined;
+  if (isErased) unsaved.set(key, editedFrom.get(step)); // The storage has been cleared, so only this page has the code.
   const { code } = recall(step);
-  if (!unsaved.has(keyOf(step, "code"))) editedFrom.set(step, code);
+  if (!unsaved.has(key)) editedFrom.set(step, code);
   return code;
 }
 
@@ -98,7 +102,9 @@ function storeCode(step) {
   const current = stored(step, "code");
   if (current !== code) {
     if (current !== undefined && current !== editedFrom.get(step)) return;
-    localStorage.setItem(key, JSON.stringify(code));
+    const steps = { ...parsed(localStorage.getItem(KEY)) };
+    steps[step] = { ...steps[step], code };
+    localStorage.setItem(KEY, JSON.stringify(steps));
   }
   editedFrom.set(step, code);
   unsaved.delete(key);
