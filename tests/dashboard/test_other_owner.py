@@ -149,6 +149,30 @@ def test_lesson_warns_before_it_leads_to_another_user(tab_of_ada, role, name):
     run(story(), LIMIT_S)
 
 
+def test_new_tab_warns_if_the_address_has_passed_to_another_user(tab_of_ada):
+    async def story():
+        async with tab_of_ada(debugger) as (port, page):
+            await expect(page.get_by_role("alert")).to_contain_text("has answered")
+            await port.pass_to(BOB, started)
+            new_tab = await page.context.new_page()
+            await new_tab.goto(page.url)
+            await expect_only_the_warning(new_tab)
+
+    run(story(), LIMIT_S)
+
+
+def test_shortcuts_do_not_act_behind_the_warning(tab_of_ada):
+    async def story():
+        async with tab_of_ada(started) as (port, page):
+            await expect(leader_in(page)).to_be_visible()
+            await port.pass_to(BOB, started)
+            await expect_only_the_warning(page)
+            await page.keyboard.press("?")
+            await expect(page.locator("dialog[open]")).to_have_count(0)
+
+    run(story(), LIMIT_S)
+
+
 def test_debugger_says_to_reload_the_page_after_a_restart(tab_of_ada):
     async def story():
         async with tab_of_ada(debugger) as (port, page):

@@ -3,6 +3,8 @@
  * On a shared machine, a port that one user frees goes to the next. An open page cannot change anything there, because
  * its token is of the earlier run. But a newly loaded page can. So each page names its *owner*, the user who runs it.
  * The tab remembers the owner of each address, and a page with another owner does not start until the user agrees.
+ * A new tab takes the owner that the browser has last seen there. That leaves out `tf-raft serve`, or each change between
+ * one's own local cluster and one's own servers would get a warning, also weeks later.
  *
  * This prevents mistakes, and is no access control: the server refuses nobody.
  */
@@ -44,7 +46,7 @@ async function currentOwner() {
 
 function rememberedOwner() {
   try {
-    return sessionStorage.getItem(KEY);
+    return sessionStorage.getItem(KEY) ?? (OWNER === ANY_SERVER ? null : localStorage.getItem(KEY));
   } catch {
     // The browser refuses storage. The name of a window also survives a reload.
     return window.name.startsWith(KEY) ? window.name.slice(KEY.length) : null;
@@ -55,6 +57,7 @@ function rememberedOwner() {
 function rememberOwner(owner) {
   try {
     sessionStorage.setItem(KEY, owner);
+    if (owner !== ANY_SERVER) localStorage.setItem(KEY, owner);
   } catch {
     window.name = KEY + owner;
   }
@@ -65,6 +68,8 @@ function showWarning() {
   if ("otherOwner" in document.body.dataset) return;
   document.body.dataset.otherOwner = "";
   for (const dialog of document.querySelectorAll("dialog")) dialog.close(); // An open one would disable the button.
+  // The shortcuts of the hidden page must not act, or open a dialog.
+  addEventListener("keydown", (event) => event.stopImmediatePropagation(), { capture: true });
   const click = () => {
     rememberOwner("");
     location.reload();
@@ -74,8 +79,9 @@ function showWarning() {
       "section",
       { id: "other-owner", role: "alert" },
       make("h1", {}, "This may be another user's tf-raft"),
-      make("p", {}, "The tf-raft that this tab showed has ended, and another one now has its address."),
+      make("p", {}, "Another tf-raft has taken over this address. A classmate or colleague may have started it."),
       make("p", {}, "Look in your terminal or notebook, and open the address that your own tf-raft has printed."),
+      make("p", {}, "If it is this address, as after your own change between start and serve, you can go on."),
       make("button", { type: "button", click }, "Use this one anyway"),
     ),
   );
