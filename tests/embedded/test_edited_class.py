@@ -62,6 +62,16 @@ def test_a_second_node_warns_only_if_its_process_or_parent_runs_a_class_that_was
     assert is_warned_on_start(nodes, cls, caplog) == is_warned
 
 
+def test_a_second_node_warns_if_another_module_was_edited(nodes, tmp_path, monkeypatch, caplog):
+    nodes.start(objects=[new_tally()])
+    helper = tmp_path / "edited.py"
+    helper.touch()
+    class_in(helper, monkeypatch)
+    edited_at_s = (nodes.site.data("n1") / LOCK_NAME).stat().st_mtime + 1
+    os.utime(helper, (edited_at_s, edited_at_s))
+    assert is_warned_on_start(nodes, new_tally(), caplog)
+
+
 def test_a_second_node_warns_if_its_class_has_no_file(nodes, monkeypatch, caplog):
     nodes.start(objects=[class_in(None, monkeypatch)])
     assert is_warned_on_start(nodes, class_in(None, monkeypatch), caplog)

@@ -1,7 +1,9 @@
 """A class that is reloaded or defined again never gives a wrong answer, and its error says what to do."""
 
+import sys
 from dataclasses import make_dataclass
 from enum import Enum
+from types import ModuleType
 
 import pytest
 
@@ -10,12 +12,18 @@ from tests.objects.hosts import Hosts
 from tests.objects.reloading import new_tally, reload_in_place
 from tfraft import Refused, TypeMismatch, query
 
+AUTORELOAD = "IPython.extensions.autoreload"
 ADVICE = "Tally was changed while in use, as by %autoreload: restart Python"
 
 
 def edit_default(cls):
     """What IPython 9 does if only a default has been edited."""
     cls.total = 100
+
+
+@pytest.fixture
+def with_autoreload(monkeypatch):
+    monkeypatch.setitem(sys.modules, AUTORELOAD, ModuleType(AUTORELOAD))
 
 
 def hosts_with_five(*classes):
@@ -26,7 +34,7 @@ def hosts_with_five(*classes):
 
 
 @pytest.mark.parametrize("reload", [reload_in_place, edit_default])
-def test_a_reloaded_class_refuses_a_query_instead_of_returning_the_default(reload):
+def test_a_reloaded_class_refuses_a_query_instead_of_returning_the_default(reload, with_autoreload):
     tally = new_tally().in_memory()
     tally.add.blocking(5)
     reload(type(tally))
@@ -43,8 +51,16 @@ def test_a_new_object_of_a_reloaded_class_works_and_the_old_one_stays_refused():
         old.add.blocking(1)
 
 
-def test_a_default_can_be_patched_while_its_field_has_no_data(monkeypatch):
+def test_a_default_can_be_patched_while_its_field_has_no_data(monkeypatch, with_autoreload):
     tally = new_tally().in_memory()
+    monkeypatch.setattr(type(tally), "total", 3)
+    assert tally.read.blocking() == 3
+
+
+def test_a_field_with_data_can_be_patched_by_a_test(monkeypatch):
+    monkeypatch.delitem(sys.modules, AUTORELOAD, raising=False)
+    tally = new_tally().in_memory()
+    tally.add.blocking(5)
     monkeypatch.setattr(type(tally), "total", 3)
     assert tally.read.blocking() == 3
 
@@ -87,11 +103,11 @@ def test_leadership_stays_if_all_servers_have_the_reloaded_class():
 
 def test_a_record_that_is_defined_again_is_refused_with_advice():
     first, second = (make_dataclass("Item", [("count", int)]) for _ in range(2))
-    with pytest.raises(TypeMismatch, match="two classes are named `Item`: define it once, in an imported module"):
+    with pytest.raises(TypeMismatch, match="two classes are named `Item`: move it to a module of its own"):
         echoing(first).echo.blocking(second(1))
 
 
 def test_an_enum_that_is_defined_again_is_refused_with_advice():
     first, second = (Enum("Size", ["SMALL"]) for _ in range(2))
-    with pytest.raises(TypeMismatch, match="two classes are named `Size`: define it once, in an imported module"):
+    with pytest.raises(TypeMismatch, match="two classes are named `Size`: move it to a module of its own"):
         echoing(first).echo.blocking(second.SMALL)

@@ -221,7 +221,7 @@ class NodeThread:
 
 
 def _may_run_older_code(lock: Path, classes: Sequence[type[ReplicatedBase]]) -> bool:
-    """Whether this process or its parent has taken the `lock`, and one of the `classes` may have been edited since.
+    """Whether this process or its parent has taken the `lock`, and the code of the `classes` may have changed since.
 
     Such a node outlives each edit: it is that of an earlier run of a notebook cell, or of the parent of a reloader.
     The holder alone does not show that, because the workers of `uvicorn.run` also import what their parent has run. Nor
@@ -232,11 +232,18 @@ def _may_run_older_code(lock: Path, classes: Sequence[type[ReplicatedBase]]) -> 
         locked_at_s = lock.stat().st_mtime
     except (OSError, ValueError):  # The holder has not written its process id yet.
         return False
-    bases = [base for cls in classes for base in cls.__mro__ if base is not object]
-    try:
-        return any(os.path.getmtime(inspect.getfile(base)) > locked_at_s for base in bases)
-    except (OSError, TypeError):  # A class in a notebook has no file.
+    if any(_edited_at_s(sys.modules.get(cls.__module__)) is None for cls in classes):  # As in a notebook.
         return True
+    # A method can call any module.
+    return bool(classes) and any((_edited_at_s(module) or 0) > locked_at_s for module in list(sys.modules.values()))
+
+
+def _edited_at_s(module: object) -> float | None:
+    """When the file of a module was last changed; None if it has none."""
+    try:
+        return os.path.getmtime(inspect.getattr_static(module, "__file__"))  # `getattr` would load a lazy module.
+    except (AttributeError, OSError, TypeError):
+        return None
 
 
 def _check_real_threads() -> None:
