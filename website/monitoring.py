@@ -296,12 +296,15 @@ def _panel(number: int, chart: Chart) -> dict[str, Any]:
 def _query(chart: Chart) -> str:
     """The expression of a panel, with the first 8 characters of the cluster's id as a label.
 
-    One job of Prometheus may scrape several clusters, whose servers have the same names. A server that has never
-    reported its cluster is shown without that label."""
+    One job of Prometheus may scrape several clusters, whose servers have the same names. A cluster without stored data
+    has no id. All its nodes are one target, so it gets the address instead. A server that has never reported its
+    cluster is shown without the label."""
     server = "job, namespace, instance, node"
     info = f"topk by ({server}) (1, last_over_time(tfraft_cluster_info[5m]))"
     short_id = f'label_replace({info}, "cluster_id", "$1", "cluster_id", "(.{{8}}).*")'
-    query = f"({chart.expression}) * on ({server}) group_left (cluster_id) {short_id}"
+    name = f'label_join({short_id}, "cluster_id", "@", "cluster_id", "instance")'
+    name = f'label_replace({name}, "cluster_id", "$1$2", "cluster_id", "(.+)@.*|@(.*)")'
+    query = f"({chart.expression}) * on ({server}) group_left (cluster_id) {name}"
     query += f" or ignoring (cluster_id) ({chart.expression})"
     return f"sum by (job, namespace, cluster_id, {chart.sum_by}) ({query})" if chart.sum_by else query
 

@@ -113,6 +113,12 @@ def test_failures_from_before_the_first_scrape_are_not_shown_as_recent(series, t
     assert_result(only_afterwards, f"max({TARGETS['Failed Redis commands']['expr']})", 0, tmp_path)
 
 
+def test_clusters_without_an_id_are_not_added_up(series, tmp_path):
+    in_memory = {re.sub(r'cluster_id="\w+"', 'cluster_id=""', name): values for name, values in series.items()}
+    shown = f"round(max({TARGETS['Failed Redis commands']['expr']}) * {WINDOW_S})"
+    assert_result(in_memory, shown, FAILURES["first"], tmp_path)
+
+
 def test_servers_that_do_not_report_their_cluster_are_shown(series, tmp_path):
     without_ids = {name: values for name, values in series.items() if not name.startswith("tfraft_cluster_info")}
     assert_result(without_ids, f"count({TARGETS['Term']['expr']})", 6, tmp_path)
