@@ -89,3 +89,9 @@ def test_site_has_the_notices_of_all_its_parts(site_folder):
 @of_the_built_site
 def test_first_page_of_the_manual_links_to_the_licences(site_folder):
     assert 'href="../licences.txt"' in (site_folder / "website" / "index.html").read_text(encoding="utf-8")
+
+
+@of_the_built_site
+def test_notice_of_python_has_its_licence_text(site_folder):
+    text = (site_folder / "licences.txt").read_text(encoding="utf-8-sig")
+    assert re.search(r"https://github.com/python/cpython\n\nA. HISTORY OF THE SOFTWARE", text)
