@@ -3,7 +3,9 @@
 import ctypes
 import os
 import subprocess
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+
+from tests.support.server_processes import eventually
 
 CLONE_NEWNET = 0x40000000
 OPERATOR = "10.0.0.9"
@@ -54,13 +56,27 @@ def machines():
 
 @contextmanager
 def _inside(namespace):
-    """Move this thread, with the sockets and processes that it creates, into a network namespace."""
+    """Move this thread, with the sockets and processes that it creates, into a network namespace.
+
+    Threads that start meanwhile stay there. Those of gRPC live on, and all later tests of this process would find
+    their connections refused. So run tf-raft only in other processes."""
     with open("/proc/thread-self/ns/net", "rb") as before, open(f"/run/netns/{namespace}", "rb") as wanted:
         _enter(wanted)
         try:
             yield
         finally:
             _enter(before)
+        eventually(lambda: not _threads_in(wanted), "the end of the threads that the test has started in the namespace")
+
+
+def _threads_in(namespace_file):
+    namespace = f"net:[{os.fstat(namespace_file.fileno()).st_ino}]"
+    threads = []
+    for thread in os.listdir("/proc/self/task"):
+        with suppress(OSError):  # The thread has ended.
+            if os.readlink(f"/proc/self/task/{thread}/ns/net") == namespace:
+                threads.append(thread)
+    return threads
 
 
 def _enter(namespace_file):

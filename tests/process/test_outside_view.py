@@ -1,11 +1,8 @@
 """An operator outside the network of the servers, who reaches them only at other addresses than they advertise."""
 
-import asyncio
 import json
-import signal
 import subprocess
 import sys
-import time
 
 import pexpect
 import pytest
@@ -13,13 +10,7 @@ import pytest
 from tests.deploy.containers import needs_namespaces
 from tests.process.machines import machines
 from tests.support.recorder import DEADLINE_S
-from tests.support.server_processes import CALM, Site, eventually
-from tfraft.cli.output.json_lines import JsonOutput
-from tfraft.cli.prompt.event_watcher import EventWatcher
-from tfraft.cli.prompt.verb import Context
-from tfraft.cli.prompt.verbs.status import status
-from tfraft.cli.prompt.verbs.table import VERBS
-from tfraft.clusters.remote.cluster import RemoteCluster
+from tests.support.server_processes import CALM, eventually
 
 pytestmark = [pytest.mark.process, pytest.mark.slow]
 
@@ -87,21 +78,3 @@ def test_prompt_through_a_follower_waits_for_the_leader_and_not_for_a_quorum():
         terminal.expect("waiting for the leader, which cannot be reached from here")
     finally:
         terminal.close(force=True)
-
-
-def test_status_just_after_the_loss_of_the_majority_says_no_quorum(tmp_path):
-    async def status_after_the_end_of(servers):
-        lines = []
-        output = JsonOutput(lines.append)
-        for server in servers:
-            server.end(signal.SIGKILL)
-        async with RemoteCluster([site.address("n1")]) as cluster:
-            await status(Context(cluster, output, EventWatcher(time.time()), VERBS, DEADLINE_S), [])
-        output.end()
-        return json.loads(lines[0])["text"]
-
-    with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", CALM)
-        followers = [site.serve(server, "--join", site.address("n1"), CALM) for server in ("n2", "n3")]
-        site.wait_for_voters("n1", "n2", "n3")
-        assert asyncio.run(status_after_the_end_of(followers)).startswith("no quorum")
