@@ -34,7 +34,8 @@ class StartedTfRaft:
     def quit(self):
         """End the input, and return the error output that followed the banner."""
         self.process.stdin.close()
-        return self.process.stderr.read()
+        # If another test has the default port, the banner ends with a warning of two lines.
+        return re.sub(r"\Awarning +in use by .*\n.*\n", "", self.process.stderr.read())
 
 
 @contextmanager
