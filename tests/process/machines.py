@@ -1,6 +1,7 @@
 """Machines with their own addresses, as network namespaces. The test itself runs on one of them, like an operator."""
 
 import ctypes
+import faulthandler
 import os
 import subprocess
 from contextlib import ExitStack, contextmanager, suppress
@@ -66,6 +67,7 @@ def _inside(namespace):
             yield
         finally:
             _enter(before)
+        faulthandler.cancel_dump_traceback_later()  # pytest starts such a thread for each test.
         eventually(lambda: not _threads_in(wanted), "the end of the threads that the test has started in the namespace")
 
 

@@ -1,11 +1,12 @@
 """An operator outside the network of the servers, who reaches them only at other addresses than they advertise."""
 
 import json
+import os
 import subprocess
 import sys
 
-import pexpect
 import pytest
+from pexpect.fdpexpect import fdspawn
 
 from tests.deploy.containers import needs_namespaces
 from tests.process.machines import machines
@@ -71,10 +72,17 @@ def test_doctor_through_one_server_finds_only_that_the_others_are_out_of_reach(s
 @needs_namespaces
 @pytest.mark.usefixtures("hidden_cluster")
 def test_prompt_through_a_follower_waits_for_the_leader_and_not_for_a_quorum():
-    terminal = pexpect.spawn(TF_RAFT[0], [*TF_RAFT[1:], "prompt", "--connect", PUBLISHED["n2"]], timeout=DEADLINE_S)
-    try:
-        terminal.expect("> ")
-        terminal.send("SET a 1\r")
-        terminal.expect("waiting for the leader, which cannot be reached from here")
-    finally:
-        terminal.close(force=True)
+    # Not `pexpect.spawn`, which forks: after a fork, gRPC starts its threads again, and they would be in the namespace.
+    ours, theirs = os.openpty()
+    command = [*TF_RAFT, "prompt", "--connect", PUBLISHED["n2"]]
+    with (
+        subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs, start_new_session=True) as prompt,
+        fdspawn(ours, timeout=DEADLINE_S) as terminal,
+    ):
+        os.close(theirs)
+        try:
+            terminal.expect("> ")
+            terminal.send("SET a 1\r")
+            terminal.expect("waiting for the leader, which cannot be reached from here")
+        finally:
+            prompt.kill()
