@@ -27,8 +27,9 @@ def test_architecture_gives_the_size_of_each_package():
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=str)
-def test_changelog_gives_the_commit_of_each_release(release):
-    assert re.search(rf"\n## {release.package_version}\n\nCommit .*`{release.commit}`", PAGES["CHANGELOG.md"])
+def test_changelog_gives_the_commit_and_the_date_of_each_release(release):
+    heading = rf"\n## {release.package_version}\n\nCommit .*`{release.commit}` of \d{{4}}-\d\d-\d\d"
+    assert re.search(heading, PAGES["CHANGELOG.md"])
 
 
 def links_in(page):
