@@ -173,6 +173,12 @@ def open_descriptors() -> list[int]:
     return [int(name) for name in names]
 
 
+def may_have_open(pid: int, path: Path) -> bool:
+    """False if that process does not have the file open. Only Linux shows that, for processes of the same user."""
+    files = [os.path.realpath(descriptor) for descriptor in Path(f"/proc/{pid}/fd").glob("*")]
+    return not files or os.path.realpath(path) in files
+
+
 _FILES_WITHOUT_HARD_LIMIT: Final = (61_440, 24_576, 10_240)
 """The limits to try. macOS reports no hard limit, but refuses more than `kern.maxfilesperproc`, which by default is at
 least 10,240."""
