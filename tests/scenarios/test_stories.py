@@ -8,6 +8,7 @@ import pytest
 
 from tests.scenarios.stories import STORIES, contents, explanations, trace_of
 from tests.support.project import SOURCE
+from tfraft.lessons.page import lessons_page
 
 FOLDER = SOURCE / "dashboard" / "static" / "stories"
 ADVICE = "update the stories: make test ARGS='tests/scenarios --rewrite'"
@@ -36,6 +37,11 @@ def test_captions_only_mention_existing_servers(name: str) -> None:
     captions = " ".join(step["text"] for step in steps if step["action"] == "Tell")
     named = set(re.findall(r"\b[A-Za-z]\d\b", captions))
     assert named <= set(header["servers"])
+
+
+def test_story_that_opens_the_site_has_no_pre_votes() -> None:
+    name = re.search(r'"tfraft-meanwhile" content="(\w+)"', lessons_page())[1]
+    assert not re.search("PreVote|pre-", (FOLDER / f"{name}.jsonl").read_text(encoding="utf-8"))
 
 
 def test_dashboard_and_prompt_have_the_same_explanations_of_sections(rewrite: bool) -> None:
