@@ -143,7 +143,7 @@ test("a trace that cannot be read is refused with a sentence", () => {
     hello: /not a trace/,
     "{}": /not a trace/,
     [JSON.stringify({ ...HEADER, version: 2 })]: /version 2/,
-    [`${JSON.stringify(HEADER)}\n{`]: /Line 2/,
+    [`${JSON.stringify(HEADER)}\n{\n`]: /Line 2/,
   };
   for (const [text, sentence] of Object.entries(refused)) {
     assert.throws(
@@ -153,6 +153,12 @@ test("a trace that cannot be read is refused with a sentence", () => {
     );
   }
   assert.equal(readTrace(`${JSON.stringify(HEADER)}\n{"t":1,"action":"New","unknown":1}\n`).events.length, 1);
+});
+
+test("the last line of a trace needs no line break, but is left out if it breaks off", () => {
+  const step = '{"t":1,"action":"New"}';
+  const stepsWith = (end) => readTrace(`${JSON.stringify(HEADER)}\n${step}\n${end}`).events.length;
+  assert.deepEqual([step, step.slice(0, -1)].map(stepsWith), [2, 1]);
 });
 
 test("a percentile is read off the buckets as they grew", () => {

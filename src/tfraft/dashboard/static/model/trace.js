@@ -26,6 +26,8 @@ export function checkedHeader(header) {
 /**
  * Parse a whole trace: JSON lines, the first of which is the header.
  *
+ * A last line that breaks off is left out: the trace may still be recorded, or be the beginning of a longer one.
+ *
  * @param {string} text
  * @returns {{header: Header, events: TraceEvent[]}}
  */
@@ -35,8 +37,19 @@ export function readTrace(text) {
     .map((line, row) => ({ line, row: row + 1 }))
     .filter(({ line }) => line.trim());
   if (!lines.length) throw new TraceError("This file is empty.");
+  if (lines.length > 1 && !text.endsWith("\n") && !isJson(lines[lines.length - 1].line)) lines.pop();
   const [header, ...events] = lines.map(({ line, row }) => parsed(line, row));
   return { header: checkedHeader(header), events };
+}
+
+/** @param {string} line */
+function isJson(line) {
+  try {
+    JSON.parse(line);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** @param {string} line @param {number} row */

@@ -48,7 +48,7 @@ const EXPERIMENTS = [
  */
 export function prepareStories(open, openText, isLive, isOffered) {
   const dialog = /** @type {HTMLDialogElement} */ (byId("stories"));
-  const file = make("input", { type: "file", accept: ".jsonl,.json,.txt", "aria-label": "Trace file" });
+  const file = make("input", { type: "file", accept: ".trace,.jsonl,.json,.txt", "aria-label": "Trace file" });
   file.addEventListener("change", () => {
     dialog.close();
     void file.files?.[0]?.text().then(openText);
