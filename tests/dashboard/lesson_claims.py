@@ -337,6 +337,7 @@ def logs_are_replayed(before, after):
 @claim(6, 2)
 def slow_leader_is_replaced(before, after):
     assert f"{after.leader} leads now" in after.result
+    assert (f"{before.leader} keeps its star" in after.result) == (before.leader in after.with_role("leader"))
     assert after.leader != before.leader
     assert after.having("a = 1") == after.running == before.running
 
@@ -374,6 +375,7 @@ def new_server_catches_up_first(before, after):
 
 @claim(8, 3)
 def two_of_four_are_no_majority(before, after):
+    assert f"{before.leader} reaches no majority, and has stepped down" in after.result
     assert "four servers survive no more failures than three do" in after.result
     assert (len(after.running), len(after.down), after.with_role("leader")) == (2, 2, [])
 

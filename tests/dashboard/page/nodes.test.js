@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { timerOf } from "../../../src/tfraft/dashboard/static/model/world.js";
-import { remarkOn, roleOf, describeNode } from "../../../src/tfraft/dashboard/static/text/nodes.js";
+import { partInElection, remarkOn, roleOf, describeNode } from "../../../src/tfraft/dashboard/static/text/nodes.js";
 import { nodeIn, quorumStateOf } from "../../../src/tfraft/dashboard/static/view/scene.js";
 import { election, historyOf } from "./examples.js";
 
@@ -31,8 +31,8 @@ test("a node that goes on is what it was", () => {
 
 test("a node whose messages take longer says so", () => {
   const node = nodeIn(sceneOf(election()), "n2");
-  assert.equal(remarkOn(node, false, 200), "slow: +200 ms");
-  assert.equal(remarkOn(node, false), "");
+  assert.equal(remarkOn(node, "", 200), "slow: +200 ms");
+  assert.equal(remarkOn(node, ""), "");
   assert.match(describeNode(node, 200)[0], /is delayed by 200 ms\.$/);
 });
 
@@ -46,9 +46,29 @@ test("a node says how long it waits for its leader, unless it leads, is held up,
   assert.equal(timerOf({ ...n2, paused: true }, 1.25), null);
 });
 
+const CANDIDATE = { id: "a", role: "candidate", term: 2, votes: ["a", "b"], voters: [..."abcde"], old_voters: [] };
+
+test("a candidate says how many votes it has, and how many it needs", () => {
+  assert.equal(partInElection(CANDIDATE, []), "2 votes, needs 3");
+  assert.match(describeNode(CANDIDATE)[0], /it has 2, and needs 3\.$/);
+});
+
+test("pre-votes are not called votes", () => {
+  assert.equal(partInElection({ ...CANDIDATE, role: "pre-candidate", votes: ["a"] }, []), "1 pre-vote, needs 3");
+});
+
+test("a candidate with a joint configuration needs both majorities", () => {
+  assert.equal(partInElection({ ...CANDIDATE, old_voters: [..."axy"] }, []), "2 votes, needs 2 old and 3 new");
+});
+
+test("a vote is shown only during the election of its own term", () => {
+  const shown = [1, 2].map((term) => partInElection({ id: "b", role: "follower", term, voted_for: "c" }, [CANDIDATE]));
+  assert.deepEqual(shown, ["", "voted for c"]);
+});
+
 test("nothing is said about what a student's node does not show", () => {
   const node = { ...nodeIn(sceneOf(election()), "n2"), leader: null, votes: [], unknown: ["leader", "votes"] };
   assert.doesNotMatch(describeNode(node)[0], /no leader/);
-  assert.equal(roleOf({ ...node, role: "candidate" }), "candidate");
+  assert.equal(partInElection({ ...node, role: "candidate" }, []), "");
   assert.match(describeNode({ ...node, role: "candidate" })[0], /it needs 2\.$/);
 });

@@ -54,5 +54,5 @@ test("a broken rule is a caption, names its server, and is not called healthy", 
 
 test("numbers are shown without what only arithmetic has left", () => {
   const { n1 } = election().reduce(after, NOTHING).nodes;
-  assert.equal(remarkOn(n1, false, 0.07 * 3000 + 1e-9), "slow: +210 ms");
+  assert.equal(remarkOn(n1, "", 0.07 * 3000 + 1e-9), "slow: +210 ms");
 });

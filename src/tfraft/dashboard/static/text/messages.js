@@ -82,9 +82,10 @@ const SECTIONS = {
   ReadIndexReply: "§6.4",
 };
 
-/** The label of a message in the picture; heartbeats have none. @param {TrackedMessage} message */
+/** The label of a message in the picture; heartbeats have none, except those of a read. @param {TrackedMessage} message */
 export function labelOf(message) {
   if (message.own) return message.routine ? "" : message.kind;
+  if (message.isOfRead) return message.kind === "AppendEntries" ? "still leader?" : "yes";
   return message.routine ? "" : (SHORT[message.kind]?.(message.fields ?? {}, message) ?? message.kind);
 }
 

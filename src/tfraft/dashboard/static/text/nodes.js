@@ -12,31 +12,59 @@ export const shows = (node, part) => !node.unknown?.includes(part);
 /** A node that was already down when tracing began has reported neither voters nor entries. @param {Node} node */
 export const isLogUnknown = (node) => node.role === "down" && !node.voters.length && !node.last;
 
-/** The role, with the number of votes for a candidate. @param {Node | undefined} node */
+/** The role, or why it does not act. @param {Node | undefined} node */
 export function roleOf(node) {
   if (!node) return "unknown";
   if (node.role === "down") return "✕ down";
   if (node.paused) return "‖ paused";
   if (node.role === "leader") return "★ leader";
-  const votes = shows(node, "votes") ? ` · ${node.votes.length} of ${majority(node.voters.length)} votes` : "";
-  if (node.role === "candidate") return `candidate${votes}`;
-  if (node.role === "pre-candidate") return `asks first${votes}`;
+  if (node.role === "candidate") return "candidate";
+  if (node.role === "pre-candidate") return "asks first";
   return node.learners.includes(node.id) ? "learner" : "follower";
 }
 
 /**
- * Additional information: the delay of its messages, and its vote during an election.
+ * The part of a node in an election that is under way: the count of a candidate, or the vote of another node. Votes of
+ * other terms are left out, because they would seem to belong to this election.
  *
  * @param {Node} node
- * @param {boolean} electing
+ * @param {Node[]} nodes  The whole cluster.
+ */
+export function partInElection(node, nodes) {
+  if (node.role.endsWith("candidate")) return shows(node, "votes") ? countOf(node) : "";
+  const isElecting = nodes.some(({ role, term }) => role === "candidate" && term === node.term);
+  return isElecting && node.voted_for && node.voted_for !== node.id ? voteOf(node) : "";
+}
+
+/** Its vote in its current term. @param {Node} node */
+export function voteOf({ id, voted_for }) {
+  if (!voted_for) return "has not voted";
+  return `voted for ${voted_for === id ? "itself" : voted_for}`;
+}
+
+/** Such as "2 votes, needs 3". "2 of 3 votes" would read like a majority of three servers. @param {Node} node */
+function countOf(node) {
+  const count = node.votes.length;
+  const noun = node.role === "candidate" ? "vote" : "pre-vote";
+  return `${count} ${noun}${count === 1 ? "" : "s"}, needs ${neededBy(node)}`;
+}
+
+/** The votes that win an election. A joint configuration needs a majority of both lists (§4.3). @param {Node} node */
+function neededBy({ voters, old_voters }) {
+  if (!old_voters.length) return `${majority(voters.length)}`;
+  return `${majority(old_voters.length)} old and ${majority(voters.length)} new`;
+}
+
+/**
+ * Additional information: the delay of its messages, and its votes.
+ *
+ * @param {Node} node
+ * @param {string} votes  From `partInElection` or `voteOf`, or empty.
  * @param {number} [delay_ms]
  */
-export function remarkOn(node, electing, delay_ms) {
+export function remarkOn(node, votes, delay_ms) {
   if (node.role === "down") return "";
-  const hasVoted = electing && node.voted_for && node.voted_for !== node.id;
-  return [delay_ms && `slow: +${formatNumber(delay_ms)} ms`, hasVoted && `voted for ${node.voted_for}`]
-    .filter(Boolean)
-    .join(" · ");
+  return [delay_ms && `slow: +${formatNumber(delay_ms)} ms`, votes].filter(Boolean).join(" · ");
 }
 
 /**
@@ -69,7 +97,7 @@ function doing(node) {
       ];
     case "candidate":
       return [
-        `It has no leader, and requests votes: it ${shows(node, "votes") ? `has ${node.votes.length} of` : "needs"} ${quorum}.`,
+        `It has no leader, and requests votes: it ${shows(node, "votes") ? `has ${node.votes.length}, and ` : ""}needs ${neededBy(node)}.`,
         "§3.4",
       ];
     case "pre-candidate":

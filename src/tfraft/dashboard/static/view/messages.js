@@ -125,7 +125,7 @@ function move(group, { message, part, willArrive }, { ring, isLesson, fontPx, is
   };
   const [label, sign] = isLost && !message.routine ? ["lost", "✕"] : [labelOf(message), signOf(message)];
   let words = ring.captions && boxOf(label).fits ? label : sign;
-  if (isLesson) words = isHeartbeat(message) ? HEART : labelOf(message);
+  if (isLesson) words = isHeartbeat(message) && message.routine ? HEART : labelOf(message);
   let box = boxOf(words);
   if (isLesson && !message.routine) {
     const shift = SHIFTS.find((one) => isClear(boxOf(words, one), taken));

@@ -7,7 +7,7 @@
 
 import { timerOf } from "../model/world.js";
 import { hueOf } from "../text/format.js";
-import { remarkOn, roleOf } from "../text/nodes.js";
+import { partInElection, remarkOn, roleOf } from "../text/nodes.js";
 import { arrange, change, draw, write } from "./dom.js";
 import { nodeIn } from "./scene.js";
 
@@ -29,7 +29,6 @@ export class NodeView {
 
   /** @param {Scene} scene @param {Ring} ring */
   show(scene, ring) {
-    const electing = scene.ids.some((id) => scene.world.nodes[id]?.role.endsWith("candidate"));
     arrange(
       this.layer,
       scene.ids,
@@ -39,7 +38,7 @@ export class NodeView {
         const node = nodeIn(scene, id);
         const { x, y } = ring.places[id];
         change(group, "transform", `translate(${x.toFixed(1)} ${y.toFixed(1)})`);
-        update(group, id, node, scene, ring, electing);
+        update(group, id, node, scene, ring);
       },
     );
   }
@@ -76,9 +75,9 @@ function created(id, { select }) {
 
 /**
  * @param {SVGGElement} group @param {string} id @param {Node | undefined} node
- * @param {Scene} scene @param {Ring} ring @param {boolean} electing
+ * @param {Scene} scene @param {Ring} ring
  */
-function update(group, id, node, scene, ring, electing) {
+function update(group, id, node, scene, ring) {
   const [title, track, timer, body, name, term, role, remark] = group.children;
   const radius = ring.radius;
   const left = node ? timeLeft(node, scene) : null;
@@ -107,9 +106,10 @@ function update(group, id, node, scene, ring, electing) {
   change(role, "y", isAbove ? -radius - 16 : radius + 26);
   write(role, ring.captions ? roleOf(node) : "");
   change(remark, "y", isAbove ? -radius - 31 : radius + 41);
-  const words = node ? remarkOn(node, electing, scene.network.delays_ms?.[id]) : "";
+  const votes = node ? partInElection(node, Object.values(scene.world.nodes)) : "";
+  const words = node ? remarkOn(node, votes, scene.network.delays_ms?.[id]) : "";
   write(remark, ring.captions ? (isGuilty ? "✗ violates the rule" : words) : "");
-  const about = node ? `${id}, term ${node.term}, ${roleOf(node)}` : `${id}, unknown`;
+  const about = node ? `${id}, term ${node.term}, ${roleOf(node)}${words && `, ${words}`}` : `${id}, unknown`;
   write(title, isGuilty ? `${about}, violates the rule` : about);
 }
 

@@ -11,7 +11,7 @@
 /** Space for the text outside a node, and for the timer around it. */
 const CAPTION = 30;
 const RIM = 12;
-/** Half the width of the longest caption, such as “asks first · 1 of 2 votes”. */
+/** Half the width of the longest caption, such as “2 pre-votes, needs 3”. */
 const HALF_CAPTION = 78;
 const [LARGEST, SMALLEST] = [50, 12];
 /** The smallest radius at which a node has captions. */

@@ -88,7 +88,7 @@ So only **one** server is added or removed at a time: every majority of the old 
         result:
           "It first received the log without a vote, so that the cluster never had to wait for it. Then the leader appended the new configuration, the round cell with a C.",
       },
-      ({ followers }) => ({
+      ({ leader, followers }) => ({
         text: `Now there are four voters, and ${listed(followers.slice(0, 2))} crash.`,
         question: "What can the other two do?",
         ...choices(
@@ -101,8 +101,7 @@ So only **one** server is added or removed at a time: every majority of the old 
         ),
         action: "Kill two servers",
         run: (lab) => lab.act("kill", ...followers.slice(0, 2)).then(() => lab.until((now) => now.isLeaderless)),
-        result:
-          "A majority of four is three, so four servers survive no more failures than three do. That is why clusters usually have an odd number of servers.",
+        result: `${leader} reaches no majority, and has stepped down. A majority of four is three, so four servers survive no more failures than three do. That is why clusters usually have an odd number of servers.`,
       }),
       ({ down }) => ({
         text: `Both start again, and the operator removes ${down[0]}.`,
@@ -183,6 +182,7 @@ Two rules prevent this. With **PreVote**, a server first asks whether it would w
       }),
       {
         bug: "a-leader-that-is-heard-is-not-protected",
+        showsVotes: true,
         text: "Now a simulated cluster with neither rule. Only the link between the leader, s1, and s3 is broken, so s3 starts an election.",
         question: "s2 still gets heartbeats from s1. How will it answer s3?",
         ...choices(
@@ -240,6 +240,7 @@ In this cluster, one server crashes, and a client then sends \`SET a 1\` and \`S
       }),
       {
         bug: "a-snapshot-goes-backwards",
+        showsProgress: true,
         text: "Now a simulated cluster with a bug: a follower installs every snapshot that it receives. One copy of a snapshot takes three seconds to reach s3, which gets newer entries in the meantime.",
         question: "What harm does the late copy do?",
         ...choices(
@@ -330,7 +331,7 @@ So each client opens a **session** and numbers its requests. The servers remembe
 
 Reads and writes are **linearizable** if each seems to happen at one moment between its request and its reply, as on a single server. So a read sees every write that was confirmed before it began, and every write that an earlier read has returned, confirmed or not.`,
       },
-      {
+      ({ leader }) => ({
         text: "All servers have `a = 1`, and a client sends `GET a`.",
         question: "What does this leader do before it answers?",
         ...choices(
@@ -342,10 +343,17 @@ Reads and writes are **linearizable** if each seems to happen at one moment betw
           right("It exchanges heartbeats with a majority"),
         ),
         action: "Read the value",
-        run: (lab) => lab.execute("GET a").then(() => lab.wait(1)),
+        write: {
+          command: "GET a",
+          isRead: true,
+          sentences: [
+            `**Round.** ${leader} has the value, but does not answer yet. It sends new heartbeats, to check that it still leads.`,
+            `**Confirmation.** The followers are still in its term. With one such reply, ${leader} has a majority, and may answer.`,
+          ],
+        },
         result:
           "The logs are unchanged. The leader noted its commit index, checked with one round of heartbeats that a majority still follows it, and replied with `1` from data that includes that index.",
-      },
+      }),
       ({ leader, voters }) => ({
         text: `Now every link fails, just as ${leader} receives another \`GET a\`. It is still the leader, and it has the value.`,
         question: "What will the client get?",
@@ -360,7 +368,7 @@ Reads and writes are **linearizable** if each seems to happen at one moment betw
           await lab.send("GET a");
           await lab.until((now) => now.isLeaderless, 1);
         },
-        result: `You can see that 1 is still correct, but ${leader} cannot. For all it knows, the other two have elected a leader and confirmed \`SET a 2\` to another client. After an election timeout without a majority, ${leader} has stepped down. The votes for it that you see are from the earlier election.`,
+        result: `You can see that 1 is still correct, but ${leader} cannot. For all it knows, the other two have elected a leader and confirmed \`SET a 2\` to another client. After an election timeout without a majority, ${leader} has stepped down.`,
       }),
       {
         text: "The client is still waiting, and the network is repaired.",

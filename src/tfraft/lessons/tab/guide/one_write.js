@@ -1,5 +1,6 @@
 /** Finds the moments of a write in the history: request, acknowledgement, commit and reply. For a server that has
- * missed the write, they are its refusal, the leader's step back, and the match.
+ * missed the write, they are its refusal, the leader's step back, and the match. For a read, they are its round of
+ * heartbeats, and the replies.
  *
  * @import {History} from "../../model/history.js"
  * @import {Node} from "../../model/types.js"
@@ -17,19 +18,36 @@ const UNDER_WAY_S = 0.3;
  * @property {string} command
  * @property {string} [slow]  The follower that gets the entry only after the reply, which shows that a majority is enough.
  * @property {string} [missedBy]  Instead of `slow`: a server that was down during the command, and is started now.
+ * @property {boolean} [isRead]  Instead of `slow`: the command is a read, which has no entry.
  * @property {string[]} sentences  One for each moment.
  */
 
 /**
- * The stops of a write that has been committed.
+ * The stops of a write that has been committed, or of a read whose round has been answered.
  *
  * @param {History} history
  * @param {Write} write
  * @returns {Stop[]}
  */
-export function stopsOfWrite(history, { command, missedBy, sentences }) {
-  const times = missedBy ? timesOfRepair(history, missedBy) : timesOfWrite(history, command);
+export function stopsOfWrite(history, { command, missedBy, isRead, sentences }) {
+  let times;
+  if (isRead) times = timesOfRead(history);
+  else if (missedBy) times = timesOfRepair(history, missedBy);
+  else times = timesOfWrite(history, command);
   return sentences.map((text, row) => ({ at: times[row], text }));
+}
+
+/** Whether a reply to the round of a read has reached the leader. @param {History} history */
+export const isRoundAnswered = ({ tracker }) =>
+  tracker.messages.some(({ isOfRead, kind, arrived }) => isOfRead && kind === "AppendEntriesReply" && arrived);
+
+/** The times at which the first heartbeat of the round, and the first reply, are half way. @param {History} history */
+function timesOfRead({ tracker }) {
+  return ["AppendEntries", "AppendEntriesReply"].map((kind) => {
+    const first = tracker.messages.find((one) => one.isOfRead && one.kind === kind && one.arrived);
+    if (!first?.arrived) throw new Error("the picture does not show the round of heartbeats");
+    return (first.sent.at + first.arrived.at) / 2;
+  });
 }
 
 /** @param {History} history @param {string} follower */

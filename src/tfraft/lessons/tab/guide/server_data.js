@@ -8,7 +8,7 @@
 import { app } from "../../app.js";
 import { entryAt } from "../../model/world.js";
 import { hueOf } from "../../text/format.js";
-import { remarkOn, roleOf } from "../../text/nodes.js";
+import { partInElection, remarkOn, roleOf, voteOf } from "../../text/nodes.js";
 import { arrange, byId, change, make } from "../../view/dom.js";
 import { KINDS, kindMark, stateOf } from "../../view/logs.js";
 import { dataOf, isFork } from "../tab.js";
@@ -64,11 +64,11 @@ export class ServerDataView {
     const last = Math.max(FEW_ENTRIES, ...nodes.map((node) => node.last));
     const length = Math.min(last, isMany && !WIDE.matches ? FEW_ENTRIES : SHOWN_ENTRIES);
     const indexes = Array.from({ length }, (_, column) => last - length + 1 + column);
-    const isElecting = nodes.some(({ role }) => role.endsWith("candidate"));
+    const showsVotes = picture.hasAttribute("data-votes");
     const promise = promiseIn(scene);
     const cards = nodes.map((node) => ({
       ...contentOf(node, hasData, isLive),
-      remark: remarkOn(node, isElecting && WIDE.matches, scene.network.delays_ms?.[node.id]),
+      remark: remarkOn(node, votesOnCard(node, nodes, showsVotes), scene.network.delays_ms?.[node.id]),
       cells: indexes.map((index) => cellOf(node, index, promise)),
       progress: hasProgress ? progressOf(node) : [],
     }));
@@ -110,6 +110,12 @@ function contentOf(node, hasData, isLive) {
     values: !hasData ? [] : isLive ? dataOf(node.id, node.applied) : (node.data ?? []),
     pending: hasData ? [...new Set(pending.map(({ command }) => command))].slice(-SHOWN_PENDING) : [],
   };
+}
+
+/** A phone has room for votes only in a step that is about them. @param {Node} node @param {Node[]} nodes @param {boolean} showsVotes */
+function votesOnCard(node, nodes, showsVotes) {
+  if (showsVotes) return voteOf(node);
+  return WIDE.matches ? partInElection(node, nodes) : "";
 }
 
 /** What a leader has noted about each follower. @param {Node} node */

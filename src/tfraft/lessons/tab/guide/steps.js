@@ -16,6 +16,7 @@ import { make } from "../../view/dom.js";
  * @property {number} [right]  The index of the right choice.
  * @property {string[]} [whyNot]  For each wrong choice, what a reader who took it has overlooked.
  * @property {boolean} [showsProgress]  Whether the box of a leader has its next index and match index for each follower.
+ * @property {boolean} [showsVotes]  Whether the box of each server has its vote, also when no election is under way.
  * @property {string} [action]  The label of the button that starts the experiment.
  * @property {(lab: Lab) => Promise<void>} [run]  The experiment. It ends when the picture shows its result.
  * @property {import("./one_write.js").Write} [write]  An experiment that follows one command, and stops
