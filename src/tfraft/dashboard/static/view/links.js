@@ -35,7 +35,7 @@ export class LinkView {
     const pairs = ids.flatMap((one, row) =>
       ids
         .slice(row + 1)
-        .map((other) => ({ one, other, cut: !areLinked(network, one, other), slow: delayOf(network, one, other) })),
+        .map((other) => ({ one, other, cut: !areLinked(network, one, other), slow: linkDelayMs(network, one, other) })),
     );
     const drawn = pairs.filter(
       ({ one, other, cut, slow }) =>
@@ -74,5 +74,5 @@ export class LinkView {
 }
 
 /** The additional delay between two nodes in milliseconds. @param {Scene["network"]} network @param {string} one @param {string} other */
-const delayOf = (network, one, other) =>
+export const linkDelayMs = (network, one, other) =>
   network.slow_links?.find(([a, b]) => (a === one && b === other) || (a === other && b === one))?.[2] ?? 0;

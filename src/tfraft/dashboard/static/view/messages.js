@@ -14,6 +14,7 @@ import { areLinked } from "../model/quorum.js";
 import { hueOf } from "../text/format.js";
 import { isRefusal, labelOf, describeMessage, signOf } from "../text/messages.js";
 import { arrange, change, draw, write } from "./dom.js";
+import { linkDelayMs } from "./links.js";
 import { TIP, onTheWay } from "./ring.js";
 
 /** @typedef {{x: number, y: number, width: number, height: number}} Box  `x` and `y` are its middle. */
@@ -41,12 +42,7 @@ export class MessageView {
 
   /** @param {Scene} scene @param {Ring} ring @param {boolean} isLesson */
   show(scene, ring, isLesson) {
-    const inTransit = inTransitAt(
-      scene.history.tracker.messages,
-      scene.player.at,
-      scene.player.live ? 1 : scene.player.rate,
-      (message) => delayOf(message, scene),
-    );
+    const inTransit = messagesIn(scene);
     this.hasTraffic = inTransit.some(({ message }) => !message.routine);
     const known = inTransit.filter(({ message }) => ring.places[message.from] && ring.places[message.to]);
     // Labels on short links have the least room, so they are placed first.
@@ -64,14 +60,38 @@ export class MessageView {
   }
 }
 
+/**
+ * The messages to draw.
+ *
+ * A message without an arrival need not be lost: a trace omits some heartbeats, and a paused node receives its
+ * messages later. A local cluster loses messages only by faults that the page knows. So there such a message is drawn
+ * only while a fault explains it, and is never struck out on a link that is whole, or whole again.
+ *
+ * @param {Scene} scene
+ * @returns {InTransit[]}
+ */
+export function messagesIn(scene) {
+  const { history, player, status } = scene;
+  const rate = player.live ? 1 : player.rate;
+  const all = inTransitAt(history.tracker.messages, player.at, rate, (message) => delayOf(message, scene));
+  return all.filter(({ message, willArrive }) => willArrive || !status?.can_break || mayBeLost(message, scene));
+}
+
+/** Whether the picture has a fault on the way of a message. @param {Message} message @param {Scene} scene */
+function mayBeLost({ from, to }, { network, world }) {
+  if (!areLinked(network, from, to) || world.nodes[to]?.role === "down") return true;
+  return (network.injected ?? []).some(({ nodes }) => nodes.includes(from) || nodes.includes(to));
+}
+
 /** @param {Message} message @param {Ring} ring */
 const lengthOfLink = ({ from, to }, { places }) =>
   Math.hypot(places[to].x - places[from].x, places[to].y - places[from].y);
 
-/** The seconds for which a slow node delays a message; 0 if it cannot arrive. @param {Message} message @param {Scene} scene */
+/** The seconds for which slow nodes and links delay a message; 0 if it cannot arrive. @param {Message} message @param {Scene} scene */
 function delayOf({ from, to }, { network, world }) {
   if (!areLinked(network, from, to) || world.nodes[to]?.role === "down") return 0;
-  return ((network.delays_ms?.[from] ?? 0) + (network.delays_ms?.[to] ?? 0)) / 1000;
+  const nodesMs = (network.delays_ms?.[from] ?? 0) + (network.delays_ms?.[to] ?? 0);
+  return (nodesMs + linkDelayMs(network, from, to)) / 1000;
 }
 
 /** Leave out repeated labels, and the heartbeats on links with a label. Labels are on top. @param {InTransit[]} all */
