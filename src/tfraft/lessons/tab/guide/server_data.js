@@ -25,6 +25,8 @@ const MAX_STAGED = 5;
 
 /** The height that the next and match indexes add to a card. */
 const PROGRESS_PX = { wide: 40, narrow: 26 };
+/** The height that a vote adds to a card on a phone. A wide card has it beside the role. */
+const VOTE_PX = 13;
 
 /**
  * The room for the cards in a picture of this width.
@@ -32,11 +34,13 @@ const PROGRESS_PX = { wide: 40, narrow: 26 };
  * @param {number} width
  * @param {boolean} isMany
  * @param {boolean} hasProgress
+ * @param {boolean} showsVotes
  */
-function spareIn(width, isMany, hasProgress) {
+function spareIn(width, isMany, hasProgress, showsVotes) {
   const more = hasProgress ? PROGRESS_PX[WIDE.matches ? "wide" : "narrow"] : 0;
   if (WIDE.matches) return { above: 76 + more, beside: Math.round(width * 0.235), below: 56 + more };
-  return { above: (isMany ? 20 : 34) + more, beside: 20, below: (isMany ? 54 : 78) + more };
+  const extra = more + (showsVotes ? VOTE_PX : 0);
+  return { above: (isMany ? 20 : 34) + extra, beside: 20, below: (isMany ? 54 : 78) + extra };
 }
 
 /** Whether the picture has room for the client and the data: a lesson operates a small cluster. @param {Scene} scene */
@@ -53,7 +57,8 @@ export class ServerDataView {
       picture[isBeside ? "append" : "after"](this.#place);
     const isMany = ids.length > 3;
     const hasProgress = isBeside && picture.hasAttribute("data-progress");
-    const spare = spareIn(picture.clientWidth, isMany, hasProgress);
+    const showsVotes = picture.hasAttribute("data-votes");
+    const spare = spareIn(picture.clientWidth, isMany, hasProgress, showsVotes);
     app.page.cluster.spare = isBeside ? spare : null;
     change(this.#place, "style", `--beside: ${spare.beside}px`);
     change(this.#place, "data-many", isMany);
@@ -64,7 +69,6 @@ export class ServerDataView {
     const last = Math.max(FEW_ENTRIES, ...nodes.map((node) => node.last));
     const length = Math.min(last, isMany && !WIDE.matches ? FEW_ENTRIES : SHOWN_ENTRIES);
     const indexes = Array.from({ length }, (_, column) => last - length + 1 + column);
-    const showsVotes = picture.hasAttribute("data-votes");
     const promise = promiseIn(scene);
     const cards = nodes.map((node) => ({
       ...contentOf(node, hasData, isLive),
