@@ -51,6 +51,13 @@ for (const everyS of [0.05, 0.3, 0.5, 1, 2])
     assert.deepEqual(faultsOf(history), []);
   });
 
+test("a new term waits for its request, although a heartbeat of that term is on its way, too", () => {
+  const [asks, asked] = sent(1, 1, "n1", "n2", "RequestVote");
+  const [heartbeat] = sent(1.01, 2, "n3", "n2", "AppendEntries");
+  const term = { t: 1.02, node: "n2", action: "UpdateTerm", state: { term: 1 } };
+  assert.deepEqual(faultsOf(historyOf([asks, heartbeat, term, { ...asked, t: 1.02 }])), []);
+});
+
 test("the oracle objects to a picture without slow motion", () => {
   assert.deepEqual(faultsOf(historyOf(write(20, 2), { election: 0, write: 0 })), [
     "20.0001: n2 shows a new last, log before the AppendEntries from n1 to n2 arrives",
