@@ -13,7 +13,9 @@ from tfraft.core.entry import EntryKind
 INTRODUCTION = 0
 CLAIMS = {}
 """The checks, by the numbers of lesson and step."""
-LOOK = """(from) => {
+LOOK = """async (from) => {
+    // The cards follow a new step only with the next frame.
+    await new Promise((show) => window.tfraftApp.page.parts.push({ show }));
     const { history, player } = window.tfraftApp.live;
     const count = history.countAt(player.at);
     const text = (selector) => document.querySelector(selector).textContent;

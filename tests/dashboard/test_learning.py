@@ -71,6 +71,7 @@ def test_space_bar_does_not_reopen_the_help():
             await page.get_by_role("button", name="Help").click()
             await page.get_by_role("button", name="Close").click()
             await expect(page.locator("#help")).to_be_hidden()
+            await expect(page.locator("#help-open")).not_to_be_focused()  # The dialog's event comes a moment later.
             await page.keyboard.press(" ")
             await expect(page.get_by_role("button", name="Pause")).to_be_visible()
             await expect(page.locator("#help")).to_be_hidden()
