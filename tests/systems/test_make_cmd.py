@@ -74,6 +74,16 @@ def test_stamp_changes_if_the_folder_is_moved(tree):
     assert stamp_of(tree) != stamp_of(tree.rename(tree.with_name("moved")))
 
 
+@pytest.mark.parametrize("has_copy", [False, True])
+def test_source_comes_before_an_installed_copy(tree, monkeypatch, has_copy):
+    monkeypatch.delenv("MAKE_VENV", raising=False)
+    monkeypatch.setenv("PYTHONPATH", "other")
+    if has_copy:
+        (tree / ".venv/Lib/site-packages/tfraft").mkdir(parents=True)
+    folders = runpy.run_path(str(tree / "make.py"))["environment"]()["PYTHONPATH"].split(os.pathsep)
+    assert folders == ([str(tree / "src"), "other"] if has_copy else ["other"])
+
+
 @needs_cmd
 def test_unknown_command_is_answered_with_the_known_ones(tree):
     done = make(tree, "chaos")
