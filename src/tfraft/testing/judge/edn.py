@@ -22,19 +22,23 @@ _WORDS: Final = {"nil": None, "true": True, "false": False}
 _CLOSES: Final = {"(": ")", "[": "]", "{": "}", "#{": "}"}
 _SKIP: Final = object()
 """Marks the next value as ignored."""
+_MAX_DEPTH: Final = 200
+"""Maximum nesting of brackets. Python exhausts its stack when it converts a much deeper value to text."""
 
 
-def values_in(text: str) -> Iterator[Any]:
-    """The values in `text`. Raises SettingError if it is not valid EDN."""
+def values_in(text: str, span: tuple[int, int] | None = None) -> Iterator[Any]:
+    """The values in `text`, or in a `span` of it. Raises SettingError if it is not valid EDN."""
     open_brackets: list[tuple[str, list[Any]]] = []  # Each with the values that precede it.
     values: list[Any] = []
-    end = 0
-    for token in _TOKEN.finditer(text):
+    end, stop = span or (0, len(text))
+    for token in _TOKEN.finditer(text, end, stop):
         if token.start() > end:
             break
         end = token.end()
         match token.lastgroup:
             case "open":
+                if len(open_brackets) == _MAX_DEPTH:
+                    raise SettingError(f"brackets are nested more than {_MAX_DEPTH} deep in line {_line(text, end)}")
                 open_brackets.append((token["open"], values))
                 values = []
             case "close":
@@ -52,7 +56,7 @@ def values_in(text: str) -> Iterator[Any]:
                 _put(values, _atom(token["atom"]))
         if not open_brackets and values and values[-1] is not _SKIP:
             yield values.pop()
-    if open_brackets or end < len(text):
+    if open_brackets or end < stop:
         raise SettingError(f"invalid EDN in line {_line(text, end)}")
 
 

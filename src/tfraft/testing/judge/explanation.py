@@ -1,5 +1,6 @@
 """Explains why a reply is impossible: a few operations that contradict it, and other replies that are possible."""
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -7,20 +8,24 @@ from itertools import islice
 from typing import Final
 
 from tfraft.record import record
-from tfraft.testing.judge.command_steps import CommandStep, CommandSteps
+from tfraft.testing.judge.command_steps import CommandStep, CommandSteps, Register
 from tfraft.testing.judge.counterexample import STEPS, find_counterexample
 from tfraft.testing.judge.groups import groups_of
 from tfraft.testing.judge.history import Operation, Reply
 from tfraft.testing.judge.linearizability import ImpossibleReply, is_possible
 from tfraft.testing.judge.linearization import Linearization, linearization_of
-from tfraft.testing.judge.models import Value
-from tfraft.testing.judge.operation_text import command_text, format_reply, reply_text
+from tfraft.testing.judge.models import COMMANDS, Value
+from tfraft.testing.judge.operation_text import MAX_MEMBERS, command_text, format_reply, reply_text
 from tfraft.testing.judge.search import OrderSearch, OutOfSteps
 
 MAX_ALTERNATIVES: Final = 3
 """Maximum number of alternative replies to report, starting with the latest written value."""
 TRIES: Final = 12
 """Maximum number of alternative replies to try."""
+_NAMES: Final = {model: name for name, model in COMMANDS.items()}
+_NAMES[COMMANDS[b"SMEMBERS"]] = b"SISMEMBER"
+_NAMES[COMMANDS[b"HGETALL"]] = b"HGET"
+"""The command that performs a step at its register alone."""
 
 
 @record
@@ -29,12 +34,13 @@ class Explanation:
 
     `counterexample` contains a few operations, including `operation`, that already contradict each other.
     `linearization` is a possible order of these without `operation`. `alternatives` contains replies that would have
-    been possible."""
+    been possible. `detail` names the wrong member, if the operation reads a large hash or set."""
 
     operation: Operation
     counterexample: list[Operation]
     linearization: Linearization
     alternatives: list[Reply]
+    detail: str = ""
 
     @property
     def sentence(self) -> str:
@@ -46,17 +52,53 @@ class Explanation:
         return (
             f"no order of the operations explains the reply {reply_text(operation)} to {command_text(operation)}, "
             f"requested by {operation.client} "
-            f"from {operation.invoked_at:.3f} to {operation.returned_at:.3f} s{alternatives}"
+            f"from {operation.invoked_at:.3f} to {operation.returned_at:.3f} s{self.detail}{alternatives}"
         )
 
 
 def explain(impossible: ImpossibleReply) -> Explanation:
     """Find the explanation for an impossible reply."""
     operation = impossible.operation
+    if explanation := explain_by_member(impossible):
+        return explanation
     counterexample = find_counterexample(impossible)
     others = [other for other in counterexample if other is not operation]
     alternatives = list(islice(possible_replies(impossible), MAX_ALTERNATIVES))
     return Explanation(operation, counterexample, linearize(others), alternatives)
+
+
+def explain_by_member(impossible: ImpossibleReply) -> Explanation | None:
+    """Explain a read of a large hash or set by one member whose own history is not linearizable; None if there is none.
+
+    Otherwise, the counterexample would contain the write of every member, and hide the one that is lost."""
+    operation = impossible.operation
+    steps = CommandSteps(impossible.history)
+    own_steps = list(steps.of(operation))
+    if len(operation.commands) > 1 or len(own_steps) <= MAX_MEMBERS // 2:
+        return None
+    at_register: dict[Register, list[tuple[Operation, CommandStep]]] = defaultdict(list)
+    for other in impossible.history:
+        for step in steps.of(other):
+            at_register[step.register].append((other, step))
+    for step in own_steps:
+        accesses = at_register[step.register]
+        parts = [with_single_step(*access) for access in accesses]
+        if is_possible(parts, STEPS) is False:
+            originals = {id(part): other for part, (other, _) in zip(parts, accesses, strict=True)}
+            own_part = next(part for part in parts if originals[id(part)] is operation)
+            found = explain(ImpossibleReply(own_part, parts))
+            counterexample = [originals[id(part)] for part in found.counterexample]
+            linearization = [(at, originals[id(part)]) for at, part in found.linearization]
+            fault = "is missing" if step.reply in (0, None) else "is wrong"
+            detail = f"; the member {format_reply(step.register[1])} {fault}"
+            return Explanation(operation, counterexample, linearization, alternatives=[], detail=detail)
+    return None
+
+
+def with_single_step(operation: Operation, step: CommandStep) -> Operation:
+    """The operation, reduced to one of its steps."""
+    words = (_NAMES[step.model], *step.register, *step.args)
+    return replace(operation, commands=(words,), replies=(step.reply,) if operation.replies else ())
 
 
 def linearize(operations: Sequence[Operation]) -> Linearization:

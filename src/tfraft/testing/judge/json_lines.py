@@ -120,7 +120,7 @@ def operations_in(lines: Iterable[bytes]) -> Iterator[Operation]:
             decoded = _LINES.decode(line)
             if decoded.outcome != "refused":
                 yield _operation(decoded)
-        except (msgspec.DecodeError, UnicodeDecodeError, ValueError) as error:
+        except (msgspec.DecodeError, RecursionError, UnicodeDecodeError, ValueError) as error:
             raise SettingError(f"line {number} is not a valid line of a history: {error}") from None
 
 

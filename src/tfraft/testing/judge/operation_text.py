@@ -3,6 +3,8 @@
 from tfraft.testing.judge.history import NotRecorded, Operation, Reply, Words
 
 _MAX_WORD_LENGTH = 60
+MAX_MEMBERS = 20
+"""Of a reply with a whole hash or set, only this many words are shown."""
 
 
 def command_text(operation: Operation) -> str:
@@ -21,6 +23,8 @@ def format_reply(reply: Reply) -> str:
             return "nil"
         case NotRecorded():
             return "done"
+        case tuple() if len(reply) > MAX_MEMBERS:
+            return f"({' '.join(map(format_reply, reply[:MAX_MEMBERS]))} and {len(reply) - MAX_MEMBERS:,} more)"
         case tuple():
             return f"({' '.join(map(format_reply, reply))})"
         case b"OK":

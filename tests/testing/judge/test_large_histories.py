@@ -1,0 +1,67 @@
+"""Histories with large sets, and files that are too strange to be judged."""
+
+import pytest
+
+from tfraft.errors import SettingError
+from tfraft.testing.judge import jepsen
+from tfraft.testing.judge.explanation import explain
+from tfraft.testing.judge.groups import groups_of
+from tfraft.testing.judge.history_files import read_history
+from tfraft.testing.judge.linearizability import judge
+from tfraft.testing.judge.transitions import PAGE, empty_state
+
+SIZE = 2 * PAGE + 3
+DEEP = "[" * 20_000 + "]" * 20_000
+
+
+def adds_and_read(members):
+    calls = [(":add", number) for number in range(SIZE)]
+    calls.append((":read", "#{" + " ".join(map(str, members)) + "}"))
+    events = [f"{{:type {kind} :process 0 :f {f} :value {value}}}" for f, value in calls for kind in (":invoke", ":ok")]
+    return jepsen.operations_in("\n".join(events))
+
+
+def test_complete_set_of_several_pages_is_linearizable():
+    assert judge(adds_and_read(range(SIZE))).is_linearizable
+
+
+def test_write_copies_only_the_page_of_its_register():
+    (group,) = groups_of(adds_and_read(range(SIZE)))
+    before = empty_state(group.registers)
+    after = group.transitions[PAGE].after(before)
+    assert [old is new for old, new in zip(before, after, strict=True)] == [True, False, True]
+
+
+@pytest.mark.parametrize("lost", [0, PAGE, SIZE - 1])
+def test_short_verdict_names_the_lost_member(lost):
+    history = adds_and_read(number for number in range(SIZE) if number != lost)
+    explanation = explain(judge(history).impossible)
+    assert explanation.counterexample == [history[lost], history[-1]]
+    assert explanation.sentence.endswith(f'the member "{lost}" is missing')
+    assert len(explanation.sentence) < 300
+
+
+def test_verdict_names_a_member_that_was_never_added():
+    explanation = explain(judge(adds_and_read(range(SIZE + 1))).impossible)
+    assert explanation.sentence.endswith(f'the member "{SIZE}" is wrong')
+
+
+def test_completion_before_its_invocation_is_refused():
+    text = "{:type :invoke :process 3 :f :write :value 1 :time 9} {:type :ok :process 3 :f :write :value 1 :time 5}"
+    with pytest.raises(SettingError, match=r"^the :ok of :process 3 at :time 5 precedes its :invoke$"):
+        jepsen.operations_in(text)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        pytest.param("\n{:type :invoke :process 0 :f :write :value DEEP}", id="edn"),
+        pytest.param("\nINFO jepsen.util - 0 :invoke :write DEEP", id="log"),
+        pytest.param('{"history": "tf-raft", "version": 1}\n{"other": DEEP}', id="json"),
+    ],
+)
+def test_error_for_deep_nesting_names_the_line(tmp_path, text):
+    path = tmp_path / "history"
+    path.write_text(text.replace("DEEP", DEEP), encoding="utf-8")
+    with pytest.raises(SettingError, match="line 2"):
+        read_history(path)
