@@ -72,6 +72,17 @@ def test_page_says_what_to_do_with_a_file_that_is_too_large(large_trace):
     run(story(), limit_s=LIMIT_S)
 
 
+def test_page_calls_an_empty_file_empty(tmp_path):
+    async def story():
+        async with TracePageServer(STORY, "127.0.0.1:0") as panel, browsing(panel.url, "empty-trace") as page:
+            await page.get_by_role("button", name="Stories").click()
+            await page.get_by_label("Trace file").set_input_files(tmp_path / "empty.trace")
+            await expect(page.get_by_role("dialog")).to_contain_text("This file is empty.")
+
+    (tmp_path / "empty.trace").touch()
+    run(story(), limit_s=LIMIT_S)
+
+
 def test_file_chooser_offers_the_traces_of_the_manual():
     async def story():
         async with TracePageServer(STORY, "127.0.0.1:0") as panel, browsing(panel.url, "trace-chooser") as page:

@@ -3,18 +3,18 @@ import { test } from "node:test";
 import { messagesIn } from "../../../src/tfraft/dashboard/static/view/messages.js";
 import { historyOf, sent } from "./examples.js";
 
-/** How a vote request is drawn if the trace has no arrival for it, one second after it has left. */
+/** How a vote request is drawn if the trace has no arrival for it, 0.9 s after it has left. */
 function drawingOf({ network = {}, receiver = {}, status = { can_break: true } }) {
   const [leaves] = sent(1, 7, "n1", "n2", "RequestVote");
   const world = { nodes: { n2: { role: "follower", ...receiver } } };
-  const [drawn] = messagesIn({ history: historyOf([leaves]), player: { at: 2, live: true }, network, world, status });
+  const [drawn] = messagesIn({ history: historyOf([leaves]), player: { at: 1.9, live: true }, network, world, status });
   if (!drawn) return "not drawn";
   return drawn.willArrive ? "on its way" : "lost";
 }
 
 const CASES = [
   ["on a whole link", {}, "not drawn"],
-  ["to a paused node", { receiver: { paused: true } }, "not drawn"],
+  ["to a paused node", { receiver: { paused: true } }, "on its way"],
   ["on a cut link", { network: { cuts: [["n1", "n2"]] } }, "lost"],
   ["to a node that is down", { receiver: { role: "down" } }, "lost"],
   ["from a node with a fault", { network: { injected: [{ name: "lose", nodes: ["n1"], amount: 0.5 }] } }, "lost"],

@@ -16,6 +16,7 @@ import { isRefusal, labelOf, describeMessage, signOf } from "../text/messages.js
 import { arrange, change, draw, write } from "./dom.js";
 import { linkDelayMs } from "./links.js";
 import { TIP, onTheWay } from "./ring.js";
+import { nodeIn } from "./scene.js";
 
 /** @typedef {{x: number, y: number, width: number, height: number}} Box  `x` and `y` are its middle. */
 
@@ -24,6 +25,8 @@ const HEART = "♥\uFE0E";
 const FONT_PX = { usual: 11, large: 14 };
 /** The radius of the nodes from which a lesson has large labels. */
 const LARGE_FROM = 36;
+/** A message to a paused node is drawn for this time. It is not lost, but waits there until the node continues. */
+const TO_PAUSED_S = 1;
 /** The distances by which a label may leave its place, as parts of its way, the smallest first. */
 const SHIFTS = Array.from({ length: 50 }, (_, step) => [step / 50, -step / 50]).flat();
 
@@ -63,9 +66,9 @@ export class MessageView {
 /**
  * The messages to draw.
  *
- * A message without an arrival need not be lost: a trace omits some heartbeats, and a paused node receives its
- * messages later. A local cluster loses messages only by faults that the page knows. So there such a message is drawn
- * only while a fault explains it, and is never struck out on a link that is whole, or whole again.
+ * A message without an arrival need not be lost: a trace omits some heartbeats. A local cluster loses messages
+ * only by faults that the page knows. So there such a message is drawn only while a fault explains it, and is never
+ * struck out on a link that is whole, or whole again.
  *
  * @param {Scene} scene
  * @returns {InTransit[]}
@@ -87,9 +90,12 @@ function mayBeLost({ from, to }, { network, world }) {
 const lengthOfLink = ({ from, to }, { places }) =>
   Math.hypot(places[to].x - places[from].x, places[to].y - places[from].y);
 
-/** The seconds for which slow nodes and links delay a message; 0 if it cannot arrive. @param {Message} message @param {Scene} scene */
-function delayOf({ from, to }, { network, world }) {
-  if (!areLinked(network, from, to) || world.nodes[to]?.role === "down") return 0;
+/** The seconds for which faults delay a message; 0 if it cannot arrive. @param {Message} message @param {Scene} scene */
+function delayOf({ from, to }, scene) {
+  const { network } = scene;
+  const receiver = nodeIn(scene, to);
+  if (!areLinked(network, from, to) || receiver?.role === "down") return 0;
+  if (receiver?.paused) return TO_PAUSED_S;
   const nodesMs = (network.delays_ms?.[from] ?? 0) + (network.delays_ms?.[to] ?? 0);
   return (nodesMs + linkDelayMs(network, from, to)) / 1000;
 }

@@ -6,7 +6,7 @@ import { byId } from "./dom.js";
 /**
  * Set up the shortcuts listed in the help dialog, and file drops.
  *
- * @param {{page: import("./page.js").Page, open: (text: string) => void}} app
+ * @param {{page: import("./page.js").Page, open: (file: File) => void}} app
  */
 export function listenToKeys({ page, open }) {
   const { playback } = page;
@@ -35,7 +35,8 @@ export function listenToKeys({ page, open }) {
   document.addEventListener("dragover", (event) => event.preventDefault());
   document.addEventListener("drop", (event) => {
     event.preventDefault();
-    if (!page.isLocked) void event.dataTransfer?.files[0]?.text().then(open);
+    const file = event.dataTransfer?.files[0];
+    if (file && !page.isLocked) open(file);
   });
 }
 

@@ -42,16 +42,16 @@ const EXPERIMENTS = [
  * Set up the dialog behind the "Stories" button.
  *
  * @param {(link: Link) => void} open  Plays a story, a bug or a seed.
- * @param {(text: string) => void} openText  Plays a trace.
+ * @param {(file: File) => void} openFile  Plays a trace.
  * @param {() => boolean} isLive  Whether there is a running cluster.
  * @param {(operation: string) => boolean} isOffered  Whether that cluster offers an operation.
  */
-export function prepareStories(open, openText, isLive, isOffered) {
+export function prepareStories(open, openFile, isLive, isOffered) {
   const dialog = /** @type {HTMLDialogElement} */ (byId("stories"));
   const file = make("input", { type: "file", accept: ".trace,.jsonl,.json,.txt", "aria-label": "Trace file" });
   file.addEventListener("change", () => {
     dialog.close();
-    void file.files?.[0]?.text().then(openText);
+    if (file.files?.[0]) openFile(file.files[0]);
   });
   const show = async () => {
     /** @type {Listed[]} */

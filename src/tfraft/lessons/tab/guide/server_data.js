@@ -118,7 +118,7 @@ function contentOf(node, hasData, isLive) {
 
 /** A phone has room for votes only in a step that is about them. @param {Node} node @param {Node[]} nodes @param {boolean} showsVotes */
 function votesOnCard(node, nodes, showsVotes) {
-  if (showsVotes) return voteOf(node);
+  if (showsVotes) return node.role === "candidate" ? partInElection(node, nodes) : voteOf(node);
   return WIDE.matches ? partInElection(node, nodes) : "";
 }
 
