@@ -1,5 +1,6 @@
 """What counts as harm. These checks hold for any correct Raft: they use only who leads, what the servers apply, and
-what clients are told. They assume nothing about votes, quorums or disks."""
+what clients are told. They assume nothing about votes, quorums or disks. They read the fields of a configuration, since
+its methods may have been edited."""
 
 from bisect import bisect_left
 from dataclasses import dataclass
@@ -157,11 +158,15 @@ class Judge:
     def check_changes_were_accepted(self):
         """The members change only by a request that was not refused."""
         accepted = [call.request for call in self.calls.values() if not call.is_refused]
-        members = self.configurations[0].members
+        members = members_of(self.configurations[0])
         for index, configuration in self.configurations.items():
-            if configuration.members != members and not any(fulfils(configuration, one) for one in accepted):
+            if members_of(configuration) != members and not any(fulfils(configuration, one) for one in accepted):
                 raise Harm(Kind.UNTRUE_ANSWER, f"Entry {index} changes the members, although that request was refused.")
-            members = configuration.members
+            members = members_of(configuration)
+
+
+def members_of(configuration):
+    return sorted(dict(configuration.voters + configuration.old_voters + configuration.learners))
 
 
 def fulfils(configuration, request):
@@ -170,7 +175,7 @@ def fulfils(configuration, request):
         case AddServer(new_server=server, learner=learner):
             return server in dict(configuration.learners if learner else configuration.voters)
         case RemoveServer(old_server=server):
-            return server not in configuration.members
+            return server not in members_of(configuration)
         case UpdateServer(server=server, address=address):
             return (server, address) in configuration.voters + configuration.learners
         case ChangeServers(voters=voters):
