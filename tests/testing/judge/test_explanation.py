@@ -75,3 +75,8 @@ def test_drawn_moments_are_a_valid_sequential_order(seed: int, clients: int, man
     assert {id(one) for one in history if one.has_returned} <= {*explained}
     state: State = {}
     assert all(has_replies(one, tuple(execute(state, words) for words in one.commands)) for _, one in linearization)
+
+
+def test_no_other_reply_is_offered_for_a_transaction_or_a_whole_set() -> None:
+    wrong_reads = [operation("GET k; SMEMBERS s", 0, 1, b"1", ()), operation("SMEMBERS s", 0, 1, (b"1",))]
+    assert [explanation_of([one]).alternatives for one in wrong_reads] == [[], []]

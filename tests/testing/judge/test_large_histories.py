@@ -2,12 +2,14 @@
 
 import pytest
 
+from tests.testing.judge.notation import operation
 from tfraft.errors import SettingError
 from tfraft.testing.judge import jepsen
 from tfraft.testing.judge.explanation import explain
 from tfraft.testing.judge.groups import groups_of
 from tfraft.testing.judge.history_files import read_history
 from tfraft.testing.judge.linearizability import judge
+from tfraft.testing.judge.timeline import page_of
 from tfraft.testing.judge.transitions import PAGE, empty_state
 
 SIZE = 2 * PAGE + 3
@@ -44,6 +46,21 @@ def test_short_verdict_names_the_lost_member(lost):
 def test_verdict_names_a_member_that_was_never_added():
     explanation = explain(judge(adds_and_read(range(SIZE + 1))).impossible)
     assert explanation.sentence.endswith(f'the member "{SIZE}" is wrong')
+
+
+def test_verdict_counts_the_lost_members():
+    explanation = explain(judge(adds_and_read(range(SIZE - 7))).impossible)
+    assert explanation.sentence.endswith("(missing or wrong in all: 7)")
+
+
+def test_reply_is_shown_whole_if_no_single_member_explains_it():
+    members = [b"%d" % number for number in range(30)]
+    history = [operation(f"SADD s {number}", number, number + 0.5, 1) for number in range(30)]
+    history += [operation(f"SADD s {name}", 30, 40, 1) for name in ("left", "right")]
+    history += [operation("SMEMBERS s", 31, 32, (*members, name)) for name in (b"left", b"right")]
+    explanation = explain(judge(history).impossible)
+    page = page_of("history", explanation, history)
+    assert (" more)" in explanation.sentence, " more)" in page) == (False, False)
 
 
 def test_completion_before_its_invocation_is_refused():

@@ -43,6 +43,11 @@ class Explanation:
     detail: str = ""
 
     @property
+    def is_brief(self) -> bool:
+        """Whether long replies can be cut. Unless `detail` names the wrong member, that could hide it."""
+        return bool(self.detail)
+
+    @property
     def sentence(self) -> str:
         """The operation, its reply, and possible replies."""
         operation = self.operation
@@ -50,8 +55,8 @@ class Explanation:
         if self.alternatives:
             alternatives = "; possible replies: " + " or ".join(format_reply(reply) for reply in self.alternatives)
         return (
-            f"no order of the operations explains the reply {reply_text(operation)} to {command_text(operation)}, "
-            f"requested by {operation.client} "
+            f"no order of the operations explains the reply {reply_text(operation, self.is_brief)} "
+            f"to {command_text(operation)}, requested by {operation.client} "
             f"from {operation.invoked_at:.3f} to {operation.returned_at:.3f} s{self.detail}{alternatives}"
         )
 
@@ -80,19 +85,25 @@ def explain_by_member(impossible: ImpossibleReply) -> Explanation | None:
     for other in impossible.history:
         for step in steps.of(other):
             at_register[step.register].append((other, step))
-    for step in own_steps:
-        accesses = at_register[step.register]
-        parts = [with_single_step(*access) for access in accesses]
-        if is_possible(parts, STEPS) is False:
-            originals = {id(part): other for part, (other, _) in zip(parts, accesses, strict=True)}
-            own_part = next(part for part in parts if originals[id(part)] is operation)
-            found = explain(ImpossibleReply(own_part, parts))
-            counterexample = [originals[id(part)] for part in found.counterexample]
-            linearization = [(at, originals[id(part)]) for at, part in found.linearization]
-            fault = "is missing" if step.reply in (0, None) else "is wrong"
-            detail = f"; the member {format_reply(step.register[1])} {fault}"
-            return Explanation(operation, counterexample, linearization, alternatives=[], detail=detail)
-    return None
+
+    def parts_at(register: Register) -> list[Operation]:
+        return [with_single_step(*access) for access in at_register[register]]
+
+    wrong_steps = [step for step in own_steps if is_possible(parts_at(step.register), STEPS) is False]
+    if not wrong_steps:
+        return None
+    step, *further_steps = wrong_steps
+    parts = parts_at(step.register)
+    originals = {id(part): other for part, (other, _) in zip(parts, at_register[step.register], strict=True)}
+    own_part = next(part for part in parts if originals[id(part)] is operation)
+    found = explain(ImpossibleReply(own_part, parts))
+    counterexample = [originals[id(part)] for part in found.counterexample]
+    linearization = [(at, originals[id(part)]) for at, part in found.linearization]
+    fault = "is missing" if step.reply in (0, None) else "is wrong"
+    detail = f"; the member {format_reply(step.register[1])} {fault}"
+    if further_steps:
+        detail += f" (missing or wrong in all: {len(wrong_steps):,})"
+    return Explanation(operation, counterexample, linearization, alternatives=[], detail=detail)
 
 
 def with_single_step(operation: Operation, step: CommandStep) -> Operation:
@@ -113,12 +124,12 @@ def linearize(operations: Sequence[Operation]) -> Linearization:
 
 
 def possible_replies(impossible: ImpossibleReply) -> Iterator[Reply]:
-    """Other possible replies to the operation; none if it consists of several commands."""
+    """Other possible replies to the operation; none if it has several commands, or reads a whole hash or set."""
     operation = impossible.operation
     history = impossible.history
     steps = CommandSteps(history)
-    own_step, *further_steps = steps.of(operation)
-    if further_steps:
+    own_step = next(steps.of(operation))
+    if len(operation.commands) > 1 or own_step.model.whole:
         return
     values: list[Value] = []
     for other in reversed(history):

@@ -13,6 +13,7 @@ from tfraft.testing.judge.command_steps import CommandStep, CommandSteps, Regist
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.seen_values import SeenValues
 from tfraft.testing.judge.transitions import RegisterCommand, Transition
+from tfraft.testing.judge.unanswered_writes import limit_unanswered_writes
 
 OperationSteps = tuple[Operation, list[CommandStep]]
 """An operation and its steps."""
@@ -76,6 +77,7 @@ def group_of(operation_steps: Iterable[OperationSteps]) -> OperationGroup:
         parts = tuple(part_of(step, numbers[step.register], seen_values[numbers[step.register]]) for step in own_steps)
         kind = kinds.setdefault(parts, len(kinds))
         transitions.append(Transition(operation, parts, kind))
+    limit_unanswered_writes(transitions)
     return OperationGroup(transitions, len(numbers))
 
 

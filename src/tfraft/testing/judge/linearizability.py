@@ -75,7 +75,11 @@ def first_impossible(group: OperationGroup, steps: int) -> ImpossibleReply:
         search.run()
     responses = [response.transition for response in search.responses]
     # The candidates for the smallest number of responses that cannot be explained together.
-    counts = range(search.explained + 1, len(responses) + 1)
+    counts = [
+        count
+        for count in range(search.explained + 1, len(responses) + 1)
+        if responses[count - 1].operation.has_returned
+    ]
 
     def is_impossible(count: int) -> bool:
         return not is_possible(known_after(group.transitions, responses[:count]), steps)

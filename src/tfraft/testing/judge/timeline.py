@@ -51,11 +51,8 @@ class TimelineBar:
     start: int
     linearization_point: int | None
     end: int
-
-    @property
-    def text(self) -> str:
-        """The request and the answer."""
-        return escaped(f"{command_text(self.operation)} → {reply_text(self.operation)}")
+    text: str
+    """The request and the answer."""
 
 
 @record
@@ -67,9 +64,9 @@ class TimelineLayout:
     times: list[float]
 
 
-def timeline(title: str, operations: Sequence[Operation], linearization: Linearization, impossible: Operation) -> str:
-    """The drawing, with `impossible` marked, and the `linearization` of the other operations. Scrolls if wide."""
-    layout = laid_out(operations, linearization)
+def timeline(title: str, operations: Sequence[Operation], linearization: Linearization, fault: Explanation) -> str:
+    """The drawing, with the `fault` marked, and the `linearization` of the other operations. Scrolls if wide."""
+    layout = laid_out(operations, linearization, fault.is_brief)
     positions = positions_of(layout.bars, len(layout.times))
     height = len(layout.names) * _ROW_HEIGHT + 24
     dots = sorted(
@@ -79,7 +76,7 @@ def timeline(title: str, operations: Sequence[Operation], linearization: Lineari
     )
     points = " ".join(f"{x:.0f},{y}" for x, y in dots)
     drawing = [f'<polyline points="{points}"/>']
-    drawing += [_drawn(bar, positions, bar.operation is impossible) for bar in layout.bars]
+    drawing += [_drawn(bar, positions, bar.operation is fault.operation) for bar in layout.bars]
     drawing += [f'<circle class="c" cx="{x:.0f}" cy="{y}" r="3.5"/>' for x, y in dots]
     drawing += _ticks(positions, layout.times, height - 8)
     labels = [
@@ -94,7 +91,7 @@ def timeline(title: str, operations: Sequence[Operation], linearization: Lineari
     )
 
 
-def laid_out(operations: Sequence[Operation], linearization: Linearization) -> TimelineLayout:
+def laid_out(operations: Sequence[Operation], linearization: Linearization, brief: bool) -> TimelineLayout:
     """Assign a column to each event, and a row to each operation."""
     # An event is (time, 0 for an invocation or 1 for a linearization point or 2 for a response, number).
     invocations = [(operation.invoked_at, 0, number) for number, operation in enumerate(operations)]
@@ -120,7 +117,8 @@ def laid_out(operations: Sequence[Operation], linearization: Linearization) -> T
         row_ends[row] = end
         point = points.get(id(operation))
         point_column = None if point is None else columns[point]
-        bars.append(TimelineBar(operation, row, start, point_column, end))
+        text = escaped(f"{command_text(operation)} → {reply_text(operation, brief)}")
+        bars.append(TimelineBar(operation, row, start, point_column, end, text))
     return TimelineLayout(names, bars, times=[time for time, _, _ in events])
 
 
@@ -183,7 +181,9 @@ def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -
         "<p>Each bar is an operation, from request to reply. A bar with an open end has no reply. "
         "The dots are the moments at which a single correct server could have executed them, and the line shows their "
         "order. There is no such moment for the red operation.</p>",
-        timeline("The contradiction", last_of(counterexample, MAX_CONTRADICTING), explanation.linearization, operation),
+        timeline(
+            "The contradiction", last_of(counterexample, MAX_CONTRADICTING), explanation.linearization, explanation
+        ),
     ]
     if len(counterexample) > MAX_CONTRADICTING:
         left_out = len(counterexample) - MAX_CONTRADICTING
@@ -191,7 +191,7 @@ def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -
     if len(history) > len(counterexample):
         linearization = linearize([other for other in history if other is not operation])
         parts.append(
-            timeline("All operations on the same keys", last_of(history, MAX_CONTEXT), linearization, operation)
+            timeline("All operations on the same keys", last_of(history, MAX_CONTEXT), linearization, explanation)
         )
     return html(f"{name} is not linearizable", parts)
 
