@@ -6,6 +6,7 @@ from bisect import bisect_left
 from dataclasses import dataclass
 from enum import Enum
 
+from tests.scenarios.sessions import name_of
 from tests.support.labcallers import Done
 from tfraft.core.configuration import Configuration
 from tfraft.core.entry import EntryKind
@@ -107,7 +108,7 @@ class Judge:
         if entry.kind is EntryKind.CONFIGURATION:
             self.configurations[index] = Configuration.decode(entry.data)
         elif is_write(entry):
-            handle = entry.data.decode()
+            handle = name_of(entry.data)
             if handle in self.executed:
                 raise Harm(Kind.UNTRUE_ANSWER, f"The write {handle} was sent once, but is executed twice.")
             self.executed.add(handle)
@@ -193,6 +194,6 @@ def loss_of(entry):
 
 def named(entry):
     if is_write(entry):
-        return f"the write {entry.data.decode()}"
+        return f"the write {name_of(entry.data)}"
     what = "a configuration" if entry.kind is EntryKind.CONFIGURATION else "the no-op"
     return f"{what} of term {entry.term}"

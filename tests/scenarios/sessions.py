@@ -24,7 +24,7 @@ def name_of(data: bytes) -> str:
     with suppress(EnvelopeError):
         command = CommandEnvelope.decode(data)
         return f"{command.client_id}#{command.sequence_num}"
-    return data.decode().partition("@")[0]
+    return data.decode().partition("@")[0].rstrip()
 
 
 def reply_at(index: int, committed: Sequence[Entry]) -> str:
