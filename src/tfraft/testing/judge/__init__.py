@@ -8,6 +8,7 @@
     groups              divides a history into independent groups
     seen_values, transitions
                         operations as functions of the state, reduced to what replies can reveal
+    unanswered_writes   limits when the search tries a write without a response
     search_states, responses, search
                         the search for an order that explains all replies
     linearizability     the verdict
