@@ -63,6 +63,18 @@ def test_kill_button_of_the_leader_causes_an_election() -> None:
 
 
 @pytest.mark.slow
+def test_command_line_is_hidden_until_it_can_send() -> None:
+    async def story() -> None:
+        async with dashboard() as (_, url), browsing(url, "before-the-first-frame") as page:
+            await page.add_init_script("window.requestAnimationFrame = () => 0")
+            await page.reload()
+            await expect(page.locator("#client input")).to_be_attached()
+            assert await page.locator("#client input").is_hidden()
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@pytest.mark.slow
 def test_start_button_starts_a_killed_node() -> None:
     async def story() -> None:
         async with dashboard() as (cluster, url), browsing(url, "started") as page:
