@@ -105,6 +105,8 @@ def test_missing_opentelemetry_is_reported_with_the_install_command(monkeypatch:
 def test_resource_keeps_the_attributes_of_the_environment(variables, monkeypatch):
     monkeypatch.delenv("OTEL_SERVICE_NAME", raising=False)
     monkeypatch.setenv("OTEL_RESOURCE_ATTRIBUTES", ",".join(f"{name}={value}" for name, value in variables.items()))
-    attributes = create_provider("n1").resource.attributes
+    provider = create_provider("n1")
+    provider.shutdown()  # Otherwise its thread would outlive this test.
+    attributes = provider.resource.attributes
     expected = {"service.name": "tf-raft", "service.instance.id": "n1"} | variables
     assert {name: attributes.get(name) for name in expected} == expected
