@@ -66,7 +66,8 @@ def test_page_says_what_to_do_with_a_file_that_is_too_large(large_trace):
         async with TracePageServer(STORY, "127.0.0.1:0") as panel, browsing(panel.url, "large-trace") as page:
             await page.get_by_role("button", name="Stories").click()
             await page.get_by_label("Trace file").set_input_files(large_trace)
-            await expect(page.get_by_role("dialog")).to_contain_text("too large")
+            # The browser first reads all 559 MB. On a busy machine, that outlasts the usual wait for an element.
+            await expect(page.get_by_role("dialog")).to_contain_text("too large", timeout=LIMIT_S * 1000)
             await expect(page.get_by_role("dialog").locator("code")).to_contain_text("head -c 50000000 FILE")
 
     run(story(), limit_s=LIMIT_S)
