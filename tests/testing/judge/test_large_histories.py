@@ -82,3 +82,9 @@ def test_error_for_deep_nesting_names_the_line(tmp_path, text):
     path.write_text(text.replace("DEEP", DEEP), encoding="utf-8")
     with pytest.raises(SettingError, match="line 2"):
         read_history(path)
+
+
+@pytest.mark.parametrize(("process", "depth", "count"), [("0", 300, 1), (":nemesis", 2_000, 0)])
+def test_deep_value_is_accepted_if_it_is_ignored_or_python_can_convert_it(process, depth, count):
+    value = "[" * depth + "]" * depth
+    assert len(jepsen.operations_in(f"{{:type :invoke :process {process} :f :write :value {value}}}")) == count

@@ -22,8 +22,6 @@ _WORDS: Final = {"nil": None, "true": True, "false": False}
 _CLOSES: Final = {"(": ")", "[": "]", "{": "}", "#{": "}"}
 _SKIP: Final = object()
 """Marks the next value as ignored."""
-_MAX_DEPTH: Final = 200
-"""Maximum nesting of brackets. Python exhausts its stack when it converts a much deeper value to text."""
 
 
 def values_in(text: str, span: tuple[int, int] | None = None) -> Iterator[Any]:
@@ -37,8 +35,6 @@ def values_in(text: str, span: tuple[int, int] | None = None) -> Iterator[Any]:
         end = token.end()
         match token.lastgroup:
             case "open":
-                if len(open_brackets) == _MAX_DEPTH:
-                    raise SettingError(f"brackets are nested more than {_MAX_DEPTH} deep in line {_line(text, end)}")
                 open_brackets.append((token["open"], values))
                 values = []
             case "close":
@@ -58,6 +54,19 @@ def values_in(text: str, span: tuple[int, int] | None = None) -> Iterator[Any]:
             yield values.pop()
     if open_brackets or end < stop:
         raise SettingError(f"invalid EDN in line {_line(text, end)}")
+
+
+def line_of_deepest_bracket(text: str) -> int:
+    """The number of the line in which brackets are nested most deeply."""
+    depth = deepest = end = 0
+    for token in _TOKEN.finditer(text):
+        if token.lastgroup == "open":
+            depth += 1
+        elif token.lastgroup == "close":
+            depth -= 1
+        if depth > deepest:
+            deepest, end = depth, token.end()
+    return _line(text, end)
 
 
 def _put(values: list[Any], value: Any) -> None:
