@@ -13,7 +13,7 @@ from tfraft.testing.judge.timeline import page_of
 from tfraft.testing.judge.transitions import PAGE, empty_state
 
 SIZE = 2 * PAGE + 3
-DEEP = "[" * 20_000 + "]" * 20_000
+DEEP = "[" * 200_000 + "]" * 200_000  # Python 3.14 can convert 50,000 levels.
 
 
 def adds_and_read(members):
