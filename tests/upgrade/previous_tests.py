@@ -15,8 +15,8 @@ from pathlib import Path
 from tests.support.project import ROOT
 from tests.upgrade.releases import extract
 
-PUBLIC_BEHAVIOUR = ("client", "clusters", "embedded", "examples", "objects", "backup", "migrate", "resp", "cli")
-"""The folders of `tests/` that mostly use tf-raft as a program, a Redis client or an operator does."""
+PUBLIC_BEHAVIOUR = ("docs", "examples")
+"""The folders of `tests/` that run what the manual shows."""
 
 
 def unpack_with_current_code(commit, directory):

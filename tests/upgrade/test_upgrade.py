@@ -69,6 +69,18 @@ def test_cluster_continues_with_json_states_of_an_earlier_version(kept, at_the_e
         assert done.stdout.split() == at_the_end, done.stderr
 
 
+@pytest.mark.ci
+def test_log_of_an_earlier_version_can_be_recovered_without_its_metadata(tmp_path):
+    with (HERE / "c6ba593b-recovered.tar.gz").open("rb") as archive:
+        extract(archive, tmp_path)
+    for name in ("metadata.json", "end.json", "repair.json"):
+        (tmp_path / "n1" / "n1" / name).unlink()
+    with Site(tmp_path) as site:
+        options = ("--force-new-cluster", "--id", "n1", "--data-dir", str(tmp_path / "n1"), "--yes", "--json")
+        done = site.run("recover", *options)
+        assert json.loads(done.stdout)["value"]["index"] > 55, done.stderr
+
+
 def test_trace_of_an_earlier_version_can_be_read(kept):
     header, *lines = (kept / "trace").read_text().splitlines()
     assert read_header(kept / "trace").title == json.loads(header)["title"]
