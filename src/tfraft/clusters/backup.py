@@ -1,4 +1,4 @@
-"""Keeps the import path of earlier releases working. The code is in `backup/backup.py`."""
+"""The public path of `take_backup`. The code is in `backup/backup.py`."""
 
 from tfraft.backup.backup import take_backup
 

@@ -1,5 +1,5 @@
-"""Keeps the import path of earlier releases working. The code is in `backup/restore.py`."""
+"""The public path of `restore`. The code is in `backup/restore.py`."""
 
-from tfraft.backup.restore import Restored, check, refuse_used, restore
+from tfraft.backup.restore import Restored, restore
 
-__all__ = ["Restored", "check", "refuse_used", "restore"]
+__all__ = ["Restored", "restore"]
