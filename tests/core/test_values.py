@@ -169,7 +169,7 @@ def test_a_configuration_is_encoded_as_json() -> None:
 
 def test_an_empty_configuration_has_no_quorum() -> None:
     """A server that has not joined a cluster yet decides nothing."""
-    assert not EMPTY.has_quorum(["a", "b"])
+    assert not EMPTY.can_serve(["a", "b"])
     assert EMPTY.quorum_value({"a": 5}) == 0
     assert Configuration.decode(EMPTY.encode()) == EMPTY
 

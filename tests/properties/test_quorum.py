@@ -36,7 +36,7 @@ def agreed_by_trying(servers: str, reached: Mapping[str, float]) -> float:
 def test_a_quorum_is_more_than_half_of_the_voters(servers: str, granted: list[str]) -> None:
     """Repeated replies count once, and those of unknown servers do not count."""
     expected = any(quorum <= set(granted) for quorum in quorums(servers))
-    assert Configuration.of(servers).has_quorum(granted) == expected
+    assert Configuration.of(servers).can_serve(granted) == expected
 
 
 @given(old=clusters, new=clusters, granted=answering)
@@ -45,15 +45,15 @@ def test_a_joint_quorum_contains_a_quorum_of_the_old_and_of_the_new_voters(
 ) -> None:
     """§4.3: agreement requires separate majorities from both the old and new configurations."""
     joint = Configuration.of(old).joint_with(dict.fromkeys(new, ""))
-    expected = Configuration.of(old).has_quorum(granted) and Configuration.of(new).has_quorum(granted)
-    assert joint.has_quorum(granted) == expected
+    expected = Configuration.of(old).can_serve(granted) and Configuration.of(new).can_serve(granted)
+    assert joint.can_serve(granted) == expected
 
 
 @given(old=clusters, new=clusters)
 def test_a_joint_quorum_overlaps_every_quorum_of_the_old_and_of_the_new_voters(old: str, new: str) -> None:
     """§4.3: so the old and the new configuration can never decide independently."""
     joint = Configuration.of(old).joint_with(dict.fromkeys(new, ""))
-    passing = [members for members in subsets(joint.ids) if joint.has_quorum(members)]
+    passing = [members for members in subsets(joint.ids) if joint.can_serve(members)]
     assert all(one & other for one in passing for other in quorums(old) + quorums(new))
 
 
@@ -76,7 +76,7 @@ def test_a_majority_is_the_size_of_the_smallest_quorum(servers: str) -> None:
 def test_any_two_quorums_share_a_voter(servers: str) -> None:
     """§3.6.3: the safety of Raft depends on this."""
     configuration = Configuration.of(servers)
-    passing = [members for members in subsets(servers) if configuration.has_quorum(members)]
+    passing = [members for members in subsets(servers) if configuration.can_serve(members)]
     assert all(one & other for one in passing for other in passing)
 
 
@@ -85,8 +85,8 @@ def test_quorums_of_neighbouring_configurations_share_a_voter(servers: str, newc
     """§4.1: this makes changes of one server at a time safe."""
     old, new = Configuration.of(servers), Configuration.of(servers).with_server(newcomer, "")
     all_servers = servers + newcomer
-    of_old = [members for members in subsets(all_servers) if old.has_quorum(members)]
-    of_new = [members for members in subsets(all_servers) if new.has_quorum(members)]
+    of_old = [members for members in subsets(all_servers) if old.can_serve(members)]
+    of_new = [members for members in subsets(all_servers) if new.can_serve(members)]
     assert all(one & other for one in of_old for other in of_new)
 
 

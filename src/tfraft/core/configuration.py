@@ -257,15 +257,6 @@ class Configuration:
             return ""
         return f"any {to_commit} can commit, and any {self.majority} can elect"
 
-    # --- Names from earlier releases ---
-
-    def has_quorum(self, servers: Iterable[ServerId]) -> bool:
-        """The same as `can_serve`."""
-        return self.can_serve(set(servers))
-
-    speaks = is_voter
-    agreed = quorum_value
-
     # --- Encoding ---
 
     def encode(self) -> bytes:

@@ -80,7 +80,7 @@ class MemoryServer(Hinting):
         for answer in tuple(self._pending):
             settle(answer, _UNKNOWN)
 
-    def named(self, name: str) -> None:
+    def set_address(self, name: str) -> None:
         """Set the address; called by `MemoryNetwork.add`."""
         self._address = name
 
@@ -129,7 +129,7 @@ class MemoryNetwork(Hinting):
         if name in self._servers and self._servers[name].running:
             raise SettingError(f"{name} already runs in this network")
         self._servers[name] = server
-        server.named(name)
+        server.set_address(name)
 
     def connect(self, server_id: ServerId, address: str = "") -> PeerConnection:
         """A connection to the server at `address`; if that is empty, to the server named `server_id`."""
