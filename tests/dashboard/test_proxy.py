@@ -187,7 +187,7 @@ def test_program_gets_the_refusal_as_json(accept):
     async def story():
         async with dashboard(1) as (_, url):
             refusal = await Browser(url).get("/", Host=NAME, Accept=accept)
-            assert (refusal.status, refusal.document["type"]) == (421, "urn:tf-raft:this-name-is-not-ours")
+            assert (refusal.status, refusal.document["type"]) == (421, "urn:tf-raft:this-host-name-is-not-allowed")
 
     recorder.run(story())
 

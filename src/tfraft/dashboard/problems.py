@@ -34,23 +34,6 @@ _KINDS: Final[list[tuple[type[Exception], int, str, str]]] = [
 """The status, the title and the hint for each class of exception. The first class that matches is used."""
 
 
-_RELEASED_TYPES: Final = {
-    "the body is invalid": "the-body-is-not-what-this-takes",
-    "the outcome is unknown": "nobody-knows-whether-it-was-done",
-    "there are too many requests": "there-is-too-much-to-do",
-    "this is not a number": "this-is-no-number",
-    "there is no such resource": "there-is-nothing-here",
-    "this method is not supported": "this-is-not-how-to-ask",
-    "this host name is not allowed": "this-name-is-not-ours",
-    "authentication is required": "nobody-knows-who-asks",
-    "cross-origin requests are not allowed": "another-page-asks",
-    "the request is invalid": "this-makes-no-sense",
-    "it may have been partly executed": "it-may-have-been-partly-done",
-}
-"""The original `type` of each problem whose title has changed since the first release. A type is otherwise derived from
-the title, but must stay the same, since programs compare it."""
-
-
 class RequestRefused(TfRaftError):
     """The request is not permitted, or asks for something that does not exist; `problem` is the response."""
 
@@ -60,9 +43,8 @@ class RequestRefused(TfRaftError):
 
 
 def problem(status: int, title: str, detail: str, hint: str = "") -> Problem:
-    """A problem whose type is derived from its title."""
-    kind = _RELEASED_TYPES.get(title) or title.replace(" ", "-")
-    return Problem(f"urn:tf-raft:{kind}", title, status, detail, hint)
+    """A problem whose type is derived from its title. Programs compare the type, so a title must not change."""
+    return Problem(f"urn:tf-raft:{title.replace(' ', '-')}", title, status, detail, hint)
 
 
 def problem_of(error: Exception) -> Problem:
