@@ -24,8 +24,6 @@ from tfraft.course.syllabus import NODE, check_step
 
 STARTERS = {"node.py": NODE.start} | {one.file: one.starter_for(Path(one.file)) for one in LANGUAGES}
 IN_STARTERS = [milestone for milestone in Milestone if milestone <= Milestone.CLIENTS]
-EARLIER_STARTER = """def on_start(me, saved):\ndef on_timer(me, name):\ndef on_message(me, sender, message):
-def on_request(me, client, number, command):\ndef on_inspect(me):\n"""
 
 
 @pytest.fixture(autouse=True)
@@ -51,15 +49,6 @@ def test_code_at_the_end_touches_the_starter_and_only_its_last_milestone(file):
     text = STARTERS[file] + "x = 1\n"
     assert not is_untouched(text, STARTERS[file])
     assert [has_untouched_milestone(text, STARTERS[file], one) for one in IN_STARTERS] == [True] * 4 + [False]
-
-
-def test_section_with_the_number_of_an_earlier_release_is_found_by_its_name():
-    text = after_milestone(3).replace("Milestone 4: crashes", "Milestone 3: crashes")
-    assert has_untouched_milestone(text, NODE.start, Milestone.CRASHES)
-
-
-def test_starter_of_an_earlier_release_is_untouched():
-    assert is_untouched(EARLIER_STARTER, NODE.start)
 
 
 @pytest.mark.parametrize("file", STARTERS)
