@@ -91,9 +91,6 @@ groups:
       - alert: TfRaftLeaderChanges
         expr: |-
           increase(tfraft_failovers_total[10m]) > 3
-          or
-          # Releases before 0.5.0 count only all changes together.
-          increase(tfraft_leader_changes_total[10m]) > 3 unless last_over_time(tfraft_failovers_total[10m])
         for: 0s
         labels:
           severity: warning

@@ -74,7 +74,6 @@ SLOW_SYNCS = {
         (cluster(True) | server("a3", True, up=False) | DISCARDED_CLUSTER, {"TfRaftDown": 1}),
         (OF_ONE_PROCESS, {"TfRaftDown": 1}),
         (BY_LEADERS_ALONE, {"TfRaftNoLeader": 1}),
-        ({f"tfraft_leader_changes_total{{{OF_A_NODE}}}": "1+1x100"}, {"TfRaftLeaderChanges": 1}),
         (
             {
                 f"tfraft_leader_changes_total{{{OF_A_NODE}}}": "1+1x100",
@@ -133,7 +132,6 @@ SLOW_SYNCS = {
         "a server that was a cluster of its own before is down",
         "one of the nodes of a process is down",
         "clusters of an older version",
-        "repeated elections of an older version",
         "repeated transfers",
         "repeated failovers",
         "findings of the doctor",

@@ -19,10 +19,8 @@ import pydantic
 import pytest
 
 from tests.objects.holder import Holder, holder
-from tfraft import CommandError, Refused, Replicated, TypeMismatch, command, query
-from tfraft.objects.calls import RemoteBacking
-from tfraft.objects.definition import type_of
-from tfraft.objects.values.codec import SEPARATOR, ValueCodec
+from tfraft import CommandError, Replicated, TypeMismatch, command, query
+from tfraft.objects.values.codec import ValueCodec
 
 BERLIN = ZoneInfo("Europe/Berlin")
 NINE = datetime(2026, 3, 28, 9, tzinfo=BERLIN)
@@ -390,29 +388,6 @@ def test_arguments_and_results_become_their_declared_types_and_otherwise_keep_th
 def test_a_caller_without_forms_gets_plain_json():
     words = [b"EVALMETHOD", b"Shop", b"add", b'{"line": {"article": "a"}}']
     assert Shop.in_memory()._backing.channel.execute(words) == b'[{"article":"a","count":1,"due":null}]'
-
-
-class OlderLeader:
-    """Reads arguments as release 0.2 does."""
-
-    timeout_s = 0.0
-
-    def __init__(self, once_ttl_s):
-        self.once_ttl_s, self._channel = once_ttl_s, Shop.in_memory()._backing.channel
-
-    def execute(self, words):
-        return self._channel.execute([*words[:3], words[3].replace(SEPARATOR, b" "), *words[4:]])
-
-
-def test_a_call_with_a_zone_works_as_before_on_an_older_leader():
-    shop = type_of(Shop).instance(RemoteBacking(type_of(Shop), OlderLeader(None)))
-    assert shop.next_day.blocking(NINE).isoformat() == "2026-03-29T09:00:00+01:00"
-
-
-def test_a_time_for_idempotency_keys_is_refused_by_an_older_leader():
-    shop = type_of(Shop).instance(RemoteBacking(type_of(Shop), OlderLeader(60)))
-    with pytest.raises(Refused, match="once_ttl_s needs a newer version"):
-        shop.once("a").take.blocking("a")
 
 
 def test_a_pydantic_model_is_a_field_an_argument_and_a_result():

@@ -4,13 +4,11 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.resp.resp_lab import lab, on_both_loops, request, requests
+from tests.resp.resp_lab import lab, on_both_loops, requests
 from tests.support.recorder import eventually
 from tfraft.resp.upgrade import UpgradeInProgress
 from tfraft.store import codec
 
-UNLOCK = 'if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end'
-NO_SCRIPT = b"-NOSCRIPT No matching script. Please use EVAL.\r\n"
 REASON = b"needs version 2"
 
 
@@ -61,18 +59,6 @@ async def test_all_other_commands_work():
         one.gateway.upgrade = UPGRADE
         client = await one.client()
         await client.ask(requests("SET a 1 NX\nCOPY a b\nSELECT 0\nGET b"), b"+OK\r\n:1\r\n+OK\r\n$1\r\n1\r\n")
-
-
-@on_both_loops
-async def test_an_unlock_script_is_executed_as_the_old_version_does():
-    async with lab() as one:
-        one.gateway.upgrade = UPGRADE
-        client = await one.client()
-        await client.ask(requests("SET lock token"), b"+OK\r\n")
-        await client.ask(requests(f"EVALSHA {'0' * 40} 1 lock token"), NO_SCRIPT)
-        await client.ask(request("EVAL", UNLOCK, "1", "lock", "other"), b":0\r\n")
-        await client.ask(request("EVAL", UNLOCK, "1", "lock", "token"), b":1\r\n")
-        assert b"TF.LOCK" in one.gateway.asked[-1].command
 
 
 @on_both_loops

@@ -80,13 +80,13 @@ def admit(client: ClientState, args: list[bytes], position: int = -1) -> Admitte
 
 
 def _admit_during_upgrade(upgrade: UpgradeInProgress, command: Command, args: list[bytes]) -> Admitted:
-    """Adapt the command to the older cluster version. That version may require an error, or a constant reply."""
-    checked = upgrade.checked(command, args)
-    if not isinstance(checked, bytes):
-        return checked
-    if checked.startswith(b"-"):
-        raise RefusedRequest(checked)
-    fixed_reply = ConnectionCommand(command.name, lambda client, args: checked, rank=Rank.READ, flags=("not_queued",))
+    """Check the command against the older cluster version. That version may require an error, or a constant reply."""
+    reply = upgrade.fixed_reply(command, args)
+    if not reply:
+        return command, args
+    if reply.startswith(b"-"):
+        raise RefusedRequest(reply)
+    fixed_reply = ConnectionCommand(command.name, lambda client, args: reply, rank=Rank.READ, flags=("not_queued",))
     return fixed_reply, args
 
 

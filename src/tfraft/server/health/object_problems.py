@@ -48,8 +48,6 @@ def object_problems(statuses: Iterable[NodeStatus]) -> list[ObjectProblem]:
             servers.setdefault(object_status, []).append(status.server_id)
             if object_status.condition != ObjectCondition.OUTDATED:
                 maybe_newer.add(object_status.name)
-        if not status.objects:  # Release 0.3 names its classes only in a metric.
-            maybe_newer.update(labels["object"] for metric, labels, _ in status.metrics if metric == "object_schema")
     problems = []
     for object_status, ids in servers.items():
         if object_status.condition == ObjectCondition.OUTDATED and object_status.name in maybe_newer:
