@@ -24,7 +24,7 @@ from tfraft.core.requests import (
 )
 from tfraft.errors import SettingError
 from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
-from tfraft.store import Store, codec
+from tfraft.store import Store, codec, registry
 from tfraft.trace.step import Network
 from tfraft.trace.traced_raft import OnStep
 
@@ -93,7 +93,7 @@ class FakeCluster:
         if self.replies:
             return self.replies.pop(0)
         command = codec.encode(list(args))
-        if Store.is_read(list(args)):
+        if registry.is_read(list(args)):
             return self._store.query(command)
         self._append("command", command)
         return self._store.apply(command)

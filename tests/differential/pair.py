@@ -12,7 +12,7 @@ from tests.differential.resp3 import Answer, read_whole
 from tests.differential.start import FURNISHED
 from tests.differential.words import KEYS, render
 from tests.support.script_lab import Leader
-from tfraft.store import Store, codec
+from tfraft.store import Store, codec, registry
 
 MAX_CALLS_OF_A_SCAN = 1000
 READ_WHOLE = {
@@ -44,7 +44,7 @@ class Replicas:
 
         A read is executed as a query, and also through the log like a read after a pending write; both replies must be
         equal."""
-        query = self.first.query(codec.encode(command)) if Store.is_read(command) else None
+        query = self.first.query(codec.encode(command)) if registry.is_read(command) else None
         reply = self.apply(command)
         by_chance = reply_match_of(command) is ReplyMatch.RANDOM_CHOICE
         assert query is None or query == reply or by_chance, f"{command}: query {query!r}, apply {reply!r}"

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tfraft.store import Store, codec, replies
+from tfraft.store import Store, codec, registry, replies
 
 Run = Callable[[str], bytes]
 
@@ -148,8 +148,8 @@ def test_getex_checks_option_names_before_the_key_and_their_values_after_it(run:
 
 def test_getex_without_options_is_a_read(store: Store, run: Run) -> None:
     run("SET k v")
-    assert store.is_read([b"GETEX", b"k"])
-    assert not store.is_read([b"GETEX", b"k", b"PERSIST"])
+    assert registry.is_read([b"GETEX", b"k"])
+    assert not registry.is_read([b"GETEX", b"k", b"PERSIST"])
     assert store.query(codec.encode([b"GETEX", b"k"])) == b"$1\r\nv\r\n"
 
 

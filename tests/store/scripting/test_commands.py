@@ -5,7 +5,7 @@ from hashlib import sha1
 import pytest
 
 from tfraft.errors import PackageMissing
-from tfraft.store import Store, codec
+from tfraft.store import Store, codec, registry
 from tfraft.store.codec import encode
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.scripting import runtime, stored
@@ -56,7 +56,7 @@ def test_the_script_cache_keeps_recently_used_scripts_and_all_loaded_ones(monkey
 def test_a_script_that_only_reads_is_a_query_and_is_not_stored(store):
     run(store, b"SET", b"a", b"1")
     words = [b"EVAL_RO", GET, b"1", b"a"]
-    assert Store.is_read(words)
+    assert registry.is_read(words)
     assert store.query(codec.encode(words)) == b"$1\r\n1\r\n"
     assert run(store, b"EVALSHA_RO", sha_of(GET), b"1", b"a") == NO_SCRIPT
 
