@@ -113,8 +113,8 @@ def test_a_leader_without_a_quorum_reports_why_it_steps_down() -> None:
 def test_a_leader_that_removed_itself_reports_its_step_down_and_its_removal() -> None:
     """§4.2.2: it steps down once the configuration without it is committed."""
     lab = Lab().lead()
-    lab.receive(AppendEntriesReply(1, "c", True, match_index=1))
     lab.ask(RemoveServer("a"))
+    lab.receive(*(AppendEntriesReply(1, name, True, match_index=1, sent_at=lab.loop.now) for name in "bc"))
     lab.saved()
     lab.receive(AppendEntriesReply(1, "b", True, match_index=2), AppendEntriesReply(1, "c", True, match_index=2))
     assert lab.take_events() == [

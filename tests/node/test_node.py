@@ -124,6 +124,7 @@ def test_a_membership_change_is_answered_when_its_entry_is_committed() -> None:
     lab = Lab().lead()
     lab.receive(AppendEntriesReply(1, "c", True, match_index=1))
     lab.ask(RemoveServer("c"))
+    lab.receive(AppendEntriesReply(1, "b", True, match_index=1, sent_at=lab.loop.now))
     lab.receive(AppendEntriesReply(1, "b", True, match_index=2))
     lab.saved()
     assert lab.answers == [Answer(AnswerStatus.OK)]
