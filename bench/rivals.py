@@ -118,16 +118,17 @@ class TfRaft(System):
 
     def start(self) -> None:
         ports = free_ports(6)
-        self.peer_ports = ports[:3]
+        self.peer_ports = sorted(ports[:3], key=str)  # The founder with the lowest address leads first.
         self.resp_ports = ports[3:]
-        first = self.address = f"127.0.0.1:{ports[0]}"
+        addresses = [f"127.0.0.1:{port}" for port in self.peer_ports]
+        self.address = addresses[0]
+        how = ["--founders", ",".join(addresses)]
         for place, (port, resp_port) in enumerate(zip(self.peer_ports, self.resp_ports, strict=True), 1):
-            how = ["--bootstrap"] if place == 1 else ["--join", first]
             data = str(self.directory / f"n{place}")
             command = [sys.executable, "-m", "tfraft", "serve", "--id", f"n{place}", "--data-dir", data, *how]
             more = self.settings_of(place)
             self.spawn(*command, "--listen", f"127.0.0.1:{port}", "--resp-listen", f"127.0.0.1:{resp_port}", *more)
-            until(partial(self._has_voters, place), f"n{place} votes")
+        until(partial(self._has_voters, 3), "all servers vote")
 
     def settings_of(self, place: int) -> tuple[str, ...]:
         """Additional arguments for server number `place`."""

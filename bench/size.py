@@ -82,7 +82,7 @@ def measure(servers: Servers, keys: int) -> None:
     with commands.open("wb") as out:
         out.writelines(b"SET key:%08d %0*d\r\n" % (number, VALUE_BYTES, number) for number in range(keys))
     with servers.step("start without keys"):
-        servers.serve("n1", 0, "--bootstrap")
+        servers.serve("n1", 0, "--founders", servers.address("n1"))
     with servers.step("write the keys"), commands.open("rb") as file:
         piping = ["redis-cli", "-p", str(servers.ports["n1"][1]), "--pipe", "--pipe-timeout", "0"]
         subprocess.run(piping, stdin=file, check=True, capture_output=True, timeout=PATIENCE_S)

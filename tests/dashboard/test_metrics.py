@@ -44,7 +44,7 @@ async def test_metrics_include_all_nodes_even_stopped_ones() -> None:
     ours = {name.removesuffix("_total") for name in METRICS}
     rare = {"slow_command_seconds", "resp_errors", "resp_commands", "messages_dropped"}
     rare |= {"object_calls", "object_schema", "state_uncompared_seconds", "certificate_expiry_timestamp_seconds"}
-    rare |= {"certificate_warning_timestamp_seconds", "container_memory_limit_bytes"}
+    rare |= {"certificate_warning_timestamp_seconds", "container_memory_limit_bytes", "memory_limit_bytes"}
     rare |= {"object_condition", "problem", "object_unknown_call_age_seconds", "slow_command_age_seconds"}
     assert {name.removeprefix(PREFIX) for name in families if name.startswith(PREFIX)} >= ours - rare
     samples = {(one.name, one.labels.get("node")): one.value for one in families["tfraft_term"].samples}

@@ -194,6 +194,7 @@ def test_program_without_the_token_is_told_to_send_it():
 
 
 def test_page_of_a_server_does_not_name_its_user(tmp_path):
-    words = f"serve --id n1 --data-dir data --bootstrap --listen {unused_address()} --resp-listen off"
+    address = unused_address()
+    words = f"serve --id n1 --data-dir data --founders {address} --listen {address} --resp-listen off"
     with serving([*TF_RAFT, *words.split(), "--http-listen", unused_address()], tmp_path) as url:
         assert b'<meta name="tfraft-owner" content="server">' in recorder.run(Browser(url).get("/")).body

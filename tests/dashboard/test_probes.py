@@ -37,7 +37,7 @@ class Secured:
         if self.tls:
             site.run("cert", "n1", "n2", f"--dir={site.path}")
             site.run("cert", "--client", "ada", f"--dir={site.path}")
-        self.serve("n1", "--bootstrap", "--http-listen", self.http, "--resp-listen", self.redis).wait_until_it_leads()
+        self.found("n1", "--http-listen", self.http, "--resp-listen", self.redis).wait_until_it_leads()
         eventually(lambda: self.ask("/readyz")[0] == 200, "n1 to be ready")
 
     def serve(self, name, *options):

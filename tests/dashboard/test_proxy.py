@@ -133,7 +133,7 @@ def test_printed_remedy_leads_to_a_lesson_and_to_an_action_on_the_dashboard(kind
 @pytest.mark.parametrize(
     "words",
     [
-        "serve --id n1 --data-dir data --bootstrap --listen {address} --resp-listen off",
+        "serve --id n1 --data-dir data --founders {address} --listen {address} --resp-listen off",
         "replay story.trace",
         "learn run",
         "learn debug node --scene figure-8",

@@ -31,7 +31,7 @@ LAST = b"the last good backup"
 def backup(tmp_path_factory):
     directory = tmp_path_factory.mktemp("cluster")
     with Site(directory) as site:
-        site.serve("n1", "--bootstrap").wait_until_it_leads()
+        site.found("n1").wait_until_it_leads()
         assert site.tf_raft("backup", str(directory / "taken"), at="n1").returncode == 0
     return (directory / "taken").read_bytes()
 

@@ -22,8 +22,7 @@ def served(directory: Path) -> Iterator[Site]:
     """Within the block the three servers are one cluster, and all vote."""
     with Site(directory) as site:
         for name in SERVERS:
-            into = ["--bootstrap"] if name == "n1" else ["--join", site.address("n1")]
             page = site.address("page of n1") if name == "n1" else "off"
-            site.serve(name, *into, CALM, "--resp-listen", site.address(f"redis of {name}"), "--http-listen", page)
+            site.found_or_join(name, CALM, "--resp-listen", site.address(f"redis of {name}"), "--http-listen", page)
         site.wait_for_voters(*SERVERS)
         yield site

@@ -32,7 +32,7 @@ def test_the_commands_of_the_page_run_in_their_order(tmp_path: Path, monkeypatch
         def here(text: str) -> str:
             return re.sub("|".join(map(re.escape, at)), lambda found: at[found[0]], text)
 
-        server = site.serve("n1", "--bootstrap")
+        server = site.found("n1")
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         assert site.tf_raft("prompt", at="n1", script="SET a 1\nSET b 2\nSET c 3\n").returncode == 0
         lines = [line.removeprefix("$ tf-raft ") for block in blocks("console") for line in block.splitlines()]

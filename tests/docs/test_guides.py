@@ -62,7 +62,7 @@ def test_prompt_shows_what_its_page_shows(tmp_path, environ):
 @pytest.fixture
 def address(tmp_path):
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap").wait_until_it_leads()
+        site.found("n1").wait_until_it_leads()
         yield site.address("n1")
 
 

@@ -61,7 +61,7 @@ def test_start_and_serve_tell_the_ports_as_the_page_says(tmp_path: Path) -> None
     """`start` takes others where these are taken."""
     text = "".join(text for text in SHOWN if not TYPED.match(text))
     with Site(tmp_path) as site:
-        server = site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis of n1"))
+        server = site.found("n1", "--resp-listen", site.address("redis of n1"))
         by_start, by_serve = changed(text, ports(site)).splitlines()
         eventually(lambda: server.says(by_serve), f"{by_serve!r} in the log")
         words = [sys.executable, "-m", "tfraft", "start"]

@@ -16,7 +16,7 @@ THREE = ("n1", "n2", "n3")
 
 
 class Operator:
-    """Runs servers, of which n1 always has --bootstrap."""
+    """Runs servers, of which n1 founds the cluster."""
 
     def __init__(self, site):
         self.site = site
@@ -27,8 +27,10 @@ class Operator:
     def start(self, *names, options=()):
         for name in names:
             seeds = ",".join(self.site.address(other) for other in THREE if other != name)
-            how = ["--bootstrap"] if name == "n1" else ["--join", seeds]
-            self.running[name] = self.site.serve(name, *how, *options)
+            if name == "n1":
+                self.running[name] = self.site.found(name, *options)
+            else:
+                self.running[name] = self.site.serve(name, "--join", seeds, *options)
 
     def stop(self, *names):
         for name in names:

@@ -141,7 +141,7 @@ async def test_cluster_of_two_servers_has_no_fault_tolerance() -> None:
 
 
 async def test_servers_of_two_clusters_are_reported() -> None:
-    """For example if each server was started with --bootstrap."""
+    """For example if each server was its own only founder."""
     async with Hosted("n1") as first, Hosted("n2", cluster_id="d" * 32) as second:
         await first.leader()
         await second.leader()

@@ -88,7 +88,7 @@ def test_new_field_arrives_in_a_call_of_raft_proto(project):
 def test_changed_and_unchanged_servers_refuse_each_others_entries(project, changed, tmp_path):
     sources = {changed: project / "src"}
     with Site(tmp_path) as site:
-        leader = site.serve("n1", "--bootstrap", CALM, source=sources.get("n1"))
+        leader = site.found("n1", CALM, source=sources.get("n1"))
         leader.wait_until_it_leads()
         follower = site.serve("n2", "--join", site.address("n1"), CALM, source=sources.get("n2"))
         eventually(lambda: follower.says("connection rejected"), "n2 to refuse a message")

@@ -37,7 +37,7 @@ class Moving:
 @pytest.fixture(scope="module")
 def address(tmp_path_factory):
     with Site(tmp_path_factory.mktemp("cluster")) as site:
-        site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"))
+        site.found("n1", "--resp-listen", site.address("redis"))
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         yield site.address("n1"), site.address("redis")
 

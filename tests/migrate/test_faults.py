@@ -27,7 +27,7 @@ def site(tmp_path, monkeypatch):
 
 
 def start_three(site):
-    site.serve("n1", "--bootstrap")
+    site.found("n1")
     for name in NAMES[1:]:
         site.join(name, "n1")
     site.wait_for_voters(*NAMES)
@@ -54,7 +54,7 @@ def test_a_round_trip_keeps_everything_when_the_leader_is_killed(site, source, t
 
 
 def test_an_export_is_one_state_while_clients_write(site, target, capfd):
-    site.serve("n1", "--bootstrap")
+    site.found("n1")
     keys, is_done = [f"counter {number}" for number in range(50)], Event()
     with tfraft.connect(site.address("n1"), timeout_s=60) as client, ThreadPoolExecutor(1) as thread:
 
@@ -74,7 +74,7 @@ def test_an_export_is_one_state_while_clients_write(site, target, capfd):
 
 def test_an_import_that_ctrl_c_has_ended_can_be_repeated(site, source, target, capfd):
     fill(source, 1000, large=10)
-    site.serve("n1", "--bootstrap")
+    site.found("n1")
     eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
     move = Moving(site.address("n1"), capfd)
     interrupting = (
@@ -100,7 +100,7 @@ def test_an_import_that_ctrl_c_has_ended_can_be_repeated(site, source, target, c
 
 def test_an_import_stops_when_the_cluster_is_full(site, source, capfd):
     source.call_all([("SET", number, bytes(1000)) for number in range(1000)])
-    site.serve("n1", "--bootstrap", "--max-memory-bytes", "1000000")
+    site.found("n1", "--max-memory-bytes", "1000000")
     eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
     move = Moving(site.address("n1"), capfd)
     assert move("import", source.url) == 4
@@ -113,7 +113,7 @@ def test_a_cluster_that_is_held_at_version_3_gets_the_keys_but_no_functions(site
         pytest.skip("functions need Redis 7.0")
     source.run("RPUSH jobs a")
     source.call("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")
-    site.serve("n1", "--bootstrap", "--max-cluster-version", "3")
+    site.found("n1", "--max-cluster-version", "3")
     eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
     move = Moving(site.address("n1"), capfd)
     assert (move("import", source.url, "--flush"), move.out.startswith("imported 1 key from")) == (4, True)

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.process
 @pytest.fixture(scope="module")
 def other(tmp_path_factory):
     with Site(tmp_path_factory.mktemp("other")) as site:
-        site.serve("n1", "--bootstrap").wait_until_it_leads()
+        site.found("n1").wait_until_it_leads()
         yield site.address("n1")
 
 

@@ -60,9 +60,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     with Site(path) as site:
         for name, options in (("open", []), ("guarded", guarded)):
             site.data(name).mkdir(mode=0o755)
-            site.serve(
+            site.serve_alone(
                 name,
-                "--bootstrap",
                 "--resp-listen",
                 site.address(f"{name}-redis"),
                 "--http-listen",

@@ -86,7 +86,7 @@ def site(tmp_path, monkeypatch):
     cheap(monkeypatch)
     path = users_file(tmp_path / "users.toml", {"ada": Rank.ADMIN, "bob": Rank.ADMIN})
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", CALM, "--users", str(path), "--resp-listen", site.address("redis"))
+        site.found("n1", CALM, "--users", str(path), "--resp-listen", site.address("redis"))
         site.servers[0].wait_until_it_leads()
         yield site
 

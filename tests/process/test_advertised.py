@@ -17,10 +17,10 @@ def ports(tmp_path_factory):
     """The real addresses for Redis clients of a leader n1 and its follower n2."""
     with Site(tmp_path_factory.mktemp("cluster")) as site:
         redis = {server: site.address(f"{server} for Redis clients") for server in ADVERTISED}
-        for server, start in ("n1", ["--bootstrap"]), ("n2", ["--join", site.address("n1")]):
+        for server in "n1", "n2":
             advertise = "{}:{}".format(*ADVERTISED[server])
             told = "--resp-advertise", advertise, "--sentinel-master=jobs"
-            site.serve(server, *start, CALM, "--resp-listen", redis[server], *told)
+            site.found_or_join(server, CALM, "--resp-listen", redis[server], *told)
         site.wait_for_voters("n1", "n2")
         yield {server: ("127.0.0.1", int(address.rpartition(":")[2])) for server, address in redis.items()}
 

@@ -22,7 +22,7 @@ def at_a_terminal(site: Site, *args: str) -> "pexpect.spawn[str]":
 
 def test_prompt_connects_to_a_running_cluster_and_leaves_it_running(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap")
+        site.found("n1")
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         terminal = at_a_terminal(site, "prompt")
         try:
@@ -45,7 +45,7 @@ def test_prompt_connects_to_a_running_cluster_and_leaves_it_running(tmp_path: Pa
 
 def test_verb_as_a_command_is_formatted_for_a_terminal(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap")
+        site.found("n1")
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         for args, shown, code in (
             (["status"], r"(?s)n1 ★[^\n]*ok.*redis.*127.0.0.1:", 0),

@@ -26,7 +26,7 @@ FILES = 512
 def serve_with_few_files(site, *options):
     """Start n1. It opens a new file for every few writes."""
     ports = ("--resp-listen", site.address("redis"), "--http-listen", site.address("http"))
-    server = site.serve("n1", "--bootstrap", CALM, "--snapshot-log-entries=2", *ports, *options)
+    server = site.found("n1", CALM, "--snapshot-log-entries=2", *ports, *options)
     resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (FILES, FILES))
     server.wait_until_it_leads()
     return server

@@ -22,7 +22,7 @@ NEW = "tests.doctor.test_class_check:WithNumbers"
 def test_failing_migration_is_reported_before_and_during_a_deploy(tmp_path):
     old, new = import_classes([OLD, NEW])
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", CALM, "--objects", OLD).wait_until_it_leads()
+        site.found("n1", CALM, "--objects", OLD).wait_until_it_leads()
         site.serve("n2", "--join", site.address("n1"), CALM, "--objects", OLD)
         third = site.serve("n3", "--join", site.address("n1"), CALM, "--objects", OLD)
         site.wait_for_voters("n1", "n2", "n3")
@@ -48,7 +48,7 @@ def test_migration_of_the_guide_is_checked_and_started_as_printed(tmp_path):
     old = f"{examples}/ledger_v2.py:Ledger"
     new = f"{shutil.copy(examples / 'ledger_v3.py', tmp_path / 'ledger.py')}:Ledger"
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", CALM, "--objects", old).wait_until_it_leads()
+        site.found("n1", CALM, "--objects", old).wait_until_it_leads()
         site.serve("n2", "--join", site.address("n1"), CALM, "--objects", old)
         site.wait_for_voters("n1", "n2")
         with import_classes([old])[0].connect(site.address("n1"), timeout_s=DEADLINE_S) as ledger:
@@ -71,7 +71,7 @@ def test_allowed_removal_of_an_attribute_passes_with_a_warning_of_the_pause(tmp_
     (tmp_path / "next_shop.py").write_text(source)
     new = f"{tmp_path}/next_shop.py:Shop"
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", CALM, "--objects", OLD).wait_until_it_leads()
+        site.found("n1", CALM, "--objects", OLD).wait_until_it_leads()
         with import_classes([OLD])[0].connect(site.address("n1"), timeout_s=DEADLINE_S) as shop:
             shop.fill.blocking(water="")
         check = site.tf_raft("check-class", new, at="n1")

@@ -31,7 +31,7 @@ def test_program_with_a_watch_a_lock_and_an_object_continues(tmp_path, monkeypat
     monkeypatch.setattr(succession, "REQUIRED_SILENCE_WITH_COPY_S", 0)
     backup = str(tmp_path / "backup")
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", *OBJECTS)
+        site.found("n1", *OBJECTS)
         if repair is recover:
             site.serve("n2", "--join", site.address("n1"), *OBJECTS)
             site.wait_for_voters("n1", "n2")

@@ -64,7 +64,7 @@ def small_disk(site, mounts):
 
 def start(site, *options):
     """The server n1, once it leads, and a client of it."""
-    server = site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), *options)
+    server = site.found("n1", "--resp-listen", site.address("redis"), *options)
     server.wait_until_it_leads()
     return server, site.redis_client()
 

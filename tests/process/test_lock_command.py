@@ -28,7 +28,7 @@ NOT_FREE = "error: the lock 'a' was not free in time\n"
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     with Site(tmp_path_factory.mktemp("lock")) as site:
-        site.serve("n1", "--bootstrap", "--resp-listen", "off", "--http-listen", "off")
+        site.found("n1", "--resp-listen", "off", "--http-listen", "off")
         yield site
 
 

@@ -49,8 +49,7 @@ class Cluster:
         (site.path / "sitecustomize.py").write_text(LOGS_NOTICES)
         for name in NAMES:
             address = site.address(f"redis {name}")
-            start = ["--bootstrap"] if name == "n1" else ["--join", site.address("n1")]
-            site.serve(name, *start, "--resp-listen", address, timeout, *options_of(name), source=site.path)
+            site.found_or_join(name, "--resp-listen", address, timeout, *options_of(name), source=site.path)
             self.clients[name] = redis.Redis(host_of(address), port_of(address), socket_timeout=DEADLINE_S, **login)
         eventually(lambda: all(server.says("is now a voter") for server in site.servers[1:]), "three voters")
         self.clients["n1"].mset({"a": "ab" * 2000, "b": "abc" * 2000})

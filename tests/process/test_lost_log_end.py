@@ -36,7 +36,7 @@ def test_server_whose_latest_writes_were_zeroed_after_a_shutdown_does_not_become
 
 def test_server_and_recover_report_a_last_record_with_a_zeroed_sector(tmp_path):
     with Site(tmp_path) as site:
-        n1 = site.serve("n1", "--bootstrap")
+        n1 = site.found("n1")
         n1.wait_until_it_leads()
         assert site.tf_raft("prompt", at="n1", script=f"SET a {'x' * 4000}\n").returncode == 0
         n1.end(signal.SIGKILL)

@@ -27,7 +27,7 @@ def test_node_raises_its_limit_on_open_files(tmp_path: Path) -> None:
             ChaosCluster(tmp_path, Random(1), ("--snapshot-log-entries", "10")) as cluster,
             AsyncExitStack() as clients,
         ):
-            name = await cluster.add("--bootstrap", launch_options=FEW)
+            name = await cluster.add(launch_options=FEW)
             await cluster.wait_for_answer(name)
             first = await clients.enter_async_context(connect(cluster.redis_addresses[name]))
             assert await first.execute(pack_request("CONFIG", "GET", "maxclients")) == [[b"maxclients", b"2048"]]

@@ -29,7 +29,7 @@ def site(tmp_path_factory):
         site.environ["TFRAFT_TLS_CA"] = str(path / "n1-ca.crt")
         access = f"--tls-cert={path}/n1.crt", f"--tls-key={path}/n1.key", f"--users={users_file(path / 'users.toml')}"
         redis = f"--resp-listen={site.address('redis')}", "--no-resp-tls"
-        site.serve("n1", "--bootstrap", f"--objects={bank.__file__}:Bank", *access, *redis)
+        site.found("n1", f"--objects={bank.__file__}:Bank", *access, *redis)
         with tfraft.connect(site.address("n1"), timeout_s=DEADLINE_S, **login(site, "rita")) as client:
             client.dbsize()
         yield site

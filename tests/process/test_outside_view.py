@@ -35,9 +35,8 @@ def hidden_cluster(tmp_path_factory):
             host = f"10.0.0.{number}"
             assert network.start(host, ["ip", "address", "add", f"10.0.1.{number}/24", "dev", "eth0"]).wait() == 0
             options = [f"--id={server}", f"--data-dir={path / server}", "--listen=0.0.0.0:7001", "--insecure", CALM]
-            start = "--bootstrap" if server == "n1" else "--join=10.0.1.1:7001"
+            start = "--founders=10.0.1.1:7001,10.0.1.2:7001,10.0.1.3:7001"
             network.start(host, [*TF_RAFT, "serve", *options, f"--advertise=10.0.1.{number}:7001", start])
-            eventually(lambda server=server: ask("status", server)[1].get("ok"), f"{server} to join")
         healthy = "healthy · quorum 2 of 3"
         eventually(lambda: ask("status", *PUBLISHED)[1].get("text", "").startswith(healthy), "a healthy cluster")
         yield

@@ -42,7 +42,7 @@ def site(tmp_path, uses_tls):
 @pytest.fixture
 def server(site):
     ports = "--resp-listen", site.address("redis"), "--http-listen", site.address("http")
-    server = site.serve("n1", "--bootstrap", CALM, *ports, f"--max-memory-bytes={LIMIT_BYTES}")
+    server = site.found("n1", CALM, *ports, f"--max-memory-bytes={LIMIT_BYTES}")
     server.wait_until_it_leads()
     return server
 
@@ -283,7 +283,7 @@ def test_client_that_leaves_in_the_middle_gives_its_memory_back(site, observer, 
 def test_leader_keeps_less_than_half_of_the_writes_that_a_paused_follower_has_missed(site):
     """While it tries to send a snapshot, it postpones the next one. Its log then holds up to 66 of these values."""
     options = CALM, f"--snapshot-log-bytes={8 * MIB}", "--watch-history-bytes=1"
-    site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), *options).wait_until_it_leads()
+    site.found("n1", "--resp-listen", site.address("redis"), *options).wait_until_it_leads()
     followers = [site.serve(name, "--join", site.address("n1"), *options) for name in ("n2", "n3")]
     eventually(lambda: all(follower.says("is now a voter") for follower in followers), "three voters")
     followers[0].process.send_signal(signal.SIGSTOP)

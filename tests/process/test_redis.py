@@ -189,7 +189,7 @@ def redis_address(server: Server) -> str:
 def test_servers_serve_redis_clients_at_the_configured_or_a_free_port(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
         chosen = site.address("redis of n1")
-        servers = [site.serve("n1", "--bootstrap", "--resp-listen", chosen)]
+        servers = [site.found("n1", "--resp-listen", chosen)]
         servers += [site.join("n2", "n1"), site.join("n3", "n1")]
         site.wait_for_voters("n1", "n2", "n3")
         addresses = [redis_address(server) for server in servers]
@@ -208,7 +208,7 @@ def test_servers_serve_redis_clients_at_the_configured_or_a_free_port(tmp_path: 
 
 def test_server_with_resp_listen_off_has_no_redis_port(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
-        server = site.serve("n1", "--bootstrap", "--resp-listen", "off")
+        server = site.found("n1", "--resp-listen", "off")
         wait_until(lambda: server.says("is listening on"), "the server to serve")
         assert not server.says("Redis")
 
@@ -218,6 +218,6 @@ def test_redis_port_in_use_is_reported(tmp_path: Path) -> None:
         stranger.bind((HOST, 0))
         stranger.listen()
         address = f"{HOST}:{stranger.getsockname()[1]}"
-        server = site.serve("n1", "--bootstrap", "--resp-listen", address)
+        server = site.found("n1", "--resp-listen", address)
         assert server.exit_code() == 75
         assert server.last_words == f"cannot listen on {address}: Address already in use"

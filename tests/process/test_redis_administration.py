@@ -22,9 +22,9 @@ def clients(tmp_path_factory):
     """A client of each server of a cluster that has the library."""
     with Site(tmp_path_factory.mktemp("cluster")) as site, ExitStack() as stack:
         clients = {}
-        for server, start in ("n1", ["--bootstrap"]), ("n2", ["--join", site.address("n1")]):
+        for server in "n1", "n2":
             address = site.address(f"{server} for Redis clients")
-            site.serve(server, *start, CALM, "--resp-listen", address)
+            site.found_or_join(server, CALM, "--resp-listen", address)
             clients[server] = stack.enter_context(Redis.from_url(f"redis://{address}"))
         site.wait_for_voters("n1", "n2")
         clients["n2"].function_load(LIBRARY)

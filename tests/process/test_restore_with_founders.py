@@ -90,14 +90,14 @@ def test_restored_server_is_ready_as_soon_as_the_old_cluster_has_no_leader(tmp_p
             wait_until_ready(site, first, name)
 
 
-def test_bootstrap_server_that_has_lost_its_data_is_not_ready(tmp_path):
+def test_only_founder_that_has_lost_its_data_is_not_ready(tmp_path):
     with Site(tmp_path) as site:
-        options = ("--bootstrap", "--http-listen", site.address("http of n1"))
-        n1 = site.serve("n1", *options)
+        options = ("--http-listen", site.address("http of n1"))
+        n1 = site.found("n1", *options)
         site.join("n2", "n1")
         site.join("n3", "n1")
         site.wait_for_voters(*NAMES)
         wipe(site, n1)
-        again = site.serve("n1", *options)
+        again = site.serve_alone("n1", *options)
         eventually(partial(again.says, "finds another cluster, and is not ready"), "the error in the log")
         assert site.tf_raft("status", at="n1").returncode == 5

@@ -25,7 +25,7 @@ pytestmark = pytest.mark.process
 
 def founded(site: Site, *others: str) -> None:
     """A cluster in which n1 and these servers vote."""
-    site.serve("n1", "--bootstrap")
+    site.found("n1")
     for name in others:
         site.join(name, "n1")
     site.wait_for_voters("n1", *others)
@@ -55,9 +55,8 @@ def test_three_servers_form_a_cluster_that_survives_the_loss_of_its_leader(
         assert (done.stdout, done.stderr, done.returncode) == ("OK\n1\n", "", 0)
         assert site.tf_raft("status", at=leader).returncode == 3
 
-        again = site.serve(leader, "--bootstrap")
+        again = site.serve_alone(leader)
         eventually(lambda: again.says(f"{leader} follows"), "the old leader to follow the new one")
-        assert again.says("bootstrap is ignored")
         eventually(lambda: site.status(left)[leader]["health"].startswith("ok"), "the old leader to catch up")
         assert site.tf_raft("log", leader, at=left).returncode == 0
 
@@ -130,7 +129,7 @@ def test_server_logs_its_status_on_sigusr1(tmp_path: Path) -> None:
         eventually(says_it, "n1 to say it")
 
 
-def test_new_server_requires_bootstrap_founders_or_join(tmp_path: Path) -> None:
+def test_new_server_requires_founders_or_join(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
         server = site.serve("n1")
         assert server.exit_code() == 2
@@ -164,7 +163,7 @@ def test_founders_create_a_single_cluster_when_all_are_reachable(tmp_path: Path)
 def test_data_directory_in_use_by_another_server_is_refused(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
         founded(site)
-        second = site.serve("n1", "--bootstrap")
+        second = site.found("n1")
         assert second.exit_code() == 7
         assert f"is in use by process {site.servers[0].process.pid}" in second.last_words
 
@@ -174,7 +173,7 @@ def test_port_in_use_is_reported(tmp_path: Path) -> None:
         stranger.bind((HOST, 0))
         stranger.listen()
         address = f"{HOST}:{stranger.getsockname()[1]}"
-        server = site.serve("n1", "--bootstrap", "--listen", address)
+        server = site.found("n1", "--listen", address)
         assert server.exit_code() == 75
         assert server.last_words == f"cannot listen on {address}: Address already in use"
 
@@ -183,8 +182,8 @@ def test_port_in_use_is_reported(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("how", "port"),
     [
-        (["--bootstrap"], "--listen"),
-        (["--bootstrap"], "--http-listen"),
+        ([], "--listen"),
+        ([], "--http-listen"),
         (["--join", f"{HOST}:1"], "--listen"),
         (["--founders", f"{HOST}:1"], "--listen"),
     ],
@@ -195,7 +194,8 @@ def test_systemd_is_notified_only_after_the_server_listens(how, port, tmp_path):
         systemd.setblocking(False)
         with socket.create_server((HOST, 0)) as stranger:
             address = f"{HOST}:{stranger.getsockname()[1]}"
-            assert site.serve("n1", *how, port, address).exit_code() == 75
+            start = site.serve if how else site.found
+            assert start("n1", *how, port, address).exit_code() == 75
         assert systemd.recv(1000).startswith(b"EXTEND_TIMEOUT_USEC=")
         told = []
         with suppress(BlockingIOError):
@@ -221,7 +221,7 @@ def test_disk_failure_ends_the_server_with_a_clear_last_log_line(tmp_path: Path)
         environ = {name: value for name, value in site.environ.items() if not name.startswith("COVERAGE_")}
         command = [sys.executable, "-m", "tfraft", "serve", "--id", "n1", "--data-dir", str(site.data("n1"))]
         with subprocess.Popen(
-            [*command, "--listen", site.address("n1"), "--bootstrap"],
+            [*command, "--listen", site.address("n1"), "--founders", site.address("n1")],
             stderr=subprocess.PIPE,
             text=True,
             env=environ,
@@ -256,7 +256,7 @@ def test_server_reads_settings_from_file_and_environment_and_notifies_systemd(tm
         config.write_text(
             f'id = "n1"\ndata_dir = "{site.data("n1")}"\nlisten = "{site.address("n1")}"\nlog_format = "human"\n'
         )
-        site.environ["TFRAFT_BOOTSTRAP"] = "true"
+        site.environ["TFRAFT_FOUNDERS"] = site.address("n1")
         command = [sys.executable, "-m", "tfraft", "serve", "--config", str(config), CALM]
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env=site.environ) as process:
             try:
@@ -327,7 +327,7 @@ def test_log_begins_with_a_variable_that_overrides_the_file(tmp_path):
     config.write_text("priority = 1")
     with Site(tmp_path) as site:
         site.environ["TFRAFT_PRIORITY"] = "2"
-        server = site.serve("n1", "--bootstrap", "--config", str(config))
+        server = site.found("n1", "--config", str(config))
         server.wait_until_it_leads()
     first = server.lines[0]
     assert (first["level"], first["msg"]) == (

@@ -46,7 +46,7 @@ def nodes(url: str) -> dict[str, Any]:
 def test_dashboard_of_a_server_shows_the_cluster_after_the_loss_of_others(tmp_path: Path) -> None:
     with Site(tmp_path) as site:
         trace = tmp_path / "n1.trace"
-        first = site.serve("n1", "--bootstrap", "--trace", str(trace))
+        first = site.found("n1", "--trace", str(trace))
         second = site.join("n2", "n1")
         site.join("n3", "n1")
         site.wait_for_voters("n1", "n2", "n3")
@@ -69,7 +69,7 @@ def test_dashboard_with_users_executes_commands_for_authenticated_ones(tmp_path:
     """The server authenticates the user, then uses its own identity towards the other servers."""
     users_file(tmp_path / "users.toml")
     with Site(tmp_path) as site:
-        first = site.serve("n1", "--bootstrap", "--users", str(tmp_path / "users.toml"))
+        first = site.found("n1", "--users", str(tmp_path / "users.toml"))
         url = url_of(first)
         first.wait_until_it_leads()
         login = {"Authorization": Login("ada", password_of("ada").encode()).header()}
@@ -96,7 +96,7 @@ def test_exit_code_of_ready_shows_whether_a_server_is_ready(tmp_path: Path) -> N
             return subprocess.run(command, env=site.environ, capture_output=True).returncode
 
         assert code() == ExitCode.NO_CLUSTER
-        site.serve("n1", "--bootstrap", *at)
+        site.found("n1", *at)
         other = site.join("n2", "n1")
         site.wait_for_voters("n1", "n2")
         eventually(lambda: code() == ExitCode.OK, "n1 to be ready")

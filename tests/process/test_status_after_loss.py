@@ -31,7 +31,7 @@ def test_status_just_after_the_loss_of_the_majority_says_no_quorum(tmp_path):
         return json.loads(lines[0])["text"]
 
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", CALM)
+        site.found("n1", CALM)
         followers = [site.serve(server, "--join", site.address("n1"), CALM) for server in ("n2", "n3")]
         site.wait_for_voters("n1", "n2", "n3")
         assert asyncio.run(status_after_the_end_of(followers)).startswith("no quorum")

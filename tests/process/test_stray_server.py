@@ -1,4 +1,4 @@
-"""A server with --bootstrap has lost its data: what it refuses, who is spared, and the advice for two clusters."""
+"""A server is its own only founder, and loses its data: what it refuses, who is spared, and the advice."""
 
 import signal
 from functools import partial
@@ -8,16 +8,16 @@ from redis import Redis, ResponseError
 
 from tests.support.bank import Bank
 from tests.support.server_processes import Site, eventually
-from tfraft import Overloaded, connect
+from tfraft import Consistency, Overloaded, connect
 
 pytestmark = [pytest.mark.process, pytest.mark.slow]
 
 NAMES = "n1", "n2", "n3"
-CAUSE = "n1 refuses writes: it was started without its data"
+CAUSE = "n1 refuses reads and writes: .* was started without that cluster's data.* Stop all servers of the others"
 
 
-def bootstrap(site):
-    return site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), "--objects=tests.support.bank:Bank")
+def start_alone(site):
+    return site.serve_alone("n1", "--resp-listen", site.address("redis"), "--objects=tests.support.bank:Bank")
 
 
 def redis_of(site):
@@ -40,7 +40,7 @@ def retire(site, server):
 
 
 def start_cluster(site):
-    servers = {"n1": bootstrap(site), "n2": site.join("n2", "n1"), "n3": site.join("n3", "n1")}
+    servers = {"n1": site.found("n1"), "n2": site.join("n2", "n1"), "n3": site.join("n3", "n1")}
     site.wait_for_voters(*NAMES)
     write(site, "n1", "old", 50)
     return servers
@@ -60,7 +60,7 @@ def split(site):
     retire(site, servers["n1"])
     for name in "n2", "n3":
         servers[name].process.send_signal(signal.SIGSTOP)
-    servers["n1"] = bootstrap(site)
+    servers["n1"] = start_alone(site)
     servers["n1"].wait_until_it_leads()
     with redis_of(site) as redis:
         session = redis.execute_command("SESSION OPEN")
@@ -83,11 +83,15 @@ def site(tmp_path):
         yield site
 
 
-def test_stray_refuses_new_writes_with_the_cause_and_answers_repeated_ones(site):
+def test_stray_refuses_reads_and_new_writes_with_the_cause_and_answers_repeated_writes(site):
     _, session = split(site)
     with redis_of(site) as redis, connect(site.address("n1")) as client, Bank.connect(site.address("n1")) as bank:
         redis.execute_command("SESSION USE", session)
         for call in (
+            partial(redis.get, "old"),
+            partial(redis.eval, "return redis.call('GET', 'old')", 0),
+            partial(client.get, "old"),
+            partial(client.reading(Consistency.STALE, max_staleness_s=60).get, "old"),
             partial(redis.delete, "stray"),
             partial(redis.eval, "return redis.call('INCR', 'stray')", 0),
             redis.pipeline().incr("stray").execute,
@@ -99,15 +103,50 @@ def test_stray_refuses_new_writes_with_the_cause_and_answers_repeated_ones(site)
             with pytest.raises((ResponseError, Overloaded), match=CAUSE):
                 call()
         assert redis.execute_command("SESSION RUN", 20, "INCR", "stray") == 20
-    assert counts(site, "n1") == {"old": 0, "stray": 20}
+
+
+def test_stray_does_not_replace_the_good_backup(site):
+    split(site)
+    backup = site.path / "backup"
+    assert site.tf_raft("backup", str(backup), at="n2").returncode == 0
+    good = backup.read_bytes()
+    assert "n1 refuses backups" in site.tf_raft("backup", str(backup), at="n1").stderr
+    assert backup.read_bytes() == good
+
+
+def test_stray_is_found_by_members_whose_settings_have_no_address(site):
+    servers = start_cluster(site)
+    for name in "n2", "n3":
+        assert servers[name].end() == 0
+        site.serve(name)
+    retire(site, servers["n1"])
+    start_alone(site).wait_until_it_leads()
+    eventually(partial(refuses, site), "n1 to refuse writes")
+
+
+def test_only_founder_adds_no_server_until_it_is_restarted_without_that_setting(site):
+    first = start_alone(site)
+    first.wait_until_it_leads()
+    write(site, "n1", "old", 1)
+    eventually(partial(site.join("n2", "n1").says, "restart n1 with all addresses in founders"), "the refusal")
+    assert first.end() == 0
+    site.serve("n1")
+    site.wait_for_voters("n1", "n2")
+    assert counts(site, "n2") == {"old": 1, "stray": 0}
 
 
 @pytest.mark.parametrize(("kept", "others"), [("n2", ["n1"]), ("n1", ["n2", "n3"])])
 def test_advice_for_two_clusters_leaves_one_cluster_and_every_write(site, kept, others):
     servers, _ = split(site)
     write(site, "n2", "old", 50)
-    for name in "n1", "n2":
-        assert site.tf_raft("backup", str(site.path / f"{name}.backup"), at=name).returncode == 0
+    assert site.tf_raft("backup", str(site.path / "n2.backup"), at="n2").returncode == 0
+    assert servers["n1"].end() == 0
+    elsewhere = site.serve("n1", "--listen", site.address("elsewhere"))
+    elsewhere.wait_until_it_leads()
+    assert site.tf_raft("backup", str(site.path / "n1.backup"), at="elsewhere").returncode == 0
+    assert elsewhere.end() == 0
+    servers["n1"] = site.serve("n1")
+    servers["n1"].wait_until_it_leads()
     for name in others:
         retire(site, servers[name])
     founders = ",".join(map(site.address, NAMES))
@@ -136,8 +175,10 @@ def test_stray_accepts_writes_once_the_old_servers_are_stopped(site):
     eventually(lambda: not refuses(site), "n1 to accept writes")
 
 
-@pytest.mark.parametrize("origin", ["restored", "restored from another cluster", "recovered"])
-def test_restored_or_recovered_server_accepts_writes_beside_the_old_servers(site, origin):
+@pytest.mark.parametrize(
+    ("origin", "serves"), [("restored", False), ("restored from another cluster", True), ("recovered", False)]
+)
+def test_server_with_real_data_allows_backups_beside_the_old_servers_and_serves_beside_strangers(site, origin, serves):
     servers = start_cluster(site)
     if origin == "recovered":
         assert servers["n1"].end() == 0
@@ -146,12 +187,13 @@ def test_restored_or_recovered_server_accepts_writes_beside_the_old_servers(site
     else:
         source = "n1" if origin == "restored" else "other"
         if source == "other":
-            site.serve("other", "--bootstrap").wait_until_it_leads()
+            site.found("other").wait_until_it_leads()
         assert site.tf_raft("backup", str(site.path / "backup"), at=source).returncode == 0
         retire(site, servers["n1"])
         restore(site, "backup", "n1")
-    eventually(partial(bootstrap(site).says, "finds another cluster"), "n1 to find the old servers")
-    assert not refuses(site)
+    eventually(partial(start_alone(site).says, "finds another cluster"), "n1 to find the old servers")
+    assert refuses(site) != serves
+    assert site.tf_raft("backup", str(site.path / "later"), at="n1").returncode == 0
 
 
 def test_first_founder_that_has_lost_its_data_creates_no_cluster(site):

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.process
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     """A cluster of one server."""
     with Site(tmp_path_factory.mktemp("site")) as site:
-        site.serve("n1", "--bootstrap")
+        site.found("n1")
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         yield site
 

@@ -51,7 +51,7 @@ def test_founder_whose_address_is_listed_in_another_form_says_so(tmp_path):
 
 def test_joining_server_that_the_leader_cannot_reach_gives_its_reason(tmp_path):
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap").wait_until_it_leads()
+        site.found("n1").wait_until_it_leads()
         server = site.serve("n2", "--join", site.address("n1"), "--advertise", site.address("nowhere"))
         eventually(lambda: server.says("n2 has not joined yet: n2 made no progress"), "n2 to fail")
         assert "has not joined a cluster yet: n2 made no progress" in site.tf_raft("status", at="n2").stderr
@@ -103,7 +103,7 @@ def test_incomplete_cluster_is_not_ready(one_id_for_all):
 
 def test_restored_server_without_its_other_founders_serves_and_is_degraded(tmp_path):
     with Site(tmp_path) as site:
-        site.serve("old", "--bootstrap").wait_until_it_leads()
+        site.found("old").wait_until_it_leads()
         assert site.tf_raft("backup", str(tmp_path / "backup"), at="old").returncode == ExitCode.OK
         place = "--id=n1", f"--data-dir={site.data('n1')}", f"--advertise={site.address('n1')}"
         assert site.run("restore", str(tmp_path / "backup"), *place).returncode == ExitCode.OK
@@ -115,7 +115,7 @@ def test_restored_server_without_its_other_founders_serves_and_is_degraded(tmp_p
 
 def test_surplus_address_in_founders_does_not_block_a_restart_in_turn(tmp_path):
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap").wait_until_it_leads()
+        site.found("n1").wait_until_it_leads()
         assert site.tf_raft("prompt", at="n1", script="SET a 1\n").stdout == "OK\n"
         assert site.servers[0].end() == ExitCode.OK
         for name in NAMES:

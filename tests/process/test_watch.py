@@ -32,7 +32,7 @@ def test_user_who_may_read_can_watch_until_it_is_removed(site, monkeypatch):
 
     cheap(monkeypatch)
     path = users_file(site.path / "users.toml")
-    site.serve("n1", "--bootstrap", "--users", str(path))
+    site.found("n1", "--users", str(path))
     with connect("will") as writer, connect("rita") as reader, reader.watch("k") as changes:
         writer.set("k", "public")
         assert changes.get(DEADLINE_S).value == b"public"
@@ -47,7 +47,7 @@ def test_user_who_may_read_can_watch_until_it_is_removed(site, monkeypatch):
 
 def test_cursor_from_before_a_restore_gets_a_reset_although_its_revision_exists_again(site):
     backup = str(site.path / "one.backup")
-    server = site.serve("n1", "--bootstrap")
+    server = site.found("n1")
     with tfraft.connect(site.address("n1"), timeout_s=DEADLINE_S) as client, client.watch("*") as changes:
         client.set("kept", 1)
         assert site.tf_raft("backup", backup, at="n1").returncode == 0
@@ -71,13 +71,13 @@ def test_thousands_of_waiting_watches_do_not_hold_up_their_client(site):
             await client.with_timeout(4).mset({f"k{number}": number for number in range(50)})
             return [int(change.value) for change in await asyncio.gather(*waiting)]
 
-    site.serve("n1", "--bootstrap")
+    site.found("n1")
     assert run(main()) == [number % 50 for number in range(2_000)]
 
 
 def test_setting_turns_on_keyspace_notifications(site):
     redis = pytest.importorskip("redis")
-    site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), "--notify-keyspace-events", "Ex")
+    site.found("n1", "--resp-listen", site.address("redis"), "--notify-keyspace-events", "Ex")
     with tfraft.connect(site.address("n1"), timeout_s=DEADLINE_S) as client:
         client.dbsize()
         with redis.Redis.from_url(f"redis://{site.address('redis')}") as other, other.pubsub() as messages:

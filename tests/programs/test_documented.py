@@ -43,9 +43,8 @@ def running_cluster(path, security):
             site.run("cert", *SERVERS, f"--dir={path}")
             options += [f"--tls-ca={path}/ca.crt", f"--tls-cert={path}/SERVER.crt", f"--tls-key={path}/SERVER.key"]
         for server, (address, http) in zip(SERVERS, nodes, strict=True):
-            start = "--bootstrap" if server == "n1" else f"--join={site.address('n1')}"
             own = (option.replace("SERVER", server) for option in options)
-            site.serve(server, start, "--resp-listen", address, "--http-listen", http, *own)
+            site.found_or_join(server, "--resp-listen", address, "--http-listen", http, *own)
         eventually(lambda: all(server.says("follows") for server in site.servers[1:]), "a cluster")
         nodes.reverse()
         with running_proxy(path, nodes, tls=tls) as address:

@@ -58,7 +58,7 @@ async def client_of(kind, directory):
                 yield await node.aconnect()
     else:
         with Site(directory) as site:
-            site.serve("n1", "--bootstrap", "--objects", f"{sys.modules[Bank.__module__].__file__}:Bank")
+            site.found("n1", "--objects", f"{sys.modules[Bank.__module__].__file__}:Bank")
             async with await aconnect(site.address("n1"), timeout_s=DEADLINE_S) as client:
                 yield client
 

@@ -1,4 +1,4 @@
-"""Which answers at the addresses of its founders keep a server from being ready."""
+"""Which answers at the addresses of its founders keep a server from being ready, or from serving."""
 
 import pytest
 
@@ -97,12 +97,28 @@ def test_starting_server_that_turns_out_to_be_an_old_one_is_forgotten_at_once():
         pytest.param(Identification(UNRELATED, "n2", "n2", members=(("n1", "b:1"),)), 0, False, id="reused id"),
     ],
 )
-def test_only_a_stray_refuses_writes(answer, configuration_index, refuses):
-    assert bool(having_found(answer).why_no_writes(configuration_index)) == refuses
+def test_only_a_stray_refuses_backups(answer, configuration_index, refuses):
+    assert bool(having_found(answer).why_no_backups(ALONE, configuration_index)) == refuses
 
 
 @pytest.mark.parametrize("answer", [None, member_of(UNRELATED, ""), Identification("", "n2")])
-def test_stray_accepts_writes_as_soon_as_its_former_cluster_is_in_doubt(answer):
+def test_stray_allows_backups_as_soon_as_its_former_cluster_is_in_doubt(answer):
     found = having_found(member_of(UNRELATED, "n3"))
     found.record("a:2", answer, 0)
-    assert found.why_no_writes(0) == ""
+    assert found.why_no_backups(ALONE, 0) == ""
+
+
+@pytest.mark.parametrize(
+    ("answer", "configuration", "index", "refuses"),
+    [
+        pytest.param(member_of(UNRELATED, "n3"), ALONE, 0, True, id="stray"),
+        pytest.param(RESTORED, ALONE, 7, True, id="restored twice"),
+        pytest.param(member_of(OLD, "n3"), ALONE, 7, True, id="restored beside the old cluster"),
+        pytest.param(member_of(OLD, ""), ALONE, 7, False, id="restored beside the rest of the old cluster"),
+        pytest.param(RESTORED, Configuration.of(ALL), 7, False, id="in the majority"),
+        pytest.param(member_of(UNRELATED, "n3"), ALONE, 7, False, id="a stranger at a former address"),
+        pytest.param(RESTORED, Configuration(), 0, False, id="waiting to join"),
+    ],
+)
+def test_only_an_outnumbered_server_refuses_clients(answer, configuration, index, refuses):
+    assert bool(having_found(answer).why_no_clients(configuration, index)) == refuses

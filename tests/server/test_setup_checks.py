@@ -171,7 +171,7 @@ def test_server_that_has_moved_asks_for_an_update(tmp_path):
     ("addition", "kinds"),
     [
         ("# A comment.", []),
-        ("bootstrap = true", []),
+        ('join = "a:1"', []),
         ("lease_reads = true", ["restart-needed"]),
         ("lease_read = true", ["restart-fails"]),
         ('users = "missing.toml"', ["restart-fails"]),

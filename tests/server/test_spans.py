@@ -87,7 +87,7 @@ def test_server_exports_spans_to_the_endpoint_in_the_environment(tmp_path: Path)
     with http.server.HTTPServer(("127.0.0.1", 0), Collector) as collector, Site(tmp_path) as site:
         threading.Thread(target=collector.serve_forever, daemon=True).start()
         site.environ["OTEL_EXPORTER_OTLP_ENDPOINT"] = f"http://127.0.0.1:{collector.server_port}"
-        server = site.serve("n1", "--bootstrap", "--otel")
+        server = site.found("n1", "--otel")
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         assert site.tf_raft("prompt", at="n1", script="SET a 1\n").stdout == "OK\n"
         assert server.end() == 0

@@ -58,7 +58,7 @@ def hiding(tmp_path):
 @pytest.mark.process
 @pytest.mark.lua
 def test_client_and_follower_without_lua_use_the_scripts_of_a_leader_that_has_it(site, hiding, without_lua):
-    site.serve("n1", "--bootstrap", CALM)
+    site.found("n1", CALM)
     site.serve("n2", CALM, "--join", site.address("n1"), "--resp-listen", site.address("redis"), source=hiding)
     site.wait_for_voters("n1", "n2")
     with tfraft.connect(site.address("n1")) as client, redis.from_url(f"redis://{site.address('redis')}") as follower:
@@ -72,7 +72,7 @@ def test_client_and_follower_without_lua_use_the_scripts_of_a_leader_that_has_it
 @pytest.mark.process
 @pytest.mark.lua
 def test_server_with_a_script_in_its_log_stops_until_it_has_lua_again(site, hiding):
-    server = site.serve("n1", "--bootstrap", "--max-cluster-version=2")
+    server = site.found("n1", "--max-cluster-version=2")
     server.wait_until_it_leads()
     with tfraft.connect(site.address("n1")) as client:
         client.execute("EVAL", ADD, 0)

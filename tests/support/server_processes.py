@@ -9,9 +9,11 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
+from uuid import uuid4
 
 from tests.support.recorder import DEADLINE_S
 from tfraft.adapters.network.grpc.admin import AdminClient
@@ -25,7 +27,7 @@ from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import TfRaftError
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.server.health.survey import Survey
-from tfraft.server.server_directory import SERVER_FILE, decode
+from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, decode
 from tfraft.system.sockets import hold_port
 
 CALM = "--election-timeout-s=10"
@@ -127,6 +129,26 @@ class Site:
         self.servers.append(server)
         self.processes.append(server.process)
         return server
+
+    def found(self, server_id: str, *args: str, source: Path | None = None) -> Server:
+        """Start this server alone, so that others can join it.
+
+        An operator starts it with its own address in `--founders`, and then again without. To save the first start,
+        this creates the directory in its place."""
+        if not (self.data(server_id) / SERVER_FILE).exists():
+            with closing(ServerDirectory.open(self.data(server_id), server_id)) as directory:
+                directory.begin(uuid4().hex, ())
+        return self.serve(server_id, *args, source=source)
+
+    def found_or_join(self, server_id: str, *args: str, source: Path | None = None) -> Server:
+        """Start n1 alone, or let another server join n1."""
+        if server_id == "n1":
+            return self.found(server_id, *args, source=source)
+        return self.serve(server_id, "--join", self.address("n1"), *args, source=source)
+
+    def serve_alone(self, server_id: str, *args: str) -> Server:
+        """Start this server as its own only founder."""
+        return self.serve(server_id, "--founders", self.address(server_id), *args)
 
     def join(self, server_id: str, *seeds: str) -> Server:
         """Start this server, and let it join the cluster of the servers `seeds`."""

@@ -33,9 +33,7 @@ def test_client_has_tls_locks_watches_and_asyncio(tmp_path):
     certificates.of_client(tmp_path)
     ca, certificate, key = (tmp_path / name for name in ("n1-ca.crt", "ada.crt", "ada.key"))
     with Site(tmp_path) as site:
-        site.serve(
-            "n1", "--bootstrap", f"--tls-ca={ca}", f"--tls-cert={tmp_path}/n1.crt", f"--tls-key={tmp_path}/n1.key"
-        )
+        site.serve_alone("n1", f"--tls-ca={ca}", f"--tls-cert={tmp_path}/n1.crt", f"--tls-key={tmp_path}/n1.key")
         command = [sys.executable, "-c", CLIENT, site.address("n1"), ca, certificate, key]
         printed = subprocess.check_output(command, input="", text=True, timeout=2 * DEADLINE_S)
     assert printed.split() == ["watched", "None", "1"]

@@ -50,7 +50,7 @@ def test_local_cluster_restarts_a_node_and_keeps_its_data(site, network):
 
 
 def test_server_answers_info_scripts_and_grpc_with_a_memory_limit(site):
-    site.serve("n1", "--bootstrap", "--resp-listen", site.address("redis"), "--max-memory-bytes", str(2**32))
+    site.found("n1", "--resp-listen", site.address("redis"), "--max-memory-bytes", str(2**32))
     site.wait_for_leader("n1")
     with redis_at(site.address("redis")) as client:
         assert client.eval("return redis.call('INCR', 'a')", 0) == 1

@@ -31,7 +31,7 @@ def keep(archive: Path) -> None:
     """Create `archive` with the files that this version writes."""
     assert not CHANGED_MESSAGES, "a release must be able to exchange messages with the earlier ones"
     with tempfile.TemporaryDirectory() as directory, Site(Path(directory)) as site:
-        server = site.serve("n1", "--bootstrap")
+        server = site.found("n1")
         eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
         ask = partial(site.tf_raft, at="n1")
         done = ask("prompt", script=BEFORE), ask("backup", str(site.path / "backup")), ask("prompt", script=AFTER)

@@ -32,7 +32,7 @@ def test_short_batch_of_slow_commands_is_imported_completely(release, tmp_path, 
     file = tmp_path / "commands.resp"
     file.write_bytes(b"".join(b"*%d\r\n" % len(words) + b"".join(map(replies.bulk, words)) for words in COMMANDS))
     with Site(tmp_path) as site:
-        site.serve("n1", "--bootstrap", CALM)
+        site.found("n1", CALM)
         site.wait_for_leader("n1")
         done = site.run("import", str(file), "--connect", site.address("n1"), source=release.source(tmp_path_factory))
         assert done.returncode == 0, done.stderr

@@ -107,6 +107,7 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
         "When the warning of that expiry begins: 30 days or a fifth of the lifetime before it, whichever is less.",
     ),
     "process_resident_memory_bytes": ("gauge", "Memory of the node's process."),
+    "memory_limit_bytes": ("gauge", "The server's max_memory_bytes, also if that is the default; 0: no limit."),
     "container_memory_limit_bytes": ("gauge", "The memory limit of the server's container, if it has one."),
     "resp_connections": ("gauge", "Redis clients that are connected."),
     "resp_commands_total": ("counter", "Commands of Redis clients, by name and outcome. Refused ones did not run."),

@@ -49,10 +49,11 @@ def small_container(facts: Facts) -> Iterator[Diagnosis]:
     That setting must be equal on all servers, so the advice is that for the smallest container."""
     found = {}
     for server, status in facts.cluster.statuses.items():
-        setting = int(status.shared_settings.get("max_memory_bytes", 0))
-        for metric, _, limit in status.metrics:
-            if metric == "container_memory_limit_bytes" and (problem := ContainerMemory(int(limit)).problem(setting)):
-                found[server] = limit, problem
+        metrics = {name: int(value) for name, _, value in status.metrics if name.endswith("memory_limit_bytes")}
+        limit = metrics.get("container_memory_limit_bytes")
+        setting = int(status.shared_settings.get("max_memory_bytes", 0)) or metrics.get("memory_limit_bytes", 0)
+        if limit is not None and (problem := ContainerMemory(limit).problem(setting)):
+            found[server] = limit, problem
     if found:
         _, problem = min(found.values(), key=lambda pair: pair[0])
         servers = tuple(server for server, (_, other) in found.items() if other == problem)

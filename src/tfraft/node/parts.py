@@ -7,6 +7,7 @@ from tfraft.core.requests import ClientRequest, NodeRequest
 from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
 from tfraft.node.peers import Peers
+from tfraft.node.refusals import Refusals
 from tfraft.node.reporting.event_reporter import EventReporter
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshotting.pacing import LogPace
@@ -30,6 +31,7 @@ class NodeParts:
     events: EventReporter
     busy: BusyWatch
     pace: LogPace
+    refusals: Refusals
     snapshot_taker: SnapshotTaker | None
     request: Callable[[NodeRequest, OnAnswer], None]
     propose: Callable[[ClientRequest, OnAnswer], None]

@@ -1,4 +1,4 @@
-"""Warns if a container would kill its server before `max_memory_bytes` makes it refuse data.
+"""Warns if a container is too small, or if an explicit `max_memory_bytes` would let it kill its server.
 
 All servers hold the same data, so they would be killed together, and again at each restart. Only `tf-raft serve`
 warns: the program around an embedded node needs an unknown share of the memory.
@@ -32,14 +32,14 @@ class ContainerMemory:
         yield "container_memory_limit_bytes", {}, self.limit_bytes
 
     def problem(self, max_memory_bytes: int) -> SetupProblem | None:
-        """What is wrong with a server that has this setting; None if it is safe."""
+        """What is wrong with a server that has this limit, which is 0 if it has none; None if it is safe."""
         limit = f"Its container allows {self.limit_bytes // _MIB} MiB"
         if self.limit_bytes < _SMALLEST_BYTES:
             why = f"{limit}. Half of that must stay free for snapshots, and the program alone needs 60 to 75 MB."
-            remedy = "Give it at least 256 MiB, and set max_memory_bytes to half of that on all servers."
+            remedy = "Give it at least 256 MiB."
             return SetupProblem("memory-limit", "has a container that is too small", why, remedy)
         if 0 < max_memory_bytes <= _TOLERATED_SHARE * self.limit_bytes:
             return None
-        why = f"{limit}, and max_memory_bytes is {max_memory_bytes or 'not set'}."
+        why = f"{limit}, and max_memory_bytes is {max_memory_bytes}."
         remedy = f"Set max_memory_bytes to {self.limit_bytes // 2} on all servers."
         return SetupProblem("memory-limit", "can be killed for lack of memory before it refuses data", why, remedy)

@@ -16,7 +16,7 @@ from tfraft.server.config.settings import SETTINGS, ServeSettings
 from tfraft.server.health.setup_checks import restart_fails
 from tfraft.server.node_storage import StateKind, state_file
 
-_FIRST_START_SETTINGS: Final = ("bootstrap", "join", "founders")
+_FIRST_START_SETTINGS: Final = ("join", "founders")
 """These may change without a restart, because a server with data has no need for them."""
 
 

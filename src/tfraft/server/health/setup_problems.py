@@ -124,6 +124,8 @@ def _differences(key: str, values: Mapping[ServerId, str]) -> Iterator[ServerPro
 
 
 def _value_difference(key: str, groups: Mapping[str, list[ServerId]]) -> SetupProblem:
+    if key == "max_memory_bytes":
+        groups = {"0 or not set" if value == "0" else value: servers for value, servers in groups.items()}
     parts = [f"{value or 'not set'} on {' '.join(servers)}" for value, servers in groups.items()]
     effect = "Clients get different behaviour from each server, or after a failover."
     remedy = f"Give all servers the same {key}, and restart those that you change, one at a time."

@@ -6,11 +6,12 @@ Other servers reach a server only through its relay, a TCP proxy that can inject
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, closing
 from pathlib import Path
 from random import Random
 from types import TracebackType
 from typing import Final, Self
+from uuid import uuid4
 
 from tfraft.adapters.network.grpc.admin import AdminClient
 from tfraft.clusters.local.ports import HOST
@@ -18,6 +19,7 @@ from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
 from tfraft.node.reporting.status import NodeStatus
+from tfraft.server.server_directory import ServerDirectory
 from tfraft.system.sockets import hold_port
 from tfraft.testing.chaos.disks import Disk, FileSystem
 from tfraft.testing.chaos.relay import Relay, RelayLinks
@@ -91,7 +93,7 @@ class ChaosCluster:
 
     async def bootstrap(self, count: int) -> None:
         """Create a cluster of `count` servers, and wait until all are voters. Raises Unavailable after a timeout."""
-        first = await self.add("--bootstrap")
+        first = await self.add()
         await self.wait_for_answer(first)
         self._operator = await self._stack.enter_async_context(RemoteCluster([self._direct_addresses[first]]))
         for _ in range(count - 1):
@@ -99,7 +101,7 @@ class ChaosCluster:
         await self.wait_until_healthy()
 
     async def add(self, *options: str, launch_options: LaunchOptions = PLAIN) -> ServerId:
-        """Start another server, with the next unused id."""
+        """Start another server, with the next unused id. Without `options`, it begins a cluster."""
         self._servers_started += 1
         server_id = f"n{self._servers_started}"
         self._direct_addresses[server_id] = self._reserve_address()
@@ -110,6 +112,9 @@ class ChaosCluster:
         disk = Disk(self.directory / server_id, self._disk_kinds[self._servers_started % len(self._disk_kinds)])
         self.disks[server_id] = disk
         await disk.prepare()
+        if not options:
+            with closing(ServerDirectory.open(disk.data, server_id)) as directory:
+                directory.begin(uuid4().hex, ())
         addresses = ("--listen", self._direct_addresses[server_id], "--advertise", relay_address)
         clients = ("--resp-listen", self.redis_addresses[server_id])
         self.servers[server_id] = ServerProcess(

@@ -53,6 +53,7 @@ class HeldQueries(ABC, Generic[Q]):
     def __init__(self, node: NodeParts, store: Store, version: ClusterVersion) -> None:
         self._raft = node.raft
         self._loop = node.loop
+        self._refusals = node.refusals
         self._store = store
         self._version = version
         self.held: dict[Q, ScheduledCall] = {}
@@ -93,6 +94,8 @@ class HeldQueries(ABC, Generic[Q]):
         version = self._version
         if answer.status is not AnswerStatus.OK:
             query.on_answer(answer)
+        elif self._refusals.clients:
+            query.on_answer(Answer(AnswerStatus.OVERLOADED, reason=self._refusals.clients))
         elif version.allowed < HELD_QUERIES_SINCE:
             status = AnswerStatus.NOT_LEADER if version.is_pending else AnswerStatus.REFUSED
             query.on_answer(Answer(status, reason=version.reason(self.feature, HELD_QUERIES_SINCE)))

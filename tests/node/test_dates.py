@@ -1,0 +1,133 @@
+"""While log time is ahead of the clock, the leader refuses the dates that it would reach far too early."""
+
+import pytest
+
+from tests.support.node_lab import NOW_S, Lab
+from tests.support.script_lab import encoded
+from tfraft.core.messages import AppendEntriesReply, RequestVoteReply
+from tfraft.core.requests import ClientRequest
+from tfraft.store import codec, registry
+from tfraft.store.dates import dates_in, may_have_date
+from tfraft.store.transactions import join_commands, replies_in, transaction
+
+HOURS_2 = 7200
+SOON = str(int(NOW_S) + 600)
+REFUSAL = b"7200 s too early, because the time in the log is ahead of the clock: give a duration instead, as with EX"
+DATED = {
+    "SET k v NX exat 5": [5000],
+    "SET k EXAT EX 5": [],
+    "GETEX k PXAT 5": [5],
+    "MSETEX 2 EXAT 1 b 2 EXAT 5": [5000],
+    "INCREX k BYINT 2 EXAT 5": [5000],
+    "EXPIREAT k 5 NX": [5000],
+    "PEXPIREAT k 5": [5],
+    "HEXPIREAT k 5 FIELDS 1 f": [5000],
+    "HPEXPIREAT k 5 FIELDS 1 f": [5],
+    "HGETEX k EXAT 5 FIELDS 1 f": [5000],
+    "HSETEX k PXAT 5 FIELDS 1 EXAT 7": [5],
+    "RESTORE k 5 payload REPLACE ABSTTL": [5],
+    "RESTORE k 5 payload": [],
+}
+
+
+class Leader:
+    """A leader whose clock was `ahead_s` ahead for one write, which is applied only if `is_applied`."""
+
+    def __init__(self, ahead_s=HOURS_2, *, is_applied=True):
+        self.error_s = ahead_s
+        self.lab = Lab(wall_clock_s=lambda _: NOW_S + self.error_s).lead()
+        self.lab.node.request(ClientRequest(encoded("SET", "k", "old")), lambda answer: None)
+        self.lab.loop.run()
+        if is_applied:
+            self.commit()
+        self.error_s = 0
+
+    def commit(self):
+        while self.lab.disk.saves:
+            self.lab.saved()
+        raft = self.lab.node.raft.state
+        self.lab.receive(AppendEntriesReply(raft.current_term, "b", True, match_index=raft.log.last_index))
+
+    def reply_to(self, command):
+        self.lab.node.request(ClientRequest(command), self.lab.answers.append)
+        self.lab.loop.run()
+        self.commit()
+        self.commit()
+        return self.lab.answers.pop().response
+
+    @property
+    def value(self):
+        return self.lab.machine.query(encoded("GET", "k"))
+
+
+@pytest.mark.parametrize(("line", "expected"), DATED.items())
+def test_dates_are_found_among_the_options_only(line, expected):
+    assert list(dates_in(line.encode().split())) == expected
+    assert may_have_date(encoded(*line.split())) or not expected
+
+
+def test_each_command_that_takes_a_date_is_known():
+    commands = registry.COMMANDS.values()
+    dated = {command.name for command in commands if "unix-time" in command.usage or "ABSTTL" in command.usage}
+    assert dated - {line.split()[0] for line in DATED} == {"XCLAIM"}  # Its time is that of a delivery.
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        pytest.param(encoded("SET", "k", "new", "EXAT", SOON), id="alone"),
+        pytest.param(encoded("TF.IN", "0", "EXPIREAT", "k", SOON), id="in a database"),
+        pytest.param(
+            codec.encode(transaction([], [encoded("SET", "k", "new"), encoded("EXPIREAT", "k", SOON)])),
+            id="in a transaction",
+        ),
+        pytest.param(
+            encoded("EVAL", "redis.call('SET', 'k', 'new') redis.pcall('EXPIREAT', 'k', ARGV[1])", "0", SOON),
+            id="in a script",
+            marks=pytest.mark.lua,
+        ),
+    ],
+)
+def test_date_that_log_time_has_passed_is_refused_and_nothing_changes(command):
+    leader = Leader()
+    assert REFUSAL in leader.reply_to(command)
+    assert leader.value == b"$3\r\nold\r\n"
+
+
+def test_other_commands_of_a_batch_are_executed():
+    batch = join_commands([encoded("EXPIREAT", "k", SOON), encoded("INCR", "n")])
+    refused, executed = replies_in(Leader().reply_to(batch))
+    assert (REFUSAL in refused, executed) == (True, b":1\r\n")
+
+
+@pytest.mark.parametrize(
+    ("ahead_s", "in_s", "is_refused"),
+    [
+        (HOURS_2, -1, False),
+        (HOURS_2, 2 * HOURS_2 - 10, True),
+        (HOURS_2, 2 * HOURS_2 + 10, False),
+        (0.5, 0.2, False),
+        (0, 600, False),
+    ],
+)
+def test_only_a_future_date_that_is_mostly_past_by_log_time_is_refused(ahead_s, in_s, is_refused):
+    reply = Leader(ahead_s).reply_to(encoded("PEXPIREAT", "k", str(int((NOW_S + in_s) * 1000))))
+    assert reply.startswith(b"-") == is_refused
+
+
+@pytest.mark.lua
+def test_script_may_compute_its_date_from_log_time():
+    script = "redis.call('EXPIREAT', 'k', redis.call('TIME')[1] + 600) return redis.call('TTL', 'k')"
+    assert Leader().reply_to(encoded("EVAL", script, "0")) == b":600\r\n"
+
+
+def test_new_leader_judges_a_date_only_when_it_has_applied_its_log():
+    leader = Leader(is_applied=False)
+    lab = leader.lab
+    raft = lab.node.raft.state
+    lab.receive(AppendEntriesReply(raft.current_term + 1, "b", False))
+    leader.commit()
+    lab.time_out()
+    leader.commit()
+    lab.receive(RequestVoteReply(raft.current_term, "b", True))
+    assert b"too early" in leader.reply_to(encoded("EXPIREAT", "k", SOON))
