@@ -43,9 +43,12 @@ class Relay:
     async def _relay(self, reader, writer):
         host, _, port = self.target.rpartition(":")
         with suppress(ConnectionError):
-            inner_reader, inner_writer = await asyncio.open_connection(host, int(port))
+            inner_reader, inner_writer = await self._connect(host, int(port))
             with closing(inner_writer):
                 await asyncio.gather(self._copy(reader, inner_writer), self._copy(inner_reader, writer))
+
+    async def _connect(self, host, port):
+        return await asyncio.open_connection(host, port)
 
     async def _copy(self, reader, writer):
         with suppress(ConnectionError):

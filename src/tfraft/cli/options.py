@@ -45,6 +45,10 @@ HttpHosts = Annotated[
         help="Host names at which browsers reach the page through a proxy.",
     ),
 ]
+Insecure = Annotated[
+    bool,
+    typer.Option("--insecure", envvar="TFRAFT_INSECURE", help="Allow other accounts of this machine to connect."),
+]
 
 _CREDENTIAL_OPTIONS: Final = {
     "user": ("--user", "NAME", "Log in as this user, with the password typed or in --password-file."),

@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack
 from math import inf
 from typing import TYPE_CHECKING, Final, Protocol
 
-from tfraft.adapters.network.access.guard import NO_GUARD, Guard
+from tfraft.adapters.network.access.guard import Guard
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.trace.feed import Feed
 from tfraft.core.configuration import ServerId
@@ -70,9 +70,10 @@ class ClusterView(Protocol):
 class OwnCluster:
     """A cluster that was started by this process. Create this object before entering the cluster."""
 
-    guard = NO_GUARD
-
-    def __init__(self, cluster: Cluster, name: str, hosts: Sequence[str], forks: Forks | None = None) -> None:
+    def __init__(
+        self, cluster: Cluster, name: str, hosts: Sequence[str], forks: Forks | None = None, *, insecure: bool = False
+    ) -> None:
+        self.guard = Guard(insecure=insecure)
         self.name = name
         self.hosts = hosts
         self.forks = forks

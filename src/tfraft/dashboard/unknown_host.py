@@ -10,7 +10,7 @@ from tfraft.dashboard.responses import problem_response
 
 PROXY_HINT: Final = "behind a proxy, allow its name with --http-hosts NAME, or the setting http_hosts"
 
-_OF_BROWSERS: Final = "text/html,application/xhtml+xml"
+OF_BROWSERS: Final = "text/html,application/xhtml+xml"
 """The start of the Accept header when a browser opens a page. Java's HTTP client also names text/html first."""
 _PLAIN_NAME: Final = re.compile(r"[a-z0-9][a-z0-9._-]*")
 _PAGE: Final = """<!doctype html>
@@ -47,7 +47,7 @@ class UnknownHost(RequestRefused):
 
     def response(self, accept: str) -> Response:
         """A page if `accept` is the Accept header of a browser. Otherwise the problem as JSON."""
-        if not accept.startswith(_OF_BROWSERS):
+        if not accept.startswith(OF_BROWSERS):
             return problem_response(self)
         # The name becomes part of the HTML, and of a command that the reader pastes into a shell.
         name = self._host if _PLAIN_NAME.fullmatch(self._host) else "NAME"

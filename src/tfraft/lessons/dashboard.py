@@ -17,8 +17,10 @@ if TYPE_CHECKING:
 class DashboardWithLessons(Dashboard):
     """A dashboard that links to the lessons. They have clusters of their own, and never use `cluster`."""
 
-    def __init__(self, cluster: Cluster, address: str | None = None, hosts: Sequence[str] = ()) -> None:
-        super().__init__(cluster, address, hosts=hosts)
+    def __init__(
+        self, cluster: Cluster, address: str | None = None, hosts: Sequence[str] = (), *, insecure: bool = False
+    ) -> None:
+        super().__init__(cluster, address, hosts=hosts, insecure=insecure)
         self._workers = WorkerPool()
 
     @property

@@ -5,13 +5,14 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
-from tfraft.adapters.network.access.guard import NO_GUARD, Guard
+from tfraft.adapters.network.access.guard import NO_GUARD, OTHER_ACCOUNT, Guard
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.sockets import Listener, enable_keepalive, listen
 from tfraft.node.reporting.counters import Sample
 from tfraft.resp.commands.sentinel import LeaderWatch
 from tfraft.resp.connection import Connection
+from tfraft.resp.denied_connection import DeniedConnection
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.login_gate import LoginGate
@@ -19,6 +20,7 @@ from tfraft.resp.outage import OutageWatch
 from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.redis_addresses import Advertised, RedisAddresses
 from tfraft.resp.state import ServerState
+from tfraft.system.local_accounts import comes_from_other_account
 
 CHECK_INTERVAL_S = 1.0
 """Interval of the checks for connections that have to be closed."""
@@ -146,6 +148,8 @@ class RespServer:
         self._redis_addresses.close()
         for client in list(self._state.clients.values()):
             client.abort()
+        while self._login_limit.count:  # Denied connections are not among the clients.
+            self._login_limit.evict_one()
         self._state.resume_clients()
         await server.wait_closed()
 
@@ -156,7 +160,11 @@ class RespServer:
 
     def _new_protocol(self, state: ServerState) -> asyncio.Protocol:
         connection = _RegisteredConnection(state, self.connections, self._connection_lost)
-        return connection if state.users is None else LoginGate(state, self._login_limit, connection)
+        if state.users is not None:
+            return LoginGate(state, self._login_limit, connection)
+        if self._guard.checks_accounts:
+            return _AccountGate(self._limits, self._login_limit, connection)
+        return connection
 
     @property
     def state(self) -> ServerState:
@@ -183,6 +191,22 @@ class RespServer:
         if self._outage_watch is not None:
             self._outage_watch.check(self.connections, now_s)
         self._timer = state.loop.call_later(CHECK_INTERVAL_S, self._check_connections, state)
+
+
+class _AccountGate(asyncio.Protocol):
+    """Hands a new transport to `connection`, unless it comes from another account of this machine."""
+
+    def __init__(self, limits: RespLimits, slots: HandshakeLimit, connection: Connection) -> None:
+        self._limits = limits
+        self._slots = slots
+        self._connection = connection
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        if comes_from_other_account(transport):
+            transport.set_protocol(DeniedConnection(transport, OTHER_ACCOUNT, self._limits, self._slots))
+        else:
+            transport.set_protocol(self._connection)
+            self._connection.connection_made(transport)
 
 
 class _RegisteredConnection(Connection):

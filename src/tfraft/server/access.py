@@ -15,6 +15,7 @@ from tfraft.security.tls import Pem, Tls
 from tfraft.security.users import Users
 from tfraft.server.config.addresses import host_of
 from tfraft.server.config.settings import ServeSettings
+from tfraft.system.local_accounts import can_tell_accounts_apart
 
 logger = logging.getLogger(__name__)
 
@@ -42,7 +43,7 @@ class Guards:
             files = Path(settings.tls_ca), Path(settings.tls_cert), Path(settings.tls_key)
             tls = Tls(*files, _names_of(settings), settings.tls_domain or "", _try_with_grpc)
         users = None if settings.users is None else Users(Path(settings.users))
-        guard = Guard(tls, users, settings.client_certificates)
+        guard = Guard(tls, users, settings.client_certificates, settings.insecure)
         redis = guard if settings.resp_tls else replace(guard, tls=None)
         return cls(guard, redis, Credentials(tls, server_id=settings.id))
 
@@ -78,7 +79,8 @@ class Guards:
 
     async def warn(self) -> None:
         """Log warnings about expiring certificates and insecure settings, as long as the server runs."""
-        if self.servers.users is not None and self.servers.tls is None:
+        has_only_users = self.servers.users is not None and self.servers.tls is None
+        if has_only_users and (self.servers.insecure or not can_tell_accounts_apart()):
             logger.warning(
                 "there are users, but no certificates: anyone who can connect to the port for servers can act as "
                 "a server   (--tls-cert, --tls-key, --tls-ca)"

@@ -27,7 +27,7 @@ def test_host_of_another_machine_is_refused(host: str) -> None:
 
 
 async def test_port_taken_between_check_and_use_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(network, "_try_to_listen", lambda host, port: None)
+    monkeypatch.setattr(network, "_try_to_listen", lambda host, port: [])
 
     async with serving(Recorder()) as server:
         host, _, port = server.address.partition(":")

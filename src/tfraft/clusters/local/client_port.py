@@ -36,12 +36,14 @@ MAX_HANDSHAKES: Final = 1000
 class ClientPort:
     """Listens on loopback while it is entered; `cluster` must be running. Port 0 is the first free one from 7200 on.
 
-    Entering raises SettingError if another `port` was chosen, and is in use."""
+    Entering raises SettingError if another `port` was chosen, and is in use. With `insecure`, other accounts of this
+    machine may connect."""
 
-    def __init__(self, cluster: ManagedCluster, port: int = 0) -> None:
+    def __init__(self, cluster: ManagedCluster, port: int = 0, *, insecure: bool = False) -> None:
         self.address = ""
         self._cluster = cluster
         self._port = port
+        self._insecure = insecure
         self._connections: set[ProtocolDetector] = set()
         self._requests: set[asyncio.Task[None]] = set()
         self._stack = AsyncExitStack()
@@ -83,7 +85,7 @@ class ClientPort:
 
     @cached_property
     def _context(self) -> "ServerContext":
-        from tfraft.adapters.network.access.guard import NO_GUARD
+        from tfraft.adapters.network.access.guard import Guard
         from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
         from tfraft.adapters.network.reply_budget import ReplyBudget
         from tfraft.adapters.network.request_budget import RequestBudget
@@ -96,7 +98,7 @@ class ClientPort:
         return ServerContext(
             handler=self,
             identity=identity,
-            guard=NO_GUARD,
+            guard=Guard(insecure=self._insecure),
             handshake_limit=HandshakeLimit(MAX_HANDSHAKES),
             has_slot_for_client=lambda: True,
             announcements=Announcements(identity.identification),

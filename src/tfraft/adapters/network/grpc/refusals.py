@@ -16,6 +16,7 @@ from grpc import StatusCode
 
 from tfraft.adapters.network import keep_after_fork, use_grpc
 from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.network.access.guard import NOT_YOUR_PORT
 from tfraft.security.tls import Pem
 
 _TRIAL_TIMEOUT_S: Final = 2.0
@@ -39,6 +40,8 @@ def refusal_reason(error: grpc.aio.AioRpcError, credentials: Credentials, server
     if error.code() in _REFUSALS:
         return f"it refuses: {details}"
     if error.code() is StatusCode.UNAUTHENTICATED:
+        if details.startswith(NOT_YOUR_PORT):  # No login would help.
+            return details
         if credentials.server_id and credentials.tls is not None:
             return f"it refuses this server: {details}"
         advice = "check the password, and the file of users on that server" if credentials.login else "--user NAME"

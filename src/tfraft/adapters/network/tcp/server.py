@@ -14,6 +14,7 @@ use gRPC can form one cluster, and operators can reach every node over gRPC.
 
 import asyncio
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Final, cast
 
@@ -71,7 +72,8 @@ class TcpServer(BaseServer):
     """The Server of a node. Accepts tf-raft's own protocol and gRPC on one port, with access control by `guard`.
 
     Port 0 selects a free port. Other nodes connect to `advertise`, if given. Calls from another cluster than
-    `cluster_id`, or for another server than `server_id`, are refused; empty values are not compared.
+    `cluster_id`, or for another server than `server_id`, are refused; empty values are not compared. On Linux,
+    other accounts of this machine are refused at a loopback address, unless the server is `insecure`.
 
     It accepts up to `max_connections` connections. Once three quarters of them are in use, further clients are served,
     but may be disconnected when a new connection arrives. So peers and operators can always connect. `budget` limits
@@ -87,6 +89,7 @@ class TcpServer(BaseServer):
         server_id: ServerId = "",
         admin: AdminServer | None = None,
         max_connections: int = MAX_CONNECTIONS,
+        insecure: bool = False,
         guard: Guard = NO_GUARD,
         budget: RequestBudget | None = None,
     ) -> None:
@@ -98,7 +101,7 @@ class TcpServer(BaseServer):
         self._evictable = HandshakeLimit(max(1, max_connections // 2))
         """The connections that may be closed for a new one: those that are not identified yet, and clients that got no
         permanent slot. They may take up half of `max_connections`."""
-        self._guard = guard
+        self._guard = replace(guard, insecure=True) if insecure else guard
         self._budget = budget or RequestBudget()
         self._announcements = Announcements(self._identity.identification)
         """Notifies waiting clients of a new leader or new members."""

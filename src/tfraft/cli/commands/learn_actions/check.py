@@ -53,6 +53,7 @@ class CheckOptions:
     time_limit_s: int | None = None
     moves: str | None = None
     http_hosts: tuple[str, ...] = ()
+    insecure: bool = False
 
     @property
     def asks_for_the_run(self) -> bool:
@@ -103,10 +104,17 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
 
     if options.moves is not None:
         return with_moves(
-            what, code, find_target, options.moves, options.http_hosts, verbose=options.verbose, as_json=options.as_json
+            what,
+            code,
+            find_target,
+            options.moves,
+            options.http_hosts,
+            insecure=options.insecure,
+            verbose=options.verbose,
+            as_json=options.as_json,
         )
     if what == "debug":
-        return debug(find_target, scene, options.http_hosts)
+        return debug(find_target, scene, options.http_hosts, insecure=options.insecure)
     with handling_signals(exit_once):
         if scene or options.verbose or options.save_input is not None:
             server = None if options.save_input is None else (options.server or "").lower()
@@ -126,7 +134,7 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
     else:
         show_task(step, code, result.report, guidance, options)
     if options.replay and failure is not None and failure.trace:
-        show_replay(failure.trace, options.http_hosts)
+        show_replay(failure.trace, options.http_hosts, insecure=options.insecure)
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
 
 
@@ -209,14 +217,14 @@ def show_result(
     print_result(result_value(step, report, is_whole=is_whole), lines, as_json=options.as_json, ok=failure is None)
 
 
-def show_replay(text: str, hosts: Sequence[str]) -> None:
+def show_replay(text: str, hosts: Sequence[str], *, insecure: bool) -> None:
     """Serve the replay of a failed run, until Ctrl-C."""
     from tfraft.cli.commands import replay  # It takes long to load.
 
     with TemporaryDirectory(prefix="tf-raft-learn-") as folder:
         path = Path(folder, "failure.trace")
         _write(path, text)
-        replay.show(path, None, hosts)
+        replay.show(path, None, hosts, insecure=insecure)
 
 
 def _praise(step: AnyStep, code: StudentCode) -> str:

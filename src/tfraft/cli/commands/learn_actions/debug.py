@@ -86,6 +86,7 @@ def with_moves(
     file: str,
     hosts: Sequence[str],
     *,
+    insecure: bool,
     verbose: bool,
     as_json: bool,
 ) -> int:
@@ -97,7 +98,7 @@ def with_moves(
         return replace(find_target(), snapshots=saved.snapshots, first_seed=saved.first_seed)
 
     if what == "debug":
-        return _serve(find_saved_target, request, hosts)
+        return _serve(find_saved_target, request, hosts, insecure=insecure)
     with handling_signals(exit_once):
         result = check_scene(find_saved_target(), request, None)
     report = result.report
@@ -117,12 +118,12 @@ def with_moves(
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
 
 
-def debug(find_target: Callable[[], DebugTarget], scene: str, hosts: Sequence[str]) -> int:
+def debug(find_target: Callable[[], DebugTarget], scene: str, hosts: Sequence[str], *, insecure: bool) -> int:
     """Serve the debugger's page, until Ctrl-C."""
-    return _serve(find_target, CheckScene(scene, stops_early=True), hosts)
+    return _serve(find_target, CheckScene(scene, stops_early=True), hosts, insecure=insecure)
 
 
-def _serve(find_target: Callable[[], DebugTarget], request: CheckScene, hosts: Sequence[str]) -> int:
+def _serve(find_target: Callable[[], DebugTarget], request: CheckScene, hosts: Sequence[str], *, insecure: bool) -> int:
     from tfraft.dashboard.page_server import DebuggerPageServer  # It takes long to load.
 
     async def work(signals: Signals) -> ExitCode:
@@ -131,7 +132,7 @@ def _serve(find_target: Callable[[], DebugTarget], request: CheckScene, hosts: S
                 print_line("Looking for the first run that fails …")
             result = await asyncio.to_thread(debugger.check, request)
             failure = result.report.failure
-            async with DebuggerPageServer(debugger.answer, hosts) as server:
+            async with DebuggerPageServer(debugger.answer, hosts, insecure=insecure) as server:
                 notes = " ".join(result.notes) or "No failure."
                 verdict = f"FAILED  {failure.title}" if failure else notes
                 print_line(f"{verdict}\nDebugger: {server.url}   (Ctrl-C stops it)")

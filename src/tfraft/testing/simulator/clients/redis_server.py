@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final, cast
 
+from tfraft.adapters.network.access.guard import Guard
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, ClientRequest, NodeRequest
 from tfraft.node.applying import QueryWithCallback, ReadBatch
 from tfraft.node.node import RaftNode
@@ -162,7 +163,7 @@ class SimulatedRedisServer(RespServer):
         wait_s = leader_wait_s(node.raft.state.config.election_timeout_s)
         as_asyncio = cast(asyncio.AbstractEventLoop, loop)
         self.gateway = NodeGateway(as_node, connect, wait_s, as_asyncio, answer_wait_s=plan.answer_wait_s)
-        super().__init__(*ADDRESS, self.gateway)
+        super().__init__(*ADDRESS, self.gateway, guard=Guard(insecure=True))  # Simulated clients have no accounts.
         limits = RespLimits(at_most_once_keys=(AT_MOST_ONCE_KEY,), disconnect_on_outage=plan.disconnects_on_outage)
         if plan.has_small_limits:
             limits = replace(limits, max_waiting_commands=FEW_WAITING_COMMANDS)
