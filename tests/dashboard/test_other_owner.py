@@ -15,6 +15,7 @@ from tests.dashboard.test_page import CALM, LIMIT_S, dashboard, leader_in
 from tests.dashboard.test_proxy import TF_RAFT, serving, unused_address
 from tests.dashboard.test_reconnecting import FAILURES, Proxy, response
 from tests.support import recorder
+from tests.support.accounts import REFUSAL, Stranger, needs_accounts
 from tfraft import MemoryCluster
 from tfraft.dashboard.page_server import DebuggerPageServer
 from tfraft.errors import SettingError
@@ -191,6 +192,22 @@ def test_program_without_the_token_is_told_to_send_it():
             assert refusal.document["hint"].startswith("send X-Tfraft-Token")
 
     recorder.run(story())
+
+
+@needs_accounts
+def test_dashboard_says_why_if_another_account_refuses_it(tab_of_ada, monkeypatch):
+    @asynccontextmanager
+    async def of_another_account():
+        async with started() as url, Stranger(monkeypatch).proxy(urlsplit(url).netloc) as proxy:
+            yield f"http://{proxy.address}"
+
+    async def story():
+        async with tab_of_ada(started) as (port, page):
+            await expect(leader_in(page)).to_be_visible()
+            await port.pass_to(BOB, of_another_account)
+            await expect(page.locator("body")).to_contain_text(REFUSAL)
+
+    run(story(), LIMIT_S)
 
 
 def test_page_of_a_server_does_not_name_its_user(tmp_path):

@@ -22,6 +22,7 @@ export class Refused extends Error {
     const message = advice ? `${what.replace(/\.$/, "")}; ${advice}` : what;
     super(type === WRONG_TOKEN ? OUTDATED : message);
     this.status = status;
+    this.type = type;
   }
 }
 

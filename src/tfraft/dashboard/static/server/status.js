@@ -3,7 +3,7 @@
  * @import {Network} from "../model/types.js"
  */
 
-import { abandonRequests, ask } from "./api.js";
+import { abandonRequests, ask, Refused } from "./api.js";
 
 /**
  * @typedef {object} Peer
@@ -61,6 +61,8 @@ import { abandonRequests, ask } from "./api.js";
 
 const EVERY_MS = 1000;
 const TIMEOUT_MS = 5000;
+/** The port has passed to another account of the machine. A newly loaded page says so. */
+const OTHER_ACCOUNT = "urn:tf-raft:this-account-is-not-allowed";
 
 /** Requests the status periodically while the page is visible, and keeps the last response. */
 export class StatusPoller {
@@ -93,8 +95,9 @@ export class StatusPoller {
       this.latest = { ...cluster, nodes };
       this.heardAt = performance.now();
       this.onStatus(/** @type {Status} */ (this.latest));
-    } catch {
-      // The page displays the age of its data.
+    } catch (error) {
+      if (error instanceof Refused && error.type === OTHER_ACCOUNT) location.reload();
+      // Otherwise the page displays the age of its data.
     }
   }
 
