@@ -8,6 +8,7 @@ import pytest
 import tfraft
 from tests.support import people
 from tests.support.certificates import DAYS, authority, write
+from tests.support.company_authority import issue, issue_authority
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
 
@@ -95,6 +96,51 @@ def test_running_cluster_adopts_a_domain_without_a_failed_write_and_then_refuses
         site.certify("wiki", "wiki")
         wiki = site.start("wiki")
         eventually(lambda: wiki.says(f"the DNS name wiki.{DOMAIN} in its SAN"), "the refusal")
+
+
+def test_cluster_changes_to_the_authority_of_a_company_only_after_it_has_adopted_a_domain(tmp_path):
+    company = issue_authority("company")
+    ours = authority().pair.certificate
+    with CompanySite(tmp_path) as site:
+        site.found_without_domain()
+        (tmp_path / "ca.crt").write_bytes(ours + company.pem)
+        site.wait_for("doctor", "set tls_domain and users")
+        (tmp_path / "ca.crt").write_bytes(ours)
+        for name in SERVERS:
+            site.certify(name, name, f"{name}.{DOMAIN}")
+        for name in SERVERS:
+            site.restart(name, WITH_DOMAIN)
+            site.wait_for("status", "can lose 1")
+        (tmp_path / "ca.crt").write_bytes(ours + company.pem)
+        for name in SERVERS:
+            own = issue(name, company, names=[f"{name}.{DOMAIN}", "127.0.0.1"])
+            (tmp_path / f"{name}.crt").write_bytes(own.pem)
+            (tmp_path / f"{name}.key").write_bytes(own.key_pem)
+        (tmp_path / "ca.crt").write_bytes(company.pem)
+        site.wait_for("status", "can lose 1")
+        with site.client() as client:
+            assert client.incr("writes") == 1
+
+
+def test_ready_finds_a_server_that_has_refused_another_authority(tmp_path):
+    with CompanySite(tmp_path) as site:
+        site.certify("n1", "n1")
+        site.environ |= {"TFRAFT_HTTP_LISTEN": site.address("http")}
+        site.start("n1", founders=("n1",)).wait_until_it_leads()
+        (tmp_path / "ca.crt").write_bytes(authority().pair.certificate + issue_authority("company").pem)
+        files = {"TLS_CERT": "n1.crt", "TLS_KEY": "n1.key", "USERS": "users.toml", "DATA_DIR": "n1"}
+        site.environ |= {"TFRAFT_ID": "n1"} | {f"TFRAFT_{key}": str(tmp_path / file) for key, file in files.items()}
+        eventually(lambda: site.run("ready").returncode == 0, "n1 to be ready")
+
+
+def test_embedded_node_with_the_authority_of_a_company_needs_a_domain(tmp_path):
+    with CompanySite(tmp_path) as site:
+        site.certify("n1", "n1")
+        (tmp_path / "ca.crt").write_bytes(issue_authority("company").pem)
+        files = {"tls_ca": "ca.crt", "tls_cert": "n1.crt", "tls_key": "n1.key"}
+        settings = {key: str(tmp_path / file) for key, file in files.items()}
+        with pytest.raises(tfraft.SettingError, match="set tls_domain and users"):
+            tfraft.EmbeddedNode("n1", {"n1": site.address("n1")}, data=site.data("n1"), **settings).start()
 
 
 def test_server_with_another_domain_than_its_peers_says_so(tmp_path):

@@ -201,6 +201,35 @@ def test_old_copy_before_a_renewed_authority_causes_a_warning_that_says_to_delet
     assert "delete its old copy from tls_ca" in tls.warning()
 
 
+@pytest.mark.parametrize("with_ours", [False, True])
+def test_server_with_another_authority_needs_a_domain(with_ours, tmp_path):
+    ca, certificate, key = files(tmp_path)
+    ca.write_bytes((ca.read_bytes() if with_ours else b"") + issue_authority("company").pem)
+    with pytest.raises(SettingError, match=r"that tf-raft cert did not make, .* set tls_domain and users"):
+        Tls(ca, certificate, key, ["n1"])
+    assert Tls(ca, certificate, key, ["n1"], "raft.corp.example").pem().authority == ca.read_bytes()
+
+
+def test_client_with_another_authority_needs_no_domain(tmp_path):
+    ca, certificate, key = files(tmp_path)
+    ca.write_bytes(issue_authority("company").pem)
+    assert Tls(ca, certificate, key).pem().authority == ca.read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("added", "is_loaded"),
+    [(lambda: authority("new").pair.certificate, True), (lambda: issue_authority("company").pem, False)],
+    ids=["ours", "a company's"],
+)
+def test_server_without_a_domain_reloads_only_authorities_of_tf_raft_cert(added, is_loaded, tmp_path):
+    ca, certificate, key = files(tmp_path)
+    tls = Tls(ca, certificate, key, ["n1"])
+    before = ca.read_bytes()
+    ca.write_bytes(before + added())
+    tls.reload()
+    assert (tls.pem().authority != before, "set tls_domain" in tls.refusal) == (is_loaded, not is_loaded)
+
+
 def test_authority_can_be_loaded_only_from_its_own_files() -> None:
     ours = authority().pair
     assert Authority(ours).server("n1", HERE, DAYS).certificate.startswith(b"-----BEGIN CERTIFICATE")

@@ -22,6 +22,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from tfraft.errors import SettingError
 from tfraft.record import record
+from tfraft.security.server_domain import OWN_AUTHORITY
 
 _MAX_CLOCK_SKEW: Final = timedelta(hours=1)
 """Certificates become valid slightly in the past, because the clock of another machine may be behind."""
@@ -64,7 +65,7 @@ class Authority:
     def new(cls, days: int, now: datetime | None = None) -> Self:
         """Create an authority whose certificate is valid for `days`."""
         key = _new_key()
-        name = _subject("tf-raft")
+        name = _subject(OWN_AUTHORITY)
         builder = _certificate_builder(name, name, key, days, now)
         builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         builder = builder.add_extension(_CA_KEY_USAGE, critical=True)

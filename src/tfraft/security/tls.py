@@ -24,6 +24,7 @@ from tfraft.security.certificate_checks import (
     has_key_for_grpc,
     names_in,
     trial_handshake,
+    trusts_only_own_authorities,
 )
 from tfraft.security.reloading import Reloading
 from tfraft.security.secret_files import read_secret, unreadable_file_error
@@ -84,7 +85,8 @@ class Tls:
     """The TLS contexts for the current contents of these files. A client may have no certificate and key.
 
     A server passes its `names`: its id, followed by the hosts at which clients reach it. It also passes the
-    `domain` of all servers, if they have one, and the function that tries its certificate with gRPC.
+    `domain` of all servers, and the function that tries its certificate with gRPC. Only with an authority from
+    `tf-raft cert` may the domain be empty.
 
     Raises `SettingError` if the files are invalid. If they become invalid later, or a new certificate lacks one of the
     names, the previous contents stay in use, and an error is logged."""
@@ -248,6 +250,12 @@ class Tls:
         client = self._load_into(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         if self._certificate is None or self._key is None:
             return _Contexts(client, {}, None, Pem(_read(self._authority), None, None))
+        if self._names and not self.domain and not trusts_only_own_authorities(client):
+            raise SettingError(
+                f"{self._authority} has an authority that tf-raft cert did not make, so other programs with its "
+                "certificates could act as servers: set tls_domain and users, and restart   "
+                "(docs/reference/access.md#adopt-a-domain)"
+            )
         server = {required: self._server_context(required, _HTTP2) for required in (True, False)}
         http_server = self._server_context(False, _HTTP1)
         pem = Pem(_read(self._authority), _read(self._certificate), as_utf8(read_secret(self._key)))

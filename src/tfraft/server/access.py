@@ -69,8 +69,7 @@ class Guards:
             return
         server_id = self.credentials.server_id
         names = f"a name ID.{tls.domain}" if tls.domain else "a name without a dot"
-        advice = "" if tls.domain else "; if that authority also signs for other programs, set tls_domain and users"
-        logger.info("every certificate from tls_ca with serverAuth and %s counts as a server%s", names, advice)
+        logger.info("every certificate from tls_ca with serverAuth and %s counts as a server", names)
         if reason := tls.why_unusable():
             logger.warning("other servers refuse this one, because %s", reason)
         elif reason := tls.why_refused_at(host):

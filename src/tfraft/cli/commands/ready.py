@@ -7,11 +7,12 @@ from typing import Annotated, Final
 
 import typer
 
+from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli.commands.serve import settings_of
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_line
 from tfraft.errors import SettingError, Unavailable
-from tfraft.server.access import Guards
+from tfraft.security.server_domain import name_of
 from tfraft.server.config.addresses import host_of, is_everywhere, port_of
 from tfraft.server.config.settings import ServeSettings
 
@@ -62,11 +63,13 @@ def request_readiness(settings: ServeSettings) -> tuple[bool, str]:
         )
     host = host_of(settings.http)
     connection = HTTPConnection("localhost" if is_everywhere(host) else host, port_of(settings.http))
-    tls = Guards.of(settings).credentials.tls
+    # Not the checks of a server: if that has refused new files, it still works with the previous ones.
+    tls = Credentials.of(tls_ca=settings.tls_ca).tls
     try:
         connection.sock = socket.create_connection((connection.host, connection.port), TIMEOUT_S)
         if tls is not None:  # The certificate names the server's id, whatever its address.
-            connection.sock = tls.client().wrap_socket(connection.sock, server_hostname=tls.name_of(settings.id))
+            name = name_of(settings.id, settings.tls_domain or "")
+            connection.sock = tls.client().wrap_socket(connection.sock, server_hostname=name)
         connection.request("GET", "/readyz")
         answer = connection.getresponse()
         return answer.status == 200, answer.read().decode(errors="replace").strip()
