@@ -1,8 +1,8 @@
-"""Writes that need more than the role `write`."""
+"""Writes that need more than the role `write`, and reads that need more than `read`."""
 
 import pytest
 
-from tfraft.core.requests import ClientBatch, ClientRequest
+from tfraft.core.requests import ClientBatch, ClientQuery, ClientRequest
 from tfraft.security.permissions import minimum_rank
 from tfraft.security.rank import Rank
 from tfraft.store import codec, registry
@@ -39,3 +39,19 @@ def test_nesting_that_is_too_deep_to_search_needs_an_admin():
 
 def test_command_of_another_state_machine_may_contain_anything():
     assert minimum_rank(ClientRequest(b"TF.CONFIG")) is Rank.WRITE
+
+
+def rank_of_query(words):
+    return minimum_rank(ClientBatch((ClientQuery(codec.encode(words)),)))
+
+
+@pytest.mark.parametrize("wrap", [list, *WRAPPERS.values()], ids=["alone", *WRAPPERS])
+def test_query_needs_a_writer_only_if_it_brings_its_own_code(wrap):
+    reads = [[b"eval_Ro", b"return 1", b"0"], [b"EVALSHA_RO", b"1" * 40, b"0"], [b"FCALL_RO", b"eval_ro", b"0"]]
+    assert [rank_of_query(wrap(words)) for words in reads] == [Rank.WRITE, Rank.READ, Rank.READ]
+
+
+def test_code_in_a_query_is_found_in_the_longest_encoding():
+    words = [b"EVAL_RO", b"return 1", b"0"]
+    query = b"\xdd\0\0\0\3" + b"".join(b"\xc6" + len(word).to_bytes(4) + word for word in words)
+    assert (codec.decode(query), minimum_rank(ClientQuery(query))) == (words, Rank.WRITE)

@@ -20,6 +20,7 @@ from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.state import ClientPause, ClientState
 from tfraft.resp.store_commands import check
 from tfraft.resp.upgrade import UpgradeInProgress
+from tfraft.security.permissions import EVAL_RO
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.command import Command
@@ -123,7 +124,7 @@ def required_rank(command: AnyCommand, args: list[bytes]) -> Rank:
     """The minimum rank for `args`, a call of `command`, on a server that has users."""
     if isinstance(command, ConnectionCommand):
         return command.rank
-    return Rank.WRITE if command.is_write(args) else Rank.READ
+    return Rank.WRITE if command.is_write(args) or command.name == EVAL_RO else Rank.READ
 
 
 def _is_paused(client: ClientState, pause: ClientPause, command: AnyCommand, args: list[bytes]) -> bool:
