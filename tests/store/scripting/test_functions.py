@@ -120,7 +120,6 @@ def test_a_library_that_cannot_be_loaded_leaves_the_old_one(leader, code, error)
         ("FUNCTION RESTORE x y z", b"-ERR unknown subcommand or wrong number"),
         ("FUNCTION RESTORE x y", b"-ERR Wrong restore policy"),
         ("FUNCTION RESTORE x", b"-ERR DUMP payload version or checksum are wrong"),
-        ("TF.LIBRARIES APPEND x", b"-ERR the arguments must be encoded libraries"),
     ],
 )
 def test_a_command_for_functions_returns_its_reply(leader, line, reply):

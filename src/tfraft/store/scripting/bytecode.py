@@ -1,4 +1,4 @@
-"""Rewrites compiled Lua 5.1 functions, so that their errors have the same line numbers as in Redis.
+"""Checks compiled Lua 5.1 functions, and rewrites them so that their errors have the same line numbers as in Redis.
 
 `return f(…)` is a tail call: if `f` is written in Lua, as our libraries are, its stack frame replaces the caller's.
 Errors in `return redis.call(…)` would then have no line number. So scripts are changed to make ordinary calls, which
@@ -12,8 +12,8 @@ from typing import Final
 
 _HEADER: Final = b"\x1bLuaQ\x00\x01\x04\x08\x04\x08\x00"
 """Lua 5.1 on a little-endian machine with 64-bit pointers."""
-_INT: Final = Struct("<i")
-_SIZE: Final = Struct("<Q")
+_INT: Final = Struct("i")
+_SIZE: Final = Struct("N")
 _OPCODE_MASK: Final = 0x3F
 """The mask for the opcode of an instruction. The next four constants are opcodes."""
 _GET_GLOBAL: Final = 5
@@ -24,6 +24,10 @@ _SET_LIST: Final = 34
 _OPERAND_C_MASK: Final = 0x1FF << 14
 _CONSTANT_BYTES: Final = {0: 0, 1: 1, 3: 8}  # nil, boolean, number
 """The size of a constant by its type. All other constants are strings."""
+
+_MAX_NAMED_PARAMETERS: Final = 3
+"""Lua 5.1.5 reserves too little stack for a call of a function with `...` and more named parameters (CVE-2014-5461)."""
+_TOO_MANY_PARAMETERS: Final = b"a function with '...' may have at most 3 named parameters: take the others from '...'"
 
 Change = Callable[[Sequence[int], bool], Iterator[int]]
 """Returns the new instructions of a function, given the old ones, and whether it is the outermost function."""
@@ -38,10 +42,16 @@ class _Reader:
         self._has_lines = has_lines
         self._offset = len(_HEADER)
         self.parts = [bytecode[: self._offset]]
+        self.most_named_parameters = 0
+        """The most that a function with `...` has had so far."""
 
     def function(self, is_outermost: bool = False) -> None:
         self._string()  # The name of the source.
-        self._copy(2 * _INT.size + 4)  # Lines, and the numbers of variables.
+        self._copy(2 * _INT.size)  # The first and the last line.
+        _, named_parameters, has_dots, _ = self._bytecode[self._offset : self._offset + 4]
+        self._copy(4)
+        if has_dots:
+            self.most_named_parameters = max(self.most_named_parameters, named_parameters)
         self._instructions(is_outermost)
         for _ in range(self._int()):
             self._constant()
@@ -69,7 +79,7 @@ class _Reader:
 
     def _instructions(self, is_outermost: bool) -> None:
         count = self._int()
-        layout = Struct(f"<{count}I")
+        layout = Struct(f"{count}I")
         instructions = layout.unpack_from(self._bytecode, self._offset)
         self.parts.append(layout.pack(*self._change(instructions, is_outermost)))
         self._offset += layout.size
@@ -116,6 +126,13 @@ def in_outermost_function(instructions: Sequence[int], is_outermost: bool) -> It
         elif opcode != _GET_TABLE or source != target:
             global_registers.discard(target)
         is_operand = not is_operand and word & (_OPCODE_MASK | _OPERAND_C_MASK) == _SET_LIST
+
+
+def why_unsafe(bytecode: bytes) -> bytes | None:
+    """Why a compiled function, or one within it, must not be accepted as new code; None if it may."""
+    reader = _Reader(bytecode, lambda instructions, is_outermost: iter(instructions), has_lines=False)
+    reader.function(is_outermost=True)
+    return _TOO_MANY_PARAMETERS if reader.most_named_parameters > _MAX_NAMED_PARAMETERS else None
 
 
 def without_tail_calls(bytecode: bytes, change: Change) -> bytes:

@@ -6,7 +6,7 @@ internal command that contains others: TF.EACH is a batch, TF.EXEC a transaction
 
 Three other kinds of command are found in the same pass, because the leader must examine them, too:
 
-* a TF.EFFECTS from a client, which is refused;
+* one of `_ONLY_FROM_LEADERS` from a client, which is refused;
 * a command that repeats an argument too often, which is refused (see `store/repeats.py`);
 * with a memory limit, a command that "expands": it may add far more than its own size (see `store/growth.py`).
 
@@ -30,6 +30,8 @@ from tfraft.store.transactions import EACH, EXEC, commands_in
 
 Replace = Callable[[list[bytes]], list[bytes]]
 
+_ONLY_FROM_LEADERS: Final = frozenset(("TF.EFFECTS", "TF.KEEP", "TF.LIBRARIES"))
+"""The results of running Lua. From a client, they would bypass the limits of scripts and the check of new code."""
 _start_of: Final = itemgetter(slice(5))
 """The five bytes of an encoded command that `_PLAIN` and `growth.compact_start` examine."""
 _PLAIN: Final = rb"[\x91-\x9f]\xc4..[^VCFU]"
@@ -49,6 +51,8 @@ def _may_have_script(command: bytes) -> bool:
         or find(b"\6script") >= 0
         or find(b"\10function") >= 0
         or find(b"tf.effects") >= 0
+        or find(b"tf.keep") >= 0
+        or find(b"tf.libraries") >= 0
         or find(b"xread") >= 0  # This and the next two may repeat an argument too often.
         or find(b"xclaim") >= 0
         or find(b"sort") >= 0
@@ -96,14 +100,14 @@ def is_script(args: list[bytes]) -> bool:
 
 
 def has_script(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
-    """Whether the command, or one that it wraps, is a script or a TF.EFFECTS.
+    """Whether the command, or one that it wraps, is a script or one of `_ONLY_FROM_LEADERS`.
 
     Also true if it is nested too deeply to tell, or repeats too often: it is then refused like a misplaced script."""
     command = registry.resolve(args)
     if isinstance(command, bytes):
         return False
     if command.wraps is None:
-        return command.needs_draft or command.name == "TF.EFFECTS" or repeats_too_often(command, args)
+        return command.needs_draft or command.name in _ONLY_FROM_LEADERS or repeats_too_often(command, args)
     return not depth_left or any(has_script(inner, depth_left - 1) for inner in command.wraps(args))
 
 

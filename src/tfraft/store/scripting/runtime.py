@@ -18,7 +18,7 @@ from typing import Any, ClassVar, Final
 from tfraft.errors import PackageMissing
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
-from tfraft.store.scripting.bytecode import in_outermost_function, without_lines, without_tail_calls
+from tfraft.store.scripting.bytecode import in_outermost_function, why_unsafe, without_lines, without_tail_calls
 from tfraft.store.scripting.c_locale import C_LOCALE, use_locale
 from tfraft.store.scripting.interrupts import Interrupts
 from tfraft.store.state.libraries import LibraryFunction
@@ -103,7 +103,7 @@ class Runtime:
         }
         self._shared = lua.table()
         if self._ADDITIONS:
-            host = host | {"now_running": self.interrupts.now_running, "find": bytes.find}
+            host = host | {"now_running": self.interrupts.now_running, "find": bytes.find, "why_unsafe": why_unsafe}
         functions = _set_up(lua, self._shared, host | _HELPERS, limits, self._ADDITIONS)
         self._run, self._compile, self._load, self._add_arguments, self._collect = functions
         if self._ADDITIONS:  # The memory of the interpreter for old logs must not change.
@@ -114,17 +114,17 @@ class Runtime:
         self.interrupts.close()
         self.__dict__.clear()
 
-    def compile(self, text: bytes) -> LuaFunction:
-        """Compile a script. Raises CommandFailed if it is not valid, or OutOfMemory."""
-        return self._compile_with(self._compile, text, b"ERR Error compiling script (new function): ")
+    def compile(self, text: bytes, *, is_new: bool = False) -> LuaFunction:
+        """Compile a script. Raises CommandFailed if it is not valid, or if it `is_new` and unsafe; or OutOfMemory."""
+        return self._compile_with(self._compile, text, b"ERR Error compiling script (new function): ", is_new)
 
-    def load_library(self, text: bytes) -> list[tuple[LibraryFunction, LuaFunction]]:
+    def load_library(self, text: bytes, *, is_new: bool) -> list[tuple[LibraryFunction, LuaFunction]]:
         """Run the code of a library, and return its functions, each with a script for `run` that calls it.
 
-        Raises CommandFailed if the code is not valid or fails, or OutOfMemory."""
+        Raises CommandFailed if the code is not valid or fails, or if it `is_new` and unsafe; or OutOfMemory."""
         without_first_line = text[text.index(b"\n") :]
         code = self._compile_with(
-            self._shared[b"compile_library"], without_first_line, b"ERR Error compiling function: "
+            self._shared[b"compile_library"], without_first_line, b"ERR Error compiling function: ", is_new
         )
         script, registered = self._protected(self._shared[b"registering"], code)
         if (failure := self.run(script, 0, [])) is not None:
@@ -135,11 +135,13 @@ class Runtime:
             raise CommandFailed(b"ERR No functions registered")
         return [(LibraryFunction(row[1], row[2], row[3].split()), row[4]) for row in rows]
 
-    def _compile_with(self, compile_: LuaFunction, text: bytes, error: bytes) -> LuaFunction:
+    def _compile_with(self, compile_: LuaFunction, text: bytes, error: bytes, is_new: bool) -> LuaFunction:
         self.reserve(len(text))
         bytecode = self._protected(compile_, text)
         if type(bytecode) is tuple:
             raise CommandFailed(error + bytecode[1])
+        if is_new and b"..." in text and (reason := why_unsafe(bytecode)):
+            raise CommandFailed(error + reason)
         self.reserve(len(bytecode))
         script: LuaFunction = self._protected(self._load, without_tail_calls(bytecode, self._change_calls))
         return script

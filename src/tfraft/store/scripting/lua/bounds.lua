@@ -348,7 +348,22 @@ function loadstring(text, name)
   return chunk, message
 end
 
-replace(variable(globals.loadstring, "compile"), "raw_loadstring", loadstring)
+-- What a script compiles is new code (see bytecode.py).
+local function safe_loadstring(text, name)
+  local chunk, message = loadstring(text, name)
+  if chunk and find(text, "...", 1, true) then
+    local bytecode = dump(chunk)
+    reserve(#bytecode)
+    local reason = python.why_unsafe(bytecode)
+    if reason then
+      return nil, reason
+    end
+  end
+  return chunk, message
+end
+
+-- A script that each replica repeats may come from a log, and must keep its outcome.
+replace(variable(globals.loadstring, "compile"), "raw_loadstring", limits.is_repeated and loadstring or safe_loadstring)
 
 -- Errors --------------------------------------------------------------------------------------------------------------
 
