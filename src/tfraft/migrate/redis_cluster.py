@@ -1,17 +1,13 @@
 """A Redis Cluster or Valkey Cluster as a source or a target. To the other modules, it looks like one Redis.
 
-redis-py's `RedisCluster` finds the masters and their slots. The commands are then sent over one connection to each
-master, and redirections are not followed. SCAN misses keys that move between masters, so an import or export stops if
-slots are moved.
+The given node names the masters and their slots. The commands are then sent over one connection to each master, and
+redirections are not followed. SCAN misses keys that move between masters, so an import or export stops if slots are
+moved.
 """
 
-from collections.abc import Callable, Mapping
-from contextlib import closing
+from collections.abc import Callable
 from itertools import chain
 from typing import Any, Final
-
-import redis
-from redis import exceptions
 
 from tfraft.errors import CommandError, DataError, MoveFailed, SettingError
 from tfraft.migrate.endpoint import KeyCount, Replies, code_of
@@ -164,23 +160,15 @@ def _find_owners(seed: RedisEndpoint, name: str) -> list[tuple[str, int]]:
         raise SettingError(f"{seed.name} is a node of a Redis Cluster: use its host and port")
     if b"cluster_state:ok" not in seed.require(0, [b"CLUSTER", b"INFO"]):
         raise DataError(f"{name} is down, or some of its slots have no master: {_WAIT}")
-    try:
-        with closing(redis.RedisCluster(**_for_client(seed.options), require_full_coverage=True)) as client:
-            slots = client.nodes_manager.slots_cache
-            masters = (slots[slot][0] for slot in range(SLOTS))
-            # With `cluster-preferred-endpoint-type unknown-endpoint`, all have the host at which the seed was reached.
-            return [(master.host or seed.options["host"], int(master.port)) for master in masters]
-    except (exceptions.RedisClusterException, exceptions.RedisError, OSError) as error:
-        if str(error).startswith("All slots are not covered"):  # The rest of the message lists all that are.
-            raise DataError(f"some slots of {name} have no master: {_WAIT}") from None
-        raise MoveFailed(f"the masters of {name} cannot be found: {error.__cause__ or error}") from None
-
-
-def _for_client(options: Mapping[str, Any]) -> dict[str, Any]:
-    """The arguments of a client of redis-py, given those of a connection."""
-    arguments = {"port": 6379, **options}
-    uses_tls = arguments.pop("connection_class", None) is redis.SSLConnection
-    return {"ssl": uses_tls, **arguments}
+    owners: dict[int, tuple[str, int]] = {}
+    for first, last, master, *_ in seed.require(0, [b"CLUSTER", b"SLOTS"]):
+        host, port, *_ = master
+        # With `cluster-preferred-endpoint-type unknown-endpoint`, all have the host at which the seed was reached.
+        address = host.decode(errors="replace") if host else seed.options["host"], port
+        owners.update(dict.fromkeys(range(first, last + 1), address))
+    if len(owners) < SLOTS:
+        raise DataError(f"some slots of {name} have no master: {_WAIT}")
+    return [owners[slot] for slot in range(SLOTS)]
 
 
 def _slots_in(ranges: list[bytes]) -> set[int]:

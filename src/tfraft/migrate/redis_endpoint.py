@@ -6,7 +6,7 @@ import ssl
 import time
 from abc import abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any, Final
 from urllib.parse import unquote_to_bytes
 
@@ -132,6 +132,8 @@ class RedisEndpoint(RedisSide):
         self.options = {**defaults, **options, "protocol": 2}
         arguments = dict(self.options)
         connection_class = arguments.pop("connection_class", redis.Connection)
+        if connection_class is redis.Connection and arguments.get("password"):
+            arguments["redis_connect_func"] = _log_in_after_an_answer
         try:
             self._connection = connection_class(**arguments)
         except (TypeError, exceptions.RedisError):
@@ -301,6 +303,26 @@ class RedisEndpoint(RedisSide):
             else:
                 hint = ""
             raise Unavailable(f"no answer from {self.name}: {_text_of(error)}{hint}") from None
+
+
+def _log_in_after_an_answer(connection: Any) -> None:
+    """Set up a connection without TLS, once the server has answered on another one that has no password.
+
+    A server that requires TLS ends that connection, and so the password is never sent unencrypted."""
+    probe = type(connection)(
+        connection.host,
+        connection.port,
+        socket_timeout=connection.socket_timeout,
+        socket_connect_timeout=connection.socket_connect_timeout,
+        protocol=2,
+    )
+    try:
+        with suppress(exceptions.AuthenticationError, exceptions.BusyLoadingError, exceptions.ResponseError):
+            probe.send_command("PING")
+            probe.read_response()
+    finally:
+        probe.disconnect()
+    connection.on_connect()
 
 
 def _is_replica(info: dict[str, str]) -> bool:

@@ -9,6 +9,7 @@
 
 import asyncio
 import re
+import socket
 from contextlib import suppress
 from typing import Any, Final, cast
 
@@ -17,6 +18,7 @@ from tfraft.adapters.network.access.tls_transport import TlsTransport
 from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.adapters.network.wire.names import address_fault
+from tfraft.errors import Unavailable
 
 PROBE_TIMEOUT_S: Final = 0.5
 _MAX_ANSWER_BYTES: Final = 1024
@@ -34,6 +36,10 @@ NOT_FOR_REDIS: Final = (
     b"-ERR this port is for browsers: "
     b'use the port that tf-raft start prints after "redis", or the --resp-listen port of tf-raft serve\r\n'
 )
+
+
+class OtherProtocol(Unavailable):
+    """The server has sent something that is not in our protocol for TCP."""
 
 
 def error_for_client(received: bytes, redis: str = "", *, is_client_port: bool = False) -> bytes:
@@ -84,6 +90,24 @@ async def first_answer(address: str, request: bytes, tls: dict[str, Any], timeou
     """Like `probe`, for any request. With an empty one, the connection is closed as soon as it is established."""
     host, _, port = address.rpartition(":")
     sock = await connect_socket(host.strip("[]"), int(port), timeout_s)
+    return await _first_answer_on(sock, request, tls)
+
+
+async def require_answer_without_tls(sock: socket.socket) -> None:
+    """Use up the connection `sock` to find out whether its port may get an unencrypted password. Raises
+    `Unavailable` or OSError if not.
+
+    A client that has forgotten its TLS settings would otherwise show the password to the whole network, before the
+    server closes the connection. Each port of tf-raft without TLS answers a PING, as does Redis. An answer in HTTP
+    proves nothing: some proxies send one from their port for TLS."""
+    answer = await _first_answer_on(sock, _PROBE, {})
+    if not answer:
+        raise Unavailable("the connection was closed")
+    if not answer.startswith((b"+", b"-")):
+        raise OtherProtocol("the server there is not a tf-raft server: it answers in another protocol")
+
+
+async def _first_answer_on(sock: socket.socket, request: bytes, tls: dict[str, Any]) -> bytes:
     exchange = _Exchange(request)
     try:
         with handed_to_loop(sock):

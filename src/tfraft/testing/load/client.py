@@ -1,7 +1,9 @@
 """One client of `tf-raft bench`: it keeps a number of requests pending, and reconnects if its connection is lost."""
 
 import asyncio
+import socket
 from collections import deque
+from functools import partial
 from time import perf_counter
 from typing import Final, cast
 
@@ -9,6 +11,8 @@ import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
+from tfraft.adapters.network.wrong_port import require_answer_without_tls
+from tfraft.errors import Unavailable
 from tfraft.record import record
 from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.load.load_counts import LoadCounts
@@ -196,7 +200,7 @@ class LoadClient:
             try:
                 async with asyncio.timeout(CONNECT_WAIT_S):
                     connection = await self._open(address)
-            except OSError:  # TimeoutError is one.
+            except (OSError, Unavailable):  # TimeoutError is an OSError.
                 connection = None
             if connection is not None and not connection.lost.done():
                 self.connection = connection
@@ -221,7 +225,7 @@ class LoadClient:
 
         try:
             tls = self._load.credentials.tls_arguments(address)
-            sock = await connect_socket(host_of(address), port_of(address), CONNECT_WAIT_S)
+            sock = await socket_for_login(address, self._load.credentials)
             with handed_to_loop(sock):
                 _, connection = await loop.create_connection(make, sock=sock, **tls)
             await asyncio.shield(connection.handshake_done)
@@ -230,6 +234,14 @@ class LoadClient:
                 unfinished.close(LOST, perf_counter())
             raise
         return connection
+
+
+async def socket_for_login(address: str, credentials: Credentials) -> socket.socket:
+    """A connection to a port that may get the password in `credentials`. Raises OSError or `Unavailable`."""
+    connect = partial(connect_socket, host_of(address), port_of(address), CONNECT_WAIT_S)
+    if credentials.login is not None and credentials.tls is None:
+        await require_answer_without_tls(await connect())
+    return await connect()
 
 
 def error_name(error: Exception) -> str:

@@ -10,12 +10,11 @@ import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.lookups import wait_for_name
-from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
+from tfraft.adapters.network.sockets import handed_to_loop
 from tfraft.errors import CommandError, Unavailable
 from tfraft.security.tls import handshake_problem
-from tfraft.server.config.addresses import host_of, port_of
 from tfraft.terminal.escapes import escaped
-from tfraft.testing.load.client import CONNECT_WAIT_S
+from tfraft.testing.load.client import CONNECT_WAIT_S, socket_for_login
 from tfraft.testing.load.workload import pack_request
 
 _ANSWER_WAIT_S: Final = 10.0
@@ -62,11 +61,13 @@ async def connect(address: str, credentials: Credentials = NO_CREDENTIALS) -> As
     await wait_for_name(address)
     try:
         async with asyncio.timeout(CONNECT_WAIT_S):
-            sock = await connect_socket(host_of(address), port_of(address), CONNECT_WAIT_S)
+            sock = await socket_for_login(address, credentials)
             with handed_to_loop(sock):
                 reader, writer = await asyncio.open_connection(sock=sock, **credentials.tls_arguments(address))
     except TimeoutError:
         raise Unavailable(f"{address} does not answer") from None
+    except Unavailable:
+        raise Unavailable(f"{address} is not a Redis port, or requires TLS   (--tls-ca FILE)") from None
     except ssl.SSLError as error:
         raise Unavailable(f"{address}: TLS handshake failed: {handshake_problem(error)}") from None
     except OSError:

@@ -30,6 +30,7 @@ from tfraft.adapters.network.tcp.requests import read_number, read_part, write_i
 from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim
+from tfraft.adapters.network.wrong_port import OtherProtocol
 from tfraft.core.busy import LIMIT_S
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
@@ -54,10 +55,6 @@ _ANSWER: Final = FrameKind.ANSWER
 
 class ConnectionRefused(Exception):
     """The server refuses the connection; the message is its reason."""
-
-
-class OtherProtocol(Unavailable):
-    """The server has sent something that is not a frame."""
 
 
 class TcpLink(asyncio.Protocol):
