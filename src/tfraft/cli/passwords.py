@@ -17,6 +17,11 @@ from tfraft.user_text import Utf8Stream, as_utf8
 def password_of(user: str, file: str | None) -> bytes:
     """The password of `user`: the first line of `file`, or typed. Raises SettingError if there is neither."""
     if file is not None:
+        try:
+            os.stat(file)
+        except OSError as error:  # The message must not have the name: it may be the password itself.
+            problem = f"the file with the password of {user} cannot be read: {error.strerror}"
+            raise SettingError(f"{problem}   (give the name of a file, not the password)") from None
         return _first_line(file, read_secret(Path(file)))
     if not can_ask_for_password():
         raise SettingError(f"{user} needs a password, and there is no terminal to enter it   (--password-file FILE)")

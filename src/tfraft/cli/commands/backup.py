@@ -42,8 +42,8 @@ def command(
     as_json: AsJson = False,
 ) -> int:
     """The backup is consistent and has every write acknowledged before it began. The file appears when it is complete.
-    Only its owner can read a local file; at a URL, the storage decides who can. --timeout applies to each part; the
-    first one comes after a server has taken a snapshot."""
+    Only its owner can read a file that is local or on an SFTP server; elsewhere, the storage decides who can. --timeout
+    applies to each part; the first one comes after a server has taken a snapshot."""
     addresses = addresses_in(connect)
     timeout_s = checked_timeout(timeout_s)
     where = place_of(place)
