@@ -40,14 +40,18 @@ def test_restored_server_with_a_former_name_refuses_the_servers_of_the_old_clust
         assert site.servers[2].end() == 0
         shutil.move(site.data("n3"), tmp_path / "before")
         assert restore(site, "n3").returncode == 0
-        site.serve("n3")
+        restored = site.serve("n3")
         eventually(lambda: site.leader("n3") == "n3", "n3 to lead")
         old = site.servers[:2]
         eventually(lambda: any(one.says("is a server of cluster") for one in old), "the old leader to be refused")
-        assert site.tf_raft("prompt", at="n3", script="SET a new\n").stdout == "OK\n"
+        eventually(lambda: restored.says("finds another cluster"), "n3 to find the old servers")
+        assert "n3 refuses reads and writes" in site.tf_raft("prompt", at="n3", script="SET a new\n").stderr
         assert site.tf_raft("prompt", at="n1", script="SET b old\n").stdout == "OK\n"
         assert site.voters("n3") == ["n3"]
-        assert site.tf_raft("prompt", at="n3", script="GET a\nGET b\n").stdout == "new\n(nil)\n"
+        for server in old:
+            assert server.end() == 0
+        eventually(lambda: restored.says("no longer finds another cluster"), "n3 to serve")
+        assert site.tf_raft("prompt", at="n3", script="GET a\nGET b\n").stdout == "old\n(nil)\n"
 
 
 @pytest.mark.slow

@@ -115,6 +115,8 @@ def add(cluster):
 def add_to_a_single_server(cluster):
     start_founders(cluster, "n1")
     cluster.writer.wait_for_new_write("the first OK")
+    cluster.stop("n1")
+    cluster.start("n1", *cluster.set_founders(*NAMES))
     join(cluster, "n2", "n1")
     join(cluster, "n3", "n2")
     cluster.set_founders(*NAMES)
@@ -143,6 +145,9 @@ def move_a_founder(cluster):
 def move_a_server_that_has_joined(cluster):
     """No other server has its old address in a setting, so none can reach it between `update` and its start."""
     start_founders(cluster, "n1")
+    cluster.writer.wait_for_new_write("the first OK")
+    cluster.stop("n1")
+    cluster.start("n1", "--log-level=info")  # Any option replaces its founders.
     for name in "n2", "n3":
         cluster.start(name, "--join", cluster.site.address("n1"))
     wait_until_complete(cluster, NAMES)
