@@ -22,6 +22,7 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries
 from tfraft.core.requests import (
     AddServer,
+    Answer,
     AnswerStatus,
     ChangeServers,
     ClientQuery,
@@ -94,6 +95,18 @@ async def test_server_refuses_a_message_above_the_size_limit() -> None:
         call = stub.clientRequest(pb.ClientRequest(command=bytes(MAX_MESSAGE_BYTES + 1)))
         assert await status_of(call) is StatusCode.RESOURCE_EXHAUSTED
         assert handler.requests == []
+
+
+@pytest.mark.ci
+@not_under_wine("gRPC aborts when a socket takes only part of a large message")
+@pytest.mark.parametrize("request_", [ClientRequest(b"pop"), ClientQuery(b"range")], ids=repr)
+async def test_answer_may_exceed_the_size_limit_of_requests(request_: NodeRequest) -> None:
+    large = Answer(AnswerStatus.OK, bytes(MAX_MESSAGE_BYTES + 1))
+    async with serving(Recorder(answer=lambda _: large)) as server:
+        peer = connect("n2", server.address)
+        answer = await peer.request(request_, 20)
+        await peer.close()
+    assert (answer.status, len(answer.response)) == (AnswerStatus.OK, len(large.response))
 
 
 @takes_long
