@@ -237,8 +237,9 @@ class RaftNodeServicer:
         raise NotImplementedError('Method not implemented!')
 
     def exchange(self, request_iterator, context):
-        """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so nothing is
-        returned here; the end of the stream shows that the connection was lost.
+        """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so only empty
+        batches are returned here: one when the stream is accepted, and signs of life while data arrive, if the caller has
+        sent the metadata `reads-signs-of-life: 1`. The end of the stream shows that the connection was lost.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -67,8 +67,9 @@ class RaftNodeStub:
     identify: _grpc.UnaryUnaryMultiCallable[_raft_pb2.Identify, _raft_pb2.Identification]
     """The identity of this server and its cluster, for clients and new servers that know only one address."""
     exchange: _grpc.StreamStreamMultiCallable[_raft_pb2.Batch, _raft_pb2.Batch]
-    """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so nothing is
-    returned here; the end of the stream shows that the connection was lost.
+    """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so only empty
+    batches are returned here: one when the stream is accepted, and signs of life while data arrive, if the caller has
+    sent the metadata `reads-signs-of-life: 1`. The end of the stream shows that the connection was lost.
     """
 
 @_typing.type_check_only
@@ -107,8 +108,9 @@ class RaftNodeAsyncStub(RaftNodeStub):
     identify: _aio.UnaryUnaryMultiCallable[_raft_pb2.Identify, _raft_pb2.Identification]  # type: ignore[assignment]
     """The identity of this server and its cluster, for clients and new servers that know only one address."""
     exchange: _aio.StreamStreamMultiCallable[_raft_pb2.Batch, _raft_pb2.Batch]  # type: ignore[assignment]
-    """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so nothing is
-    returned here; the end of the stream shows that the connection was lost.
+    """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so only empty
+    batches are returned here: one when the stream is accepted, and signs of life while data arrive, if the caller has
+    sent the metadata `reads-signs-of-life: 1`. The end of the stream shows that the connection was lost.
     """
 
 class RaftNodeServicer(metaclass=_abc_1.ABCMeta):
@@ -246,8 +248,9 @@ class RaftNodeServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_raft_pb2.Batch],
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_raft_pb2.Batch], _abc.AsyncIterator[_raft_pb2.Batch]]:
-        """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so nothing is
-        returned here; the end of the stream shows that the connection was lost.
+        """The long-lived stream from one server to another. Replies are sent on the other server's own stream, so only empty
+        batches are returned here: one when the stream is accepted, and signs of life while data arrive, if the caller has
+        sent the metadata `reads-signs-of-life: 1`. The end of the stream shows that the connection was lost.
         """
 
 def add_RaftNodeServicer_to_server(servicer: RaftNodeServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

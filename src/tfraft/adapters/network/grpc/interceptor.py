@@ -3,7 +3,7 @@
 The rules are in `access/guard.py`. A node states its identity in a `Claim` with each call (`wire/identity.py`).
 """
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from typing import NoReturn, Protocol
 
@@ -31,6 +31,9 @@ class CallerLookup(Protocol):
     def executing(self, peer: str) -> AbstractContextManager[None]:
         """A context in which a call of this client counts in the request budget."""
 
+    def watching(self, peer: str, on_read: Callable[[int], None]) -> AbstractContextManager[None]:
+        """A context in which `on_read` gets the size of every read from the connection of this client."""
+
     def waited_s(self, peer: str, sent_at: float) -> float:
         """How long a call that this client has sent at this time of its own has waited for the request budget."""
 
@@ -47,6 +50,10 @@ class AddressOnly:
 
     def executing(self, peer: str) -> AbstractContextManager[None]:
         """Such a server has no budget."""
+        return nullcontext()
+
+    def watching(self, peer: str, on_read: Callable[[int], None]) -> AbstractContextManager[None]:
+        """gRPC shows only complete messages."""
         return nullcontext()
 
     def waited_s(self, peer: str, sent_at: float) -> float:
@@ -99,6 +106,10 @@ class GrpcGate:
     def executing(self, context: Context) -> AbstractContextManager[None]:
         """A context in which this call counts in the request budget."""
         return self._callers.executing(context.peer())
+
+    def watching(self, context: Context, on_read: Callable[[int], None]) -> AbstractContextManager[None]:
+        """See `CallerLookup.watching`."""
+        return self._callers.watching(context.peer(), on_read)
 
     def waited_s(self, context: Context, sent_at: float) -> float:
         """See `CallerLookup.waited_s`."""
