@@ -212,6 +212,19 @@ class HasSnapshotFiles(Protocol):
         """Move all snapshots durably into `directory`. Blocks."""
 
 
+@runtime_checkable
+class PassesOverSnapshots(Protocol):
+    """A SnapshotStore that can give up a snapshot which is ahead of the log (see `node/unreached_snapshots.py`).
+
+    Both methods are called before `load`, and may block."""
+
+    def stored(self) -> list[Base]:
+        """The bases of all complete snapshots, in any order. Raises `CorruptSnapshot` if the latest is damaged."""
+
+    def pass_over(self, base: Base) -> str:
+        """Durably stop counting this snapshot as stored. Returns where its data are kept; empty if they are not."""
+
+
 class SnapshotWriter(Protocol):
     """Writes a snapshot to disk, piece by piece. It becomes visible only with `finish`.
 
@@ -236,7 +249,12 @@ class SnapshotWriter(Protocol):
 
 
 class SnapshotStore(Protocol):
-    """Stores the latest snapshot of a server (ch. 5), in its own files next to those of the StateManager."""
+    """Stores the latest snapshot of a server (ch. 5), in its own files next to those of the StateManager.
+
+    It should also have two methods that are called before `load`, and may block. `stored()` returns a list with the
+    `Base` of each complete snapshot. `pass_over(base)` durably removes or renames one that is ahead of the log, and
+    returns where it is kept, or "". Without them, a server starts from such a snapshot. That is safe after a crash, but
+    not after an older copy of the log was put back."""
 
     def load(self) -> Snapshot | None:
         """The latest complete snapshot; None if there is none. May block. Called once, after `StateManager.load`.

@@ -99,6 +99,16 @@ class MemorySnapshotStore:
     def __init__(self, disk: MemoryDisk | None = None) -> None:
         self._disk = _given_or_new(disk)
 
+    def stored(self) -> list[Base]:
+        """See `PassesOverSnapshots`."""
+        return [] if self._disk.snapshot is None else [self._disk.snapshot.base]
+
+    def pass_over(self, base: Base) -> str:
+        """Discard the snapshot."""
+        self._disk.snapshot = None
+        self._disk.snapshot_data = b""
+        return ""
+
     def load(self) -> Snapshot | None:
         """The latest snapshot; None if there is none."""
         self._disk.snapshot_owner = self

@@ -42,6 +42,11 @@ def unfinished_path(path: Path, number: int) -> Path:
     return path.with_name(f"{path.name}.new-{number}")
 
 
+def unreached_path(path: Path) -> Path:
+    """The name of a snapshot that was passed over. No server or command reads such a file."""
+    return path.with_name(f"{path.name}.unreached")
+
+
 def snapshots_in(files: LogFiles, directory: Path, prefix: str) -> dict[int, Path]:
     """The existing snapshots, by index."""
     pattern = re.compile(re.escape(prefix) + r"([0-9a-f]{16})\.snapshot")
@@ -66,11 +71,17 @@ def read_header(files: LogFiles, path: Path) -> StoredSnapshot:
     return StoredSnapshot(decode_file(header, footer, size, name), path, len(header))
 
 
-def verify_snapshot(files: LogFiles, path: Path, index: int) -> StoredSnapshot:
-    """Read and verify the whole file. Raises `CorruptSnapshot`."""
+def read_header_of(files: LogFiles, path: Path, index: int) -> StoredSnapshot:
+    """Like `read_header`, for a file that must have the snapshot of this index."""
     stored = read_header(files, path)
     if stored.snapshot.base.index != index:
         refuse(str(path), f"it is the snapshot of index {stored.snapshot.base.index}")
+    return stored
+
+
+def verify_snapshot(files: LogFiles, path: Path, index: int) -> StoredSnapshot:
+    """Read and verify the whole file. Raises `CorruptSnapshot`."""
+    stored = read_header_of(files, path, index)
     for _ in read_pieces(files, stored):
         pass
     return stored

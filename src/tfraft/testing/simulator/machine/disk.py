@@ -158,8 +158,7 @@ class VirtualDisk:
         self.voted_for = None
         self.votes = {}
         self.base = NO_BASE
-        self.snapshot = None
-        self.snapshot_data = b""
+        self.drop_snapshot()
         self._terms = array("Q")
         self._kinds = bytearray()
         self._data = []
@@ -180,6 +179,11 @@ class VirtualDisk:
         self._observer.before_snapshot(self, snapshot)
         self.snapshot = snapshot
         self.snapshot_data = data
+
+    def drop_snapshot(self) -> None:
+        """Give up the latest snapshot."""
+        self.snapshot = None
+        self.snapshot_data = b""
 
 
 class SimulatedState:

@@ -188,6 +188,18 @@ class RealSnapshots:
         self._state = state
         self._store = FileSnapshotStore(DIRECTORY, files=device.files, worker=self.worker)
 
+    def stored(self) -> list[Base]:
+        """See `PassesOverSnapshots`."""
+        return self._store.stored()
+
+    def pass_over(self, base: Base) -> str:
+        """Rename the file. `load` may then find an earlier snapshot, whose deletion the crash has prevented."""
+        place = self._store.pass_over(base)
+        if self.disk.snapshot is not None and self.disk.snapshot.base == base:
+            self.disk.drop_snapshot()
+            self.device.finishing += self._store.stored()
+        return place
+
     def load(self) -> Snapshot | None:
         """The latest snapshot, which must be the last one that was finished or was being finished."""
         disk = self.disk

@@ -39,6 +39,15 @@ class SimulatedSnapshots:
         self._finishing: list[SimulatedWriter] = []
         self._is_closed = False
 
+    def stored(self) -> list[Base]:
+        """See `PassesOverSnapshots`."""
+        return [] if self.disk.snapshot is None else [self.disk.snapshot.base]
+
+    def pass_over(self, base: Base) -> str:
+        """Discard the snapshot."""
+        self.disk.drop_snapshot()
+        return ""
+
     def load(self) -> Snapshot | None:
         """The latest snapshot."""
         return self.disk.snapshot
