@@ -101,7 +101,7 @@ async def test_direct_write_whose_task_fails_has_an_unknown_outcome(caplog):
     async with follower() as lab:
         break_connection(lab.gateway, "b")
         lab.gateway.write_directly(b"w", partial(lab.note, "w"))
-        await eventually(lambda: lab.leaders["b"].requests)
+        await lab.batch("b")
         lab.answer("b", Answer(AnswerStatus.OK))
         assert await lab.answered("w") == [Answer(AnswerStatus.TIMEOUT)]
         assert "Planted" in caplog.text
