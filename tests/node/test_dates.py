@@ -7,7 +7,7 @@ from tests.support.script_lab import encoded
 from tfraft.core.messages import AppendEntriesReply, RequestVoteReply
 from tfraft.core.requests import ClientRequest
 from tfraft.store import codec, registry
-from tfraft.store.dates import dates_in, may_have_date
+from tfraft.store.dates import dates_in, may_have_date, with_duration
 from tfraft.store.transactions import join_commands, replies_in, transaction
 
 HOURS_2 = 7200
@@ -66,6 +66,21 @@ def test_dates_are_found_among_the_options_only(line, expected):
     assert may_have_date(encoded(*line.split())) or not expected
 
 
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("SET k v NX exat 5", "SET k v NX PX 4000"),
+        ("EXPIREAT k 5 NX", "PEXPIRE k 4000 NX"),
+        ("HEXPIREAT k 5 FIELDS 1 f", "HPEXPIRE k 4000 FIELDS 1 f"),
+        ("RESTORE k 5000 ABSTTL absttl REPLACE", "RESTORE k 4000 ABSTTL REPLACE"),
+        ("PEXPIREAT k 1000", "PEXPIREAT k 1000"),
+        ("SET k v", "SET k v"),
+    ],
+)
+def test_future_date_can_be_turned_into_a_duration(line, expected):
+    assert with_duration(line.encode().split(), lambda date_ms: date_ms - 1000) == expected.encode().split()
+
+
 def test_each_command_that_takes_a_date_is_known():
     commands = registry.COMMANDS.values()
     dated = {command.name for command in commands if "unix-time" in command.usage or "ABSTTL" in command.usage}
@@ -84,6 +99,11 @@ def test_each_command_that_takes_a_date_is_known():
         pytest.param(
             encoded("EVAL", "redis.call('SET', 'k', 'new') redis.pcall('EXPIREAT', 'k', ARGV[1])", "0", SOON),
             id="in a script",
+            marks=pytest.mark.lua,
+        ),
+        pytest.param(
+            encoded("EVAL", "redis.call('TIME') redis.call('SET', 'k', 'new', 'EXAT', ARGV[1])", "0", SOON),
+            id="in a script that has read the time",
             marks=pytest.mark.lua,
         ),
     ],
@@ -116,8 +136,9 @@ def test_only_a_future_date_that_is_mostly_past_by_log_time_is_refused(ahead_s, 
 
 
 @pytest.mark.lua
-def test_script_may_compute_its_date_from_log_time():
-    script = "redis.call('EXPIREAT', 'k', redis.call('TIME')[1] + 600) return redis.call('TTL', 'k')"
+@pytest.mark.parametrize("date", ["redis.call('TIME')[1] + 600", "redis.call('EXPIRETIME', 'other')"])
+def test_script_may_compute_its_date_from_log_time(date):
+    script = f"redis.call('SETEX', 'other', 600, 1) redis.call('EXPIREAT', 'k', {date}) return redis.call('TTL', 'k')"
     assert Leader().reply_to(encoded("EVAL", script, "0")) == b":600\r\n"
 
 

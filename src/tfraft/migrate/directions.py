@@ -4,13 +4,14 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from tfraft.adapters.network.access.credentials import Credentials
-from tfraft.adapters.state.backup_places import BackupPlace, BackupSink, LocalFile
+from tfraft.adapters.state.backup_places import BackupSink, LocalFile
 from tfraft.backup.backup import take_backup
 from tfraft.errors import CommandError, DataError, MoveFailed, SettingError, StorageFailed, Unavailable
 from tfraft.migrate import local_files, redis_files
@@ -191,9 +192,9 @@ def export_data(target: str, settings: MoveSettings, observer: MoveObserver) -> 
     with (
         _creating(place) as sink,
         _cluster(settings) as cluster,
-        _snapshot(cluster, settings, observer) as (backup, total),
+        _snapshot(cluster, settings, observer) as (read_parts, total),
     ):
-        parts = parts_in_backup(backup)
+        parts = read_parts()
         if path.suffix.lower() == ".gz":
             packer = zlib.compressobj(wbits=_GZIP_BITS)
             keys, libraries = _write_commands(parts, lambda text: sink.write(packer.compress(text)), total, observer)
@@ -210,7 +211,7 @@ def _export_to_redis(
     _check_target(server, settings)
     if isinstance(server, RedisClusterEndpoint):
         _check_databases(cluster, server)
-    with _snapshot(cluster, settings, observer) as (backup, total):
+    with _snapshot(cluster, settings, observer) as (read_parts, total):
         server.connect()  # A Redis with a `timeout` has closed the idle connection.
         # A source with only function libraries may replace a target that has no keys either.
         if not total and (not data_in(cluster) or server.key_count().keys):
@@ -218,8 +219,8 @@ def _export_to_redis(
         _prepare_target(server, settings, observer)
         transfer = DataTransfer(total, server, observer)
         evicted_before = _evicted_keys(server)
-        transfer.copy(parts_in_backup(backup))
-        transfer.verify(parts_in_backup(backup), may_have_others=settings.existing is ExistingData.REPLACE)
+        transfer.copy(read_parts())
+        transfer.verify(read_parts(), may_have_others=settings.existing is ExistingData.REPLACE)
     evicted = _evicted_keys(server) - evicted_before
     warnings = []
     if evicted > 0:
@@ -300,15 +301,16 @@ def _write_commands(
 @contextmanager
 def _snapshot(
     cluster: ClusterEndpoint, settings: MoveSettings, observer: MoveObserver
-) -> Iterator[tuple[BackupPlace, int]]:
-    """Take a backup into a temporary file. Yields the file, and the approximate number of keys.
+) -> Iterator[tuple[Callable[[], Iterator[KeyPart]], int]]:
+    """Take a backup into a temporary file. Yields a function that reads it, and the approximate number of keys.
 
     The backup is not streamed to the target, since a slow target would hold up the server that sends it."""
     observer.progress("waiting for a snapshot of the cluster", 0, None)
     with TemporaryDirectory(prefix="tf-raft-") as directory:
         backup = LocalFile(Path(directory, "backup"))
         cluster.loop.run(lambda: take_backup(settings.addresses, backup, settings.timeout_s, settings.credentials))
-        yield backup, cluster.key_count().keys
+        to_wall = int if cluster.ahead is None else cluster.ahead.to_wall
+        yield partial(parts_in_backup, backup, to_wall), cluster.key_count().keys
 
 
 def _check_target(target: Endpoint, settings: MoveSettings) -> None:

@@ -33,7 +33,7 @@ NO_DEADLINE: Final = -1
 MISSING: Final = -2
 """The reply for the deadline of a key or a field that does not exist."""
 _DEADLINE_ERROR_MS: Final = 1000
-"""Redis 6.2 only reports the time that is left, so its deadlines are not exact."""
+"""Redis 6.2 only reports the time that is left, and `log_time.py` sends durations, so deadlines are not exact."""
 _CLOCK_ERROR_MS: Final = 5000
 """A key that expires within this time may be missing in the target, whose clock can differ from ours."""
 _WORD_BYTES: Final = 16
@@ -271,7 +271,7 @@ class KeyDivider:
         def is_same(found: list[int]) -> bool:
             self._missing_fields -= sum(is_due(deadline_ms) for deadline_ms, _ in pairs)
             compared = zip(found, pairs, strict=True)
-            return all(found_ms == deadline_ms or is_due(deadline_ms) for found_ms, (deadline_ms, _) in compared)
+            return all(_is_same_deadline(found_ms, set_ms) or is_due(set_ms) for found_ms, (set_ms, _) in compared)
 
         writes = []
         for deadline_ms, run in groupby(pairs, lambda pair: pair[0]):

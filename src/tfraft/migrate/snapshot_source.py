@@ -3,7 +3,7 @@
 The backup is read row by row (see `store/snapshots/snapshot.py`). A row has a key, its content and its deadline.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, groupby
 from operator import itemgetter
 from tempfile import SpooledTemporaryFile
@@ -35,15 +35,15 @@ _IN_MEMORY_BYTES: Final = 4 * 1024 * 1024
 _SIZE_BYTES: Final = 4
 
 
-def parts_in_backup(place: BackupPlace) -> Iterator[KeyPart]:
-    """The keys and function libraries in a backup."""
+def parts_in_backup(place: BackupPlace, to_wall: Callable[[int], int] = int) -> Iterator[KeyPart]:
+    """The keys and function libraries in a backup. `to_wall` converts their deadlines from log time."""
     database = 0
     unconfirmed = unconfirmed_in(_rows_in(place))  # An extra pass, since these items are stored after the keys.
     for kind, rows in groupby(_rows_in(place), _kind_of):
         if kind == "string":
             for strings in divide(rows, _string_bytes):
                 values = {key: value for key, value, _ in strings}
-                deadlines_ms = {key: deadline_ms for key, _, deadline_ms in strings if deadline_ms is not None}
+                deadlines_ms = {key: to_wall(at_ms) for key, _, at_ms in strings if at_ms is not None}
                 if unconfirmed:
                     for key in values:
                         unconfirmed.pop((database, key), None)
@@ -53,13 +53,14 @@ def parts_in_backup(place: BackupPlace) -> Iterator[KeyPart]:
         elif kind == "collection":
             for key, rows_of_key in groupby(rows, itemgetter(0)):
                 taken = unconfirmed.pop((database, key), [])
-                yield from _collection(database, key, rows_of_key, taken)
+                yield from _collection(database, key, rows_of_key, taken, to_wall)
         elif kind == "library":
             for name, content, _ in rows:
                 yield library_part(name, decode_library(content.data).code)
     # Any remaining items were the last members of their keys, so these keys are not in the backup.
     for (database, name), taken in unconfirmed.items():
-        emptied = KeyDivider(database, name, type_of(taken[-1]), taken[-1].expires_ms or NO_DEADLINE)
+        expires_ms = taken[-1].expires_ms
+        emptied = KeyDivider(database, name, type_of(taken[-1]), to_wall(expires_ms) if expires_ms else NO_DEADLINE)
         yield from _all_parts(emptied, (), taken)
 
 
@@ -88,18 +89,20 @@ def _string_bytes(row: Any) -> int:
     return len(key) + len(value) + 32
 
 
-def _collection(database: int, name: bytes, rows: Iterator[Any], taken: list[Items]) -> Iterator[KeyPart]:
+def _collection(
+    database: int, name: bytes, rows: Iterator[Any], taken: list[Items], to_wall: Callable[[int], int]
+) -> Iterator[KeyPart]:
     _, first, deadline_ms = next(rows)
     contents = chain([first], (content for _, content, _ in rows))
     if isinstance(first, Ext):
         type_name = CHUNKED_TYPES[first.code].type_name
     else:
         type_name = b"hash" if isinstance(first, dict) else b"set"
-    key = KeyDivider(database, name, type_name, deadline_ms or NO_DEADLINE)
+    key = KeyDivider(database, name, type_name, to_wall(deadline_ms) if deadline_ms else NO_DEADLINE)
     if type_name == StreamValue.type_name:
         members = _stream(key, (bytes(content.data) for content in contents))
     else:
-        members = chain.from_iterable(_members(key, content) for content in contents)
+        members = chain.from_iterable(_members(key, content, to_wall) for content in contents)
     return _all_parts(key, members, taken)
 
 
@@ -112,7 +115,7 @@ def _all_parts(key: KeyDivider, members: Iterable[KeyPart], taken: list[Items]) 
     yield key.end()
 
 
-def _members(key: KeyDivider, content: Any) -> Iterable[KeyPart]:
+def _members(key: KeyDivider, content: Any, to_wall: Callable[[int], int]) -> Iterable[KeyPart]:
     if not isinstance(content, Ext):
         return key.fields(content.items()) if isinstance(content, dict) else key.members(content)
     value_class = ListValue if content.code == ListValue.code else SortedSetValue  # Field deadlines are like scores.
@@ -121,7 +124,7 @@ def _members(key: KeyDivider, content: Any) -> Iterable[KeyPart]:
         return key.items(item for _, item in members)
     if content.code == SortedSetValue.code:
         return key.scores((b"%r" % score, member) for score, member in members)
-    return [key.field_deadlines([(int(deadline_ms), name) for deadline_ms, name in members])]
+    return [key.field_deadlines([(to_wall(int(deadline_ms)), name) for deadline_ms, name in members])]
 
 
 def _stream(key: KeyDivider, parts: Iterator[bytes]) -> Iterator[KeyPart]:

@@ -4,11 +4,10 @@ A *date* is a deadline in the time since 1970, as in EXAT or EXPIREAT. Log time 
 days after a leader's clock was ahead once (see `node/clock.py`). A client computes its date from a correct clock, and
 its key would be gone at once. Durations, as in EX, count from log time, and stay correct.
 
-Only the leader uses this, before a command enters the log. Entries are never checked.
+The leader checks this before a command enters the log. Entries are never checked.
 """
 
-from collections.abc import Iterator
-from itertools import pairwise, takewhile
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from tfraft.errors import CommandError
@@ -47,6 +46,10 @@ class TimeAhead:
             for date_ms in dates_in(args)
         )
 
+    def has_passed(self, args: list[bytes]) -> bool:
+        """Whether a command has a date that is ahead by the wall clock, but whose second is over by log time."""
+        return any(self.wall_ms < date_ms <= self.log_ms - 1000 for date_ms in dates_in(args))
+
     def with_refusals(self, command: bytes) -> bytes:
         """An encoded command in which each spoiled part fails. A transaction is one part, and so changes nothing."""
         refusal = codec.encode([b"TF.REFUSE", b"ERR " + self.reason.encode()])
@@ -76,20 +79,51 @@ def dates_in(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> Iterato
         for inner in command.wraps(args):
             yield from dates_in(inner, depth_left - 1)
         return
-    for option, value in _options_of(command.name, args):
-        number = parse_integer(value)
-        if option.upper() in (b"EXAT", b"PXAT") and number is not None:
-            yield deadline_for(option.upper(), number, now_ms=0)
+    if found := _find_date(command.name, args):
+        _, date_ms = found
+        yield date_ms
 
 
-def _options_of(name: str, args: list[bytes]) -> list[tuple[bytes, bytes]]:
-    """Each word that may be an option of this command, with the word that follows it."""
-    if name in _UNITS:
-        return [(_UNITS[name], args[2])]
-    if name == "RESTORE" and b"ABSTTL" in map(bytes.upper, args[4:]):
-        return [(b"PXAT", args[2])]
-    if name == "MSETEX":
-        start = 2 + 2 * (parse_integer(args[1]) or 0)
+def with_duration(args: list[bytes], duration_ms_of: Callable[[int], int]) -> list[bytes]:
+    """The same command with a duration in place of its date. It stays as it is unless that duration is positive."""
+    command = registry.resolve(args)
+    if isinstance(command, bytes) or not (found := _find_date(command.name, args)):
+        return args
+    position, date_ms = found
+    duration_ms = duration_ms_of(date_ms)
+    if duration_ms <= 0:
+        return args
+    changed = list(args)
+    changed[position] = b"%d" % duration_ms
+    if command.name == "RESTORE":
+        changed[4:] = [word for word in args[4:] if word.upper() != b"ABSTTL"]
+    elif command.name in _UNITS:
+        changed[0] = b"HPEXPIRE" if command.name.startswith("H") else b"PEXPIRE"
     else:
-        start = _FIRST_OPTION.get(name, len(args))
-    return list(pairwise(takewhile(lambda word: word.upper() != b"FIELDS", args[start:])))
+        changed[position - 1] = b"PX"
+    return changed
+
+
+def _find_date(name: str, args: list[bytes]) -> tuple[int, int] | None:
+    """The position of the date in a command with this name, and its value in milliseconds; None if it has none."""
+    for option, position in _options_of(name, args):
+        number = parse_integer(args[position])
+        if option in (b"EXAT", b"PXAT") and number is not None:
+            return position, deadline_for(option, number, now_ms=0)
+    return None
+
+
+def _options_of(name: str, args: list[bytes]) -> Iterator[tuple[bytes, int]]:
+    """Each word that may be an option of this command, in upper case, with the position of its value."""
+    if name in _UNITS:
+        yield _UNITS[name], 2
+    elif name == "RESTORE" and b"ABSTTL" in map(bytes.upper, args[4:]):
+        yield b"PXAT", 2
+    start = _FIRST_OPTION.get(name, len(args))
+    if name == "MSETEX":
+        start = 2 + 2 * max(parse_integer(args[1]) or 0, 0)
+    for position in range(start, len(args) - 1):
+        option = args[position].upper()
+        if option == b"FIELDS":
+            return
+        yield option, position + 1
