@@ -110,7 +110,7 @@ def test_stray_does_not_replace_the_good_backup(site):
     backup = site.path / "backup"
     assert site.tf_raft("backup", str(backup), at="n2").returncode == 0
     good = backup.read_bytes()
-    assert "n1 refuses backups" in site.tf_raft("backup", str(backup), at="n1").stderr
+    assert f"{site.address('n1')}: no backup: n1 refuses backups" in site.tf_raft("backup", str(backup), at="n1").stderr
     assert backup.read_bytes() == good
 
 
@@ -122,6 +122,13 @@ def test_stray_is_found_by_members_whose_settings_have_no_address(site):
     retire(site, servers["n1"])
     start_alone(site).wait_until_it_leads()
     eventually(partial(refuses, site), "n1 to refuse writes")
+
+
+def test_member_that_is_its_own_only_founder_is_reported(site):
+    servers = start_cluster(site)
+    assert servers["n1"].end() == 0
+    start_alone(site)
+    eventually(lambda: "n1 is its own only founder" in site.tf_raft("doctor", at="n2").stdout, "the finding")
 
 
 def test_only_founder_adds_no_server_until_it_is_restarted_without_that_setting(site):

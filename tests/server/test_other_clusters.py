@@ -101,10 +101,12 @@ def test_only_a_stray_refuses_backups(answer, configuration_index, refuses):
     assert bool(having_found(answer).why_no_backups(ALONE, configuration_index)) == refuses
 
 
-@pytest.mark.parametrize("answer", [None, member_of(UNRELATED, ""), Identification("", "n2")])
-def test_stray_allows_backups_as_soon_as_its_former_cluster_is_in_doubt(answer):
+@pytest.mark.parametrize("answer", [None, member_of(UNRELATED, "")], ids=["restart", "election"])
+def test_stray_keeps_refusing_for_the_time_of_a_restart_or_an_election_in_its_former_cluster(answer):
     found = having_found(member_of(UNRELATED, "n3"))
-    found.record("a:2", answer, 0)
+    found.record("a:2", answer, FORGET_AFTER_S - 1)
+    assert found.why_no_backups(ALONE, 0)
+    found.record("a:2", answer, FORGET_AFTER_S)
     assert found.why_no_backups(ALONE, 0) == ""
 
 
@@ -117,6 +119,7 @@ def test_stray_allows_backups_as_soon_as_its_former_cluster_is_in_doubt(answer):
         pytest.param(member_of(OLD, ""), ALONE, 7, False, id="restored beside the rest of the old cluster"),
         pytest.param(RESTORED, Configuration.of(ALL), 7, False, id="in the majority"),
         pytest.param(member_of(UNRELATED, "n3"), ALONE, 7, False, id="a stranger at a former address"),
+        pytest.param(Identification(UNRELATED, "n2", "n2"), ALONE, 0, False, id="a stranger beside a lone founder"),
         pytest.param(RESTORED, Configuration(), 0, False, id="waiting to join"),
     ],
 )

@@ -128,6 +128,8 @@ def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
                 remedy = "Add no server until only one cluster is left."
             else:
                 remedy = "Add servers: three voters tolerate one failure, and five tolerate two."
+                if len(latest.voters) == 1:
+                    remedy += " If founders names only this server, first restart it with all addresses there."
             what = f"If one more server fails, the cluster {'can stop' if unequal else 'stops'}."
             yield Diagnosis("no-spare", Severity.WARNING, what, f"{why}.", remedy, working)
         case number if number < 0:

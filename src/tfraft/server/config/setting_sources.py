@@ -184,7 +184,7 @@ def _unusual_character_at(text: bytes, error: str) -> str:
 
 def _unknown_setting_message(name: str, names: Iterable[str]) -> str:
     if name in ("bootstrap", "TFRAFT_BOOTSTRAP"):
-        return f"{name} no longer exists: delete it. A server with data needs nothing in its place, a new one founders"
+        return f"{name} no longer exists: delete it. Only a server without data needs the setting founders instead"
     close = get_close_matches(name, list(names), n=1)
     advice = f" Did you mean {close[0]}?" if close else ""
     return f"unknown setting {quote(name)[1:-1]}.{advice}"
