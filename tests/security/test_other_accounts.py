@@ -116,6 +116,13 @@ async def test_each_redis_command_of_another_account_gets_the_reason(stranger):
         assert await cluster.get("a") is None
 
 
+async def test_denied_redis_client_is_logged(stranger, caplog):
+    async with redis_connection(stranger) as (_, reader, writer):
+        writer.write(b"PING\r\n")
+        await reader.readline()
+    assert "refused a Redis client of another account" in caplog.text
+
+
 async def test_denied_redis_client_is_disconnected_after_100_requests(stranger):
     async with redis_connection(stranger) as (_, reader, writer):
         writer.write(b"PING\r\n" * 101)

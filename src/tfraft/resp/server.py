@@ -163,7 +163,7 @@ class RespServer:
         if state.users is not None:
             return LoginGate(state, self._login_limit, connection)
         if self._guard.checks_accounts:
-            return _AccountGate(self._limits, self._login_limit, connection)
+            return _AccountGate(state, self._limits, self._login_limit, connection)
         return connection
 
     @property
@@ -196,13 +196,15 @@ class RespServer:
 class _AccountGate(asyncio.Protocol):
     """Hands a new transport to `connection`, unless it comes from another account of this machine."""
 
-    def __init__(self, limits: RespLimits, slots: HandshakeLimit, connection: Connection) -> None:
+    def __init__(self, state: ServerState, limits: RespLimits, slots: HandshakeLimit, connection: Connection) -> None:
+        self._state = state
         self._limits = limits
         self._slots = slots
         self._connection = connection
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         if comes_from_other_account(transport):
+            self._state.log_other_account()
             transport.set_protocol(DeniedConnection(transport, OTHER_ACCOUNT, self._limits, self._slots))
         else:
             transport.set_protocol(self._connection)
