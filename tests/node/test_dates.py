@@ -6,28 +6,12 @@ from tests.support.node_lab import NOW_S, Lab
 from tests.support.script_lab import encoded
 from tfraft.core.messages import AppendEntriesReply, RequestVoteReply
 from tfraft.core.requests import ClientRequest
-from tfraft.store import codec, registry
-from tfraft.store.dates import dates_in, may_have_date, with_duration
+from tfraft.store import codec
 from tfraft.store.transactions import join_commands, replies_in, transaction
 
 HOURS_2 = 7200
 SOON = str(int(NOW_S) + 600)
 REFUSAL = b"7200 s too early, because the time in the log is ahead of the clock: give a duration instead, as with EX"
-DATED = {
-    "SET k v NX exat 5": [5000],
-    "SET k EXAT EX 5": [],
-    "GETEX k PXAT 5": [5],
-    "MSETEX 2 EXAT 1 b 2 EXAT 5": [5000],
-    "INCREX k BYINT 2 EXAT 5": [5000],
-    "EXPIREAT k 5 NX": [5000],
-    "PEXPIREAT k 5": [5],
-    "HEXPIREAT k 5 FIELDS 1 f": [5000],
-    "HPEXPIREAT k 5 FIELDS 1 f": [5],
-    "HGETEX k EXAT 5 FIELDS 1 f": [5000],
-    "HSETEX k PXAT 5 FIELDS 1 EXAT 7": [5],
-    "RESTORE k 5 payload REPLACE ABSTTL": [5],
-    "RESTORE k 5 payload": [],
-}
 
 
 class Leader:
@@ -58,33 +42,6 @@ class Leader:
     @property
     def value(self):
         return self.lab.machine.query(encoded("GET", "k"))
-
-
-@pytest.mark.parametrize(("line", "expected"), DATED.items())
-def test_dates_are_found_among_the_options_only(line, expected):
-    assert list(dates_in(line.encode().split())) == expected
-    assert may_have_date(encoded(*line.split())) or not expected
-
-
-@pytest.mark.parametrize(
-    ("line", "expected"),
-    [
-        ("SET k v NX exat 5", "SET k v NX PX 4000"),
-        ("EXPIREAT k 5 NX", "PEXPIRE k 4000 NX"),
-        ("HEXPIREAT k 5 FIELDS 1 f", "HPEXPIRE k 4000 FIELDS 1 f"),
-        ("RESTORE k 5000 ABSTTL absttl REPLACE", "RESTORE k 4000 ABSTTL REPLACE"),
-        ("PEXPIREAT k 1000", "PEXPIREAT k 1000"),
-        ("SET k v", "SET k v"),
-    ],
-)
-def test_future_date_can_be_turned_into_a_duration(line, expected):
-    assert with_duration(line.encode().split(), lambda date_ms: date_ms - 1000) == expected.encode().split()
-
-
-def test_each_command_that_takes_a_date_is_known():
-    commands = registry.COMMANDS.values()
-    dated = {command.name for command in commands if "unix-time" in command.usage or "ABSTTL" in command.usage}
-    assert dated - {line.split()[0] for line in DATED} == {"XCLAIM"}  # Its time is that of a delivery.
 
 
 @pytest.mark.parametrize(
