@@ -73,7 +73,7 @@ def test_impossible_replies_are_stored_for_a_drawing(
     monkeypatch.setattr(ReadChecker, "check_answer", lambda self, host, query, asked_at, committed_before: None)
     monkeypatch.setattr(BackupOperator, "begin", lambda self: None)  # A backup would show the bug first.
     with EXHIBITS["followers-answer-reads"].activated():
-        assert simulate("--seeds", "1..8", "--until-failure", "--shrink", "0", *SHORT) == ExitCode.VIOLATION
+        assert simulate("--seeds", "14..21", "--until-failure", "--shrink", "0", *SHORT) == ExitCode.VIOLATION
     match = re.search(r"draw: tf-raft (check (.*)\.jsonl --html .*\.html)\n", capsys.readouterr().out)
     assert match is not None
     assert run(match[1].split()) == ExitCode.VIOLATION
