@@ -37,7 +37,7 @@ class Secured:
         if self.tls:
             site.run("cert", "n1", "n2", f"--dir={site.path}")
             site.run("cert", "--client", "ada", f"--dir={site.path}")
-        self.found("n1", "--http-listen", self.http, "--resp-listen", self.redis).wait_until_it_leads()
+        self.serve("n1", "--http-listen", self.http, "--resp-listen", self.redis).wait_until_it_leads()
         eventually(lambda: self.ask("/readyz")[0] == 200, "n1 to be ready")
 
     def serve(self, name, *options):
@@ -47,7 +47,8 @@ class Secured:
             "users": [f"--users={path}/users.toml"],
             "client-certificates": ["--client-certificates"],
         }
-        return self.site.serve(name, *options, *(option for one in self.settings for option in known[one]))
+        start = self.site.found if name == "n1" else self.site.serve
+        return start(name, *options, *(option for one in self.settings for option in known[one]))
 
     def ask(self, path, method="GET", headers=KUBELET, certificate=None):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
