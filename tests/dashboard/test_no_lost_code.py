@@ -88,7 +88,9 @@ class Student:
 
     async def wait_for_other_tab(self):
         for other in self.tabs[1:]:
-            await other.wait_for_function(f"stored => {STORAGE} === stored", arg=await self.tab.evaluate(STORAGE))
+            # Both are read again each time: the first tab may still be saving. `run` limits the time.
+            while await other.evaluate(STORAGE) != await self.tab.evaluate(STORAGE):
+                pass
             if step_of(other) == step_of(self.tab):
                 await expect_text(other, await text_of(self.tab))
 

@@ -78,9 +78,9 @@ def test_a_write_waits_while_its_session_is_in_the_backlog_of_the_leader():
         backlog = write_without_session(lab)
         await commit_for(lab, 4)
         assert "write" not in lab.answers
-        backlog.pop()(Answer(AnswerStatus.OK, answers=(Answer(AnswerStatus.OK, b"9"),)))
+        backlog.pop()(Answer(AnswerStatus.OK, b"9"))
         await commit_for(lab, 1)
-        backlog.pop()(Answer(AnswerStatus.OK, answers=(DONE,)))
+        backlog.pop()(DONE)
         return await lab.answered("write")
 
     assert at_follower(scenario) == [DONE]
