@@ -42,6 +42,12 @@ async def test_a_founder_accepts_a_server_straight_after_create():
 
 
 @pytest.mark.virtual_time
+async def test_a_founder_with_a_configuration_of_several_servers_is_refused():
+    with pytest.raises(SettingError, match="leader=True starts a cluster of one server"):
+        await create(MemoryNetwork(), "a", leader=True, configuration=Configuration.of({"a": "a", "b": "b"}))
+
+
+@pytest.mark.virtual_time
 async def test_a_client_finds_a_leader_that_was_added_without_an_address():
     network = MemoryNetwork()
     async with await create(network, "b") as second, await create(network, "a", leader=True):
