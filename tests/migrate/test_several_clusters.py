@@ -46,14 +46,14 @@ def test_status_warns_and_fails(on_both):
     assert "warning: the addresses lead to several clusters" in on_both.err
 
 
-def test_lock_warns(on_both, capfd):
-    assert run(["lock", "job", "--ttl", "600", "--connect", on_both.address, "--", "true"]) == 0
-    assert "belong to several clusters" in capfd.readouterr().err
+def test_lock_runs_nothing(on_both, capfd):
+    assert run(["lock", "job", "--connect", on_both.address, "--", "touch", "ran"]) == 2
+    assert ("belong to several clusters" in capfd.readouterr().err, Path("ran").exists()) == (True, False)
 
 
-def test_prompt_warns(on_both, monkeypatch):
-    Path("commands").write_text("GET a\n")
+def test_prompt_writes_nothing(on_both, cluster, monkeypatch):
+    Path("commands").write_text("SET typed 1\n")
     with Path("commands").open() as commands:
         monkeypatch.setattr("sys.stdin", commands)
-        assert on_both("prompt") == 0
-    assert "warning: the addresses lead to several clusters" in on_both.err
+        assert on_both("prompt") == 2
+    assert ("the addresses lead to several clusters" in on_both.err, cluster.get("typed")) == (True, None)

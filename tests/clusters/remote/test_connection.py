@@ -206,10 +206,10 @@ async def test_client_that_reaches_only_a_follower_is_told_how_to_reach_the_lead
 
 
 async def test_server_of_another_cluster_among_the_addresses_is_not_used():
-    async with Hosted("n1") as ours, Hosted("n1", cluster_id="d" * 32) as other:
+    async with Hosted("n1", "n2") as ours, Hosted("n1", cluster_id="d" * 32) as other:
         await ours.leader()
-        async with await aconnect(f"{ours.address('n1')},{other.address('n1')}") as client:
-            assert client.cluster.addresses == [ours.address("n1")]
+        async with await aconnect([other.address("n1"), *ours.addresses], timeout_s=DEADLINE_S) as client:
+            assert sorted(client.cluster.addresses) == sorted(ours.addresses)
 
 
 @pytest.mark.parametrize("is_forked", [False, True], ids=["gRPC", "forked"])

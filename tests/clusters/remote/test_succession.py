@@ -22,7 +22,7 @@ from tfraft.clusters.remote.succession import (
     UNREACHABLE,
     Succession,
     probe,
-    successor_among,
+    replaced_among,
 )
 from tfraft.core.configuration import Configuration
 
@@ -89,12 +89,13 @@ def test_cluster_that_has_taken_no_address_of_an_old_server_counts_as_a_copy():
 
 
 @pytest.mark.parametrize(
-    ("old_leader", "other", "address", "chosen"),
-    [("", NEW, "a", NEW), ("n2", NEW, "a", ""), ("", NEW, "elsewhere", ""), ("", STRANGER, "a", "")],
+    ("old_leader", "other", "address", "replaced"),
+    [("", NEW, "a", {OLD}), ("n2", NEW, "a", set()), ("", NEW, "elsewhere", set()), ("", STRANGER, "a", set())],
 )
-def test_new_client_prefers_only_a_successor_of_a_cluster_without_a_leader(old_leader, other, address, chosen):
+def test_new_client_prefers_only_a_successor_of_a_cluster_without_a_leader(old_leader, other, address, replaced):
     old = Identification(OLD, "n2", old_leader, members=(("n1", "a"), ("n2", "b")))
-    assert successor_among([old, Identification(other, "n1", "n1", members=(("n1", address),))]) == chosen
+    new = Identification(other, "n1", "n1", members=(("n1", address),))
+    assert replaced_among([old, new]) == replaced_among([new, old]) == replaced
 
 
 def test_frozen_server_counts_as_alive(monkeypatch):

@@ -41,7 +41,7 @@ async def run_verb(
     words = [os.fsencode(arg) for arg in args]
 
     async def work(signals: Signals) -> ExitCode:
-        async with RemoteCluster(addresses, credentials) as cluster:
+        async with RemoteCluster(addresses, credentials, only_inspects=name == "STATUS") as cluster:
             if cluster.survey.ambiguity:
                 print_to_stderr(escaped(f"warning: {cluster.survey.ambiguity}"))
             watcher = EventWatcher(time.time())

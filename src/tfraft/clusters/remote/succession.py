@@ -75,21 +75,18 @@ class Succession:
         return inf if may_have_quorum else REQUIRED_SILENCE_WITH_COPY_S
 
 
-def successor_among(servers: Sequence[Identification]) -> str:
-    """For a client that has no cluster yet: the id of a cluster that seems to have replaced that of the first server.
+def replaced_among(servers: Sequence[Identification]) -> frozenset[str]:
+    """For a client that has no cluster yet: the ids of the clusters that seem to have been replaced.
 
-    The cluster of the first server must have no leader. Its successor is a related cluster that has a leader, and has
-    a member at one of the first cluster's addresses. Returns an empty string if there is none."""
-    first = servers[0]
-    if any(server.leader_hint for server in servers if server.cluster_id == first.cluster_id):
-        return ""
-    first_addresses = {address for _, address in first.members}
-    for server in servers:
-        if not server.leader_hint or not are_related(server.cluster_id, first.cluster_id):
-            continue
-        if any(address in first_addresses for _, address in server.members):
-            return server.cluster_id
-    return ""
+    Such a cluster has no leader, while a related cluster has a leader, and a member at one of its addresses."""
+    with_leader = [server for server in servers if server.leader_hint]
+    replaced = {old.cluster_id for old in servers for new in with_leader if _takes_over(new, old)}
+    return frozenset(replaced).difference(server.cluster_id for server in with_leader)
+
+
+def _takes_over(new: Identification, old: Identification) -> bool:
+    old_addresses = {address for _, address in old.members}
+    return are_related(new.cluster_id, old.cluster_id) and any(address in old_addresses for _, address in new.members)
 
 
 async def probe(address: str, cluster_id: str, credentials: Credentials) -> str:

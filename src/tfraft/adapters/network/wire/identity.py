@@ -13,7 +13,7 @@ So the cluster id shows where the data came from.
 """
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from tfraft.adapters.network.wire.messages import VERSION
@@ -48,6 +48,11 @@ def related_id(cluster_id: str, fresh: str) -> str:
 def are_related(one: str, other: str) -> bool:
     """Whether these are the ids of two different clusters whose data have the same origin."""
     return one != other and one[_INHERITED] == other[_INHERITED]
+
+
+def majority_cluster(cluster_ids: Sequence[str], address_count: int) -> str:
+    """The cluster that has answered at more than half of a client's addresses; empty if there is none."""
+    return next((found for found in cluster_ids if 2 * cluster_ids.count(found) > address_count), "")
 
 
 def refusing_cluster(refusal: str) -> str:
