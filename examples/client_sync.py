@@ -15,7 +15,7 @@ def use(addresses: str) -> None:
         client.hset("user", mapping={"name": "Ada", "born": 1815})
         print(client.get("greeting"), client.hgetall("user"))
 
-        with client.pipeline() as pipeline:  # Many commands at once.
+        with client.pipeline() as pipeline:  # Many commands at once, atomically.
             visits = [pipeline.incr("visits") for _ in range(100)]
         print("visits:", visits[-1].result)
 

@@ -10,7 +10,7 @@ from tfraft import Client, OutcomeUnknown, TcpCluster, connect
 
 def load(client: Client) -> None:
     """Add a thousand jobs, and count an order."""
-    pipeline = client.pipeline()
+    pipeline = client.pipeline(transaction=False)
     for number in range(1000):
         pipeline.rpush("jobs", number)
     try:

@@ -73,7 +73,7 @@ def test_malformed_command_is_refused(words: list[bytes], told: str) -> None:
 
 
 def test_transaction_above_the_size_limit_is_refused() -> None:
-    with pytest.raises(CommandError, match="a transaction can have at most 16,777,216 bytes"):
+    with pytest.raises(CommandError, match=r"a transaction can have at most 16,777,216 bytes.*transaction=False"):
         prepare_transaction([b"TF.EXEC", b"0", bytes(1 << 24)], writes=True)
 
 

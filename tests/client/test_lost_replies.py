@@ -30,8 +30,8 @@ def test_transaction_raises_that_its_result_is_unknown(monkeypatch):
 
     async def test(cluster):
         client = await filled(cluster)
-        with pytest.raises(ResultUnknown, match="the transaction was executed"):
-            async with client.pipeline(transaction=True) as transaction:
+        with pytest.raises(ResultUnknown, match=r"the transaction was executed.*transaction=False"):
+            async with client.pipeline() as transaction:
                 transaction.lpop("q")
 
     with_client(test, Leader())
@@ -55,7 +55,7 @@ def test_pipeline_gets_more_results_than_its_session_can_store(monkeypatch):
 
     async def test(cluster):
         client = await filled(cluster)
-        async with client.pipeline() as pipeline:
+        async with client.pipeline(transaction=False) as pipeline:
             results = [(pipeline.lpop("q"), pipeline.incr("n")) for _ in range(8)]
         assert [(item.result, number.result) for item, number in results] == [(ITEM.encode(), n) for n in range(1, 9)]
 
@@ -98,7 +98,7 @@ def test_pipeline_with_open_attempts_is_executed_once_in_a_full_session(monkeypa
 
     async def test(cluster):
         client = await filled(cluster, 20)
-        async with client.pipeline() as pipeline:
+        async with client.pipeline(transaction=False) as pipeline:
             items = [pipeline.lpop("q") for _ in range(8)]
         assert ([item.result for item in items], await left(client)) == ([ITEM.encode()] * 8, 12)
 
@@ -115,7 +115,7 @@ def test_pipeline_with_large_replies_does_not_starve_another_call_of_its_client(
 
     async def test(cluster):
         client = await filled(cluster, 20)
-        pipeline = client.pipeline()
+        pipeline = client.pipeline(transaction=False)
         for _ in range(20):
             pipeline.lpop("q")
         _, length = await asyncio.gather(pipeline.execute(), left(client))

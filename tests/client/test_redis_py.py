@@ -66,6 +66,19 @@ def test_methods_accept_the_arguments_of_redis_py_by_name_and_position(name):
 
 
 @pytest.mark.parametrize("client", [Client, AsyncClient])
+def test_parameters_have_the_defaults_of_redis_py(client):
+    shared = [name for name in dir(client) if inspect.isfunction(getattr(redis.Redis, name, None)) and name[0] != "_"]
+    different = []
+    for name in shared:
+        ours = parameters_of(getattr(client, name))
+        for position, theirs in enumerate(parameters_of(getattr(redis.Redis, name)).values()):
+            (own_name,) = normalize_names(list(ours), min(position, 1), {theirs.name: None})
+            if theirs.default is not theirs.empty and own_name in ours and ours[own_name].default != theirs.default:
+                different.append((name, theirs.name))
+    assert ({*METHODS, "pipeline", "scan_iter"} - set(shared), different) == (set(), [])
+
+
+@pytest.mark.parametrize("client", [Client, AsyncClient])
 @pytest.mark.parametrize("name", ["scan_iter", "hscan_iter", "sscan_iter", "zscan_iter"])
 def test_scan_methods_are_iterators_as_in_redis_py(client, name):
     assert list(parameters_of(getattr(client, name))) == list(parameters_of(getattr(redis.Redis, name)))

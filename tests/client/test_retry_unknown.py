@@ -77,7 +77,7 @@ def test_retry_in_an_expired_session_leaves_the_outcome_unknown():
 
 def test_each_result_of_a_pipeline_can_be_retried():
     async def test(cluster):
-        pipeline = AsyncClient(cluster, SETTINGS).pipeline(raise_errors=False)
+        pipeline = AsyncClient(cluster, SETTINGS).pipeline(transaction=False, raise_errors=False)
         async with pipeline:
             first, wrong = pipeline.sadd("colours", "red"), pipeline.incr("colours")
         assert await first.outcome.retry(5.0) == 1 == first.result
@@ -105,7 +105,7 @@ def test_blocking_client_retries_without_asyncio():
     with blocking_client(leader, SETTINGS.with_timeout(1.0)) as client:
         with pytest.raises(OutcomeUnknown) as of_call:
             client.sadd("colours", "red")
-        with pytest.raises(OutcomeUnknown) as of_block, client.pipeline() as pipeline:
+        with pytest.raises(OutcomeUnknown) as of_block, client.pipeline(transaction=False) as pipeline:
             pipeline.sadd("colours", "green")
         with pytest.raises(OutcomeUnknown) as of_transaction, client.transaction() as transaction:
             transaction.sadd("colours", "blue")

@@ -99,7 +99,7 @@ def test_writes_of_many_tasks_are_executed_once_during_a_leader_crash() -> None:
 @pytest.mark.ci
 def test_pipeline_is_executed_once_and_in_order_during_a_leader_crash() -> None:
     async def use(client: AsyncClient, hosted: Hosted) -> None:
-        pipeline = client.with_timeout(3_600.0).pipeline()
+        pipeline = client.with_timeout(3_600.0).pipeline(transaction=False)
         for _ in range(20_000):
             pipeline.incr("n")
         sending = asyncio.create_task(pipeline.finish())
@@ -130,7 +130,7 @@ def test_any_server_may_answer_reads() -> None:
         await client.set("a", 1)
         assert await client.reading(Consistency.FOLLOWER).get("a") == b"1"
         assert await client.reading(Consistency.STALE, max_staleness_s=60.0).get("a") in (None, b"1")
-        async with client.reading(Consistency.FOLLOWER).pipeline() as pipeline:
+        async with client.reading(Consistency.FOLLOWER).pipeline(transaction=False) as pipeline:
             pipeline.get("a")
             pipeline.strlen("a")
         assert pipeline.results == [b"1", 1]
@@ -150,7 +150,7 @@ def test_call_without_a_leader_times_out_and_is_not_executed() -> None:
         for _ in range(2):
             with pytest.raises((Unavailable, OutcomeUnknown)):
                 await hurried.set("a", 2)
-        pipeline = client.with_timeout(0.2).pipeline(raise_errors=False)
+        pipeline = client.with_timeout(0.2).pipeline(transaction=False, raise_errors=False)
         async with pipeline:
             pipeline.set("a", 2)
             pipeline.get("a")
@@ -320,13 +320,13 @@ def test_blocking_client_has_the_calls_of_the_asyncio_client() -> None:
     def use(client: Client) -> None:
         assert client.execute("SET", "a", "1") == b"OK"
         assert client.reading(Consistency.FOLLOWER).with_timeout(60.0).with_deadline(60.0).get("a") == b"1"
-        with client.pipeline() as pipeline:
+        with client.pipeline(transaction=False) as pipeline:
             a = pipeline.incr("a")
         assert (a.result, pipeline.results) == (2, [2])
         with pytest.raises(WatchedKeyChanged), client.transaction(watch=["a"]) as transaction:  # noqa: PT012 -- the whole block raises
             client.incr("a")
             transaction.set("a", 0)
-        with pytest.raises(ZeroDivisionError), client.pipeline() as pipeline:
+        with pytest.raises(ZeroDivisionError), client.pipeline(transaction=False) as pipeline:
             pipeline.set("a", 1 // 0)
         assert client.transact(lambda transaction: transaction.incr("a"), watch=["a"]) == [4]
 
@@ -356,7 +356,7 @@ def test_blocking_client_supports_iteration_and_indexing_like_redis_py() -> None
         assert [*client.hscan_iter("h"), *client.hscan_iter("h", no_values=True)] == [(b"a", b"1"), b"a"]
         assert list(client.sscan_iter("s")) == [b"a"]
         assert client.bitfield("b").incrby("u8", 0, 3).execute() == [3]
-        pipeline = client.pipeline()
+        pipeline = client.pipeline(transaction=False)
         pipeline.set("x", 1)
         assert (pipeline.execute(), pipeline.execute()) == ([True], [])
         watching = client.transaction(watch=["x"])

@@ -128,7 +128,7 @@ class PythonUser:
         return "OK"
 
     async def pipeline(self, commands):
-        return await self._send(self._client.pipeline(), commands)
+        return await self._send(self._client.pipeline(transaction=False), commands)
 
     async def transaction(self, commands):
         return await self._send(self._client.transaction(), commands)

@@ -82,7 +82,7 @@ async def test_python_client_gets_all_replies_of_reads_that_had_no_room(monkeypa
 
     async with Hosted("n1") as hosted, await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S) as client:
         await client.mset(dict(zip(values, values, strict=True)))
-        async with client.pipeline() as pipeline:
+        async with client.pipeline(transaction=False) as pipeline:
             queued = [pipeline.get(key) for key in values]
         assert [one.result for one in queued] == values
         assert await asyncio.gather(*map(client.get, values)) == values

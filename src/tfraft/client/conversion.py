@@ -15,6 +15,8 @@ Several: TypeAlias = Text | Iterable[Word]
 Pairs: TypeAlias = Mapping[Any, Word]
 """A mapping from names to values. The names are `Text`, but type checkers would then reject a dict that mixes types."""
 
+SPLIT_ADVICE: Final = "If the commands need not be atomic, use pipeline(transaction=False)."
+"""Ends the errors for a transaction that is too large."""
 _ALLOWED_TYPES: Final = "str, bytes, int or float"
 _FORMAT_BYTES: Final = len(b"txt:")
 """The length of the format prefix of a RESP3 verbatim string."""
@@ -111,9 +113,8 @@ def of_transaction(values: list[Any]) -> list[Any]:
     results = []
     for value in values:
         if isinstance(value, CommandError) and verdict_of_error(value, is_atomic=True) is WriteOutcome.EXECUTED:
-            results.append(
-                LostReply("the transaction was executed, but this result is lost: the results are too large")
-            )
+            cause = f"the results are too large. {SPLIT_ADVICE}"
+            results.append(LostReply(f"the transaction was executed, but this result is lost: {cause}"))
         else:
             results.append(value)
     return results

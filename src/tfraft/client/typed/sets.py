@@ -109,19 +109,19 @@ class SetCommands(Generic[String]):
         return Request(["SDIFFSTORE", destination, *each_of(keys, args)], as_int, once)
 
     @command
-    def sintercard(self, numkeys: int, keys: Collection[Text], limit: int | None = None) -> Request[int]:
+    def sintercard(self, numkeys: int, keys: Collection[Text], limit: int | None = 0) -> Request[int]:
         """The size of the intersection of the sets, counted up to `limit`."""
         return Request(["SINTERCARD", numkeys, *keys, *numbers(limit=limit)], as_int)
 
     @command
     def sunioncard(
-        self, numkeys: int, keys: Collection[Text], limit: int | None = None, approx: bool = False
+        self, numkeys: int, keys: Collection[Text], limit: int | None = 0, approx: bool = False
     ) -> Request[int]:
         """The size of the union of the sets, counted up to `limit`. It is always exact."""
         return Request(["SUNIONCARD", numkeys, *keys, *flags(approx=approx), *numbers(limit=limit)], as_int)
 
     @command
-    def sdiffcard(self, numkeys: int, keys: Collection[Text], limit: int | None = None) -> Request[int]:
+    def sdiffcard(self, numkeys: int, keys: Collection[Text], limit: int | None = 0) -> Request[int]:
         """The number of members of the first set that are in none of the others, counted up to `limit`."""
         return Request(["SDIFFCARD", numkeys, *keys, *numbers(limit=limit)], as_int)
 

@@ -184,7 +184,7 @@ class PythonPrograms(PythonClient):
         draw = self._draw
         timeout_s = client.settings.timeout_s
         is_retried_whole = draw() < 0.6
-        pipeline = client.pipeline(raise_errors=is_retried_whole)
+        pipeline = client.pipeline(transaction=False, raise_errors=is_retried_whole)
 
         async def send_with_block() -> None:
             async with pipeline:
