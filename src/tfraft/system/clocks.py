@@ -31,3 +31,8 @@ def _clock_that_counts_sleep() -> Callable[[], float]:
 
 elapsed_s: Final = _clock_that_counts_sleep()
 """A clock that also runs while the machine sleeps. `time.monotonic` stops then, except on Windows."""
+
+
+def slept_s() -> float:
+    """For how long the machine has slept so far. Only differences have a meaning."""
+    return elapsed_s() - time.monotonic()
