@@ -140,7 +140,6 @@ SAME: Final = {
         CONFIG GET save
         CONFIG SET save ''
         CONFIG SET maxmemory 0
-        CONFIG SET maxmemory-policy allkeys-lru
         CONFIG SET maxmemory-policy noeviction
         CONFIG GET maxmemory-policy
         CONFIG SET requirepass ''

@@ -79,7 +79,7 @@ KEY_COMMANDS: Table = {
     b"EXPIRETIME": Grammar(ANY_KEY, ReplyMatch.POINT_IN_TIME),
     b"PEXPIRETIME": Grammar(ANY_KEY, ReplyMatch.POINT_IN_TIME),
     b"OBJECT": Grammar(
-        row(cased(b"ENCODING", b"FREQ", b"IDLETIME", b"REFCOUNT", b"?"), ANY_KEY),
+        row(cased(b"ENCODING", b"FREQ", b"REFCOUNT", b"?"), ANY_KEY),
         ReplyMatch.TYPE_ONLY,
         in_transactions=False,
     ),

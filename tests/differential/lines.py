@@ -656,7 +656,6 @@ ODD: Final = {
         OBJECT ENCODING s s
         OBJECT FREQ s
         OBJECT FREQ none
-        OBJECT IDLETIME none
         OBJECT REFCOUNT none
         OBJECT ENCODING none
         OBJECT HELP x

@@ -78,7 +78,6 @@ async def use_scripts(client):
     scripts = [
         "return redis.call('EXISTS', 'a')",
         "return redis.call('INFO', 'replication'):match('role:(%a+)')",
-        "return redis.call('PUBSUB', 'NUMSUB', 'news')",
         "return redis.call('PUBLISH', 'news', 'hello')",
     ]
     return [await client.execute("FCALL", "f", 0), *[await client.execute("EVAL", script, 0) for script in scripts]]
@@ -101,7 +100,7 @@ def test_every_kind_of_node_has_objects_scripts_and_held_queries(kind, tmp_path)
         async with client_of(kind, tmp_path) as client:
             return [await use(client.with_timeout(DEADLINE_S)) for use in (use_objects, use_scripts, use_held_queries)]
 
-    assert run(story()) == [{"ada": 100}, [7, 0, b"master", [b"news", 0], 0], (b"v", (b"jobs", b"one"), True)]
+    assert run(story()) == [{"ada": 100}, [7, 0, b"master", 0], (b"v", (b"jobs", b"one"), True)]
 
 
 def test_object_of_a_local_cluster_survives_its_leader():

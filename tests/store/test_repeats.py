@@ -1,14 +1,16 @@
-"""Repeated arguments do not multiply the memory that a command needs."""
+"""Commands that are refused before the log, as if repeated arguments would multiply the memory that they need."""
 
 import tracemalloc
 
 import pytest
 
 from tests.support.script_lab import Leader, encoded
-from tfraft.store.repeats import REFUSAL
-from tfraft.store.scripting.finding import is_repetitive
+from tfraft.store import replies
+from tfraft.store.repeats import REASON
+from tfraft.store.scripting.finding import refusal_in
 from tfraft.store.transactions import transaction
 
+REFUSAL = replies.error(REASON)
 BUILDERS = [
     lambda times: ["XREAD", "STREAMS", *["s"] * times, *[0] * times],
     lambda times: ["TF.XREADGROUP", "GROUP", "g", "c", "STREAMS", *["s"] * times, *[0] * times],
@@ -74,5 +76,23 @@ def test_sort_may_have_a_hundred_patterns(leader):
     assert leader.store.query(encoded("SORT_RO", "list", *["GET", "#"] * 101)) == REFUSAL
 
 
+@pytest.mark.lua
+def test_idle_time_is_refused_in_queries_scripts_and_before_the_log(leader):
+    words = ["object", "IdleTime", "s"]
+    in_transaction = transaction([], [encoded(*words)])
+    found = [
+        leader.store.query(encoded(*words)),
+        leader.store.query(encoded(*in_transaction)),
+        leader.evaluate("return redis.pcall(unpack(ARGV))", *words),
+        leader.run(*words),
+        leader.run(*in_transaction),
+    ]
+    assert [b"-ERR idle times are not tracked" in reply for reply in found] == [True] * 5
+
+
+def test_idle_time_in_the_log_keeps_its_reply(leader):
+    assert leader.store.apply(encoded("OBJECT", "IDLETIME", "s")) == b":0\r\n"
+
+
 def test_an_unknown_command_is_not_repetitive():
-    assert not is_repetitive([b"UNKNOWN", *[b"GET"] * 200])
+    assert not refusal_in([b"UNKNOWN", *[b"GET"] * 200])

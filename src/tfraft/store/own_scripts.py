@@ -42,8 +42,7 @@ class _CountingRunner(ScriptRunner):
     _RUNTIME = _RepeatableRuntime
     _RESERVED_REPLIES = ()
     """Empty, because these scripts may come from a log, and must have the same replies in every release."""
-    _CHECKS_NEW_CODE = False
-    """For the same reason."""
+    _IS_FROM_LOG = True
 
     def __init__(self, seconds: Callable[[], float]) -> None:
         super().__init__(ScriptLimits(MAX_STEPS, MEMORY_BYTES, EFFECT_BYTES), self._count_steps)

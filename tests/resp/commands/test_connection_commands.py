@@ -90,6 +90,11 @@ HELP_OF_READMODE = "-ERR READMODE takes linearizable, lease, follower, or stale 
             f"{BAD_SETTING} 'maxclients') - argument must be between 1 and 4294967295 inclusive",
         ),
         ("CONFIG SET timeout 0 timeout 1", f"{BAD_SETTING} 'timeout') - duplicate parameter"),
+        (
+            "CONFIG SET maxmemory-policy allkeys-lru",
+            f"{BAD_SETTING} 'maxmemory-policy') - tf-raft never evicts keys, so the only policy is noeviction: give "
+            "cached keys a time to live",
+        ),
         ("CONFIG SET appendonly no appendfsync everysec maxmemory-clients 10% lua-time-limit 10", "+OK"),
         ("CONFIG SET save 900", f"{BAD_SETTING} 'save') - Invalid save parameters"),
         (

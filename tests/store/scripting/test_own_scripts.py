@@ -34,8 +34,15 @@ def small_limits(monkeypatch):
 
 def test_replies_and_state_are_those_of_a_leader():
     store, leader = Store(), Leader()
+    leader.scripts.runner.rng = None  # Then its random numbers follow from the state, too.
     assert [store.apply(encoded(*words)) for words in COMMANDS] == [leader.run(*words) for words in COMMANDS]
     assert store.digest() == leader.store.digest()
+
+
+def test_script_of_a_log_keeps_its_idle_time():
+    store = Store()
+    script = "redis.call('SET', 'a', 1) return redis.call('OBJECT', 'IDLETIME', 'a')"
+    assert store.apply(encoded("EVAL", script, 0)) == b":0\r\n"
 
 
 @pytest.mark.parametrize(

@@ -27,6 +27,7 @@ _DELIVERY_BYTES: Final = OPEN_BYTES // MAX_DELIVERIES
 """A message weighs its own size, plus this much for each receiver at this node."""
 
 _SUBSCRIPTION_FLAGS: Final = "pubsub noscript loading stale while_subscribed pushes"
+_COUNTING: Final = "pubsub loading stale asks_peers"
 _SUBSCRIPTION_LIMIT_ERROR: Final = b"ERR a client listens to at most %d patterns, and to names of %d bytes together" % (
     MAX_PATTERNS,
     MAX_SUBSCRIBED_BYTES,
@@ -119,19 +120,19 @@ def spublish(client: ClientState, args: list[bytes]) -> DelayedReply:
     return _publish(client, args, SubscriptionKind.SHARD_CHANNEL)
 
 
-@command("PUBSUB CHANNELS [pattern]", arity=-2, max_args=2, flags="pubsub loading stale", rank=Rank.READ)
+@command("PUBSUB CHANNELS [pattern]", arity=-2, max_args=2, flags=_COUNTING, rank=Rank.READ)
 def channels(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the channels with subscribers."""
     return _channels(client, args, SubscriptionKind.CHANNEL)
 
 
-@command("PUBSUB NUMSUB [channel …]", arity=-2, flags="pubsub loading stale", rank=Rank.READ)
+@command("PUBSUB NUMSUB [channel …]", arity=-2, flags=_COUNTING, rank=Rank.READ)
 def numsub(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the number of subscribers of each channel."""
     return _numsub(client, args, SubscriptionKind.CHANNEL)
 
 
-@command("PUBSUB NUMPAT", arity=2, flags="pubsub loading stale", rank=Rank.READ)
+@command("PUBSUB NUMPAT", arity=2, flags=_COUNTING, rank=Rank.READ)
 def numpat(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the number of patterns with subscribers."""
     return _ask_all_servers(
@@ -141,13 +142,13 @@ def numpat(client: ClientState, args: list[bytes]) -> DelayedReply:
     )
 
 
-@command("PUBSUB SHARDCHANNELS [pattern]", arity=-2, max_args=2, flags="pubsub loading stale", rank=Rank.READ)
+@command("PUBSUB SHARDCHANNELS [pattern]", arity=-2, max_args=2, flags=_COUNTING, rank=Rank.READ)
 def shardchannels(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the channels with subscribers."""
     return _channels(client, args, SubscriptionKind.SHARD_CHANNEL)
 
 
-@command("PUBSUB SHARDNUMSUB [channel …]", arity=-2, flags="pubsub loading stale", rank=Rank.READ)
+@command("PUBSUB SHARDNUMSUB [channel …]", arity=-2, flags=_COUNTING, rank=Rank.READ)
 def shardnumsub(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the number of subscribers of each channel."""
     return _numsub(client, args, SubscriptionKind.SHARD_CHANNEL)
@@ -225,7 +226,8 @@ def _ask_all_servers(
 ) -> DelayedReply:
     """Send `query` to all servers, and `combine` their answers into the reply.
 
-    In a transaction, the query is sent too, but the reply uses only the answer of this server."""
+    In a transaction, the query is sent too, but the reply uses only the answer of this server. For PUBLISH, that is
+    what a Redis Cluster always counts."""
     server = client.server
     publishers = server.subscribers.publishers
 

@@ -89,7 +89,8 @@ def object_refcount(database: Database, args: list[bytes]) -> bytes:
 
 @command("OBJECT IDLETIME key", since=1, arity=3, flags="readonly", keys=AFTER_SUBCOMMAND, example="user")
 def object_idletime(database: Database, args: list[bytes]) -> bytes:
-    """Always return 0, since access times are not stored."""
+    """Always return an error, since access times are not stored."""
+    # This only replays old entries: the command is refused before the log (see `store/refused.py`).
     return replies.NIL if database.get(args[2]) is None else replies.integer(0)
 
 

@@ -7,7 +7,7 @@ internal command that contains others: TF.EACH is a batch, TF.EXEC a transaction
 Three other kinds of command are found in the same pass, because the leader must examine them, too:
 
 * one of `_ONLY_FROM_LEADERS` from a client, which is refused;
-* a command that repeats an argument too often, which is refused (see `store/repeats.py`);
+* a command that clients may no longer use, which is refused (see `store/refused.py`);
 * with a memory limit, a command that "expands": it may add far more than its own size (see `store/growth.py`).
 
 The leader asks for every write, so two quick filters examine the encoded bytes first: `_PLAIN` and `_may_have_script`.
@@ -24,7 +24,7 @@ from typing import Final
 from tfraft.errors import CommandError
 from tfraft.store import codec, registry
 from tfraft.store.growth import compact_start, contains_expanding
-from tfraft.store.repeats import repeats_too_often
+from tfraft.store.refused import why_refused
 from tfraft.store.selection import IN
 from tfraft.store.transactions import EACH, EXEC, commands_in
 
@@ -34,10 +34,10 @@ _ONLY_FROM_LEADERS: Final = frozenset(("TF.EFFECTS", "TF.KEEP", "TF.LIBRARIES"))
 """The results of running Lua. From a client, they would bypass the limits of scripts and the check of new code."""
 _start_of: Final = itemgetter(slice(5))
 """The five bytes of an encoded command that `_PLAIN` and `growth.compact_start` examine."""
-_PLAIN: Final = rb"[\x91-\x9f]\xc4..[^VCFU]"
+_PLAIN: Final = rb"[\x91-\x9f]\xc4..[^VCFUB]"
 """Matches the start of most encoded commands that cannot contain a script. In MessagePack, these bytes are an array of
 1 to 15 words (`repeats.FEW_WORDS`), the mark of a short binary string, its length, and the first two letters of the
-name. The second letter excludes EVAL…, SCRIPT, FCALL…, FUNCTION and TF.…"""
+name. The second letter excludes EVAL…, SCRIPT, FCALL…, FUNCTION, OBJECT and TF.…"""
 
 
 def _may_have_script(command: bytes) -> bool:
@@ -53,7 +53,8 @@ def _may_have_script(command: bytes) -> bool:
         or find(b"tf.effects") >= 0
         or find(b"tf.keep") >= 0
         or find(b"tf.libraries") >= 0
-        or find(b"xread") >= 0  # This and the next two may repeat an argument too often.
+        or find(b"\10idletime") >= 0  # This and the next three may be refused.
+        or find(b"xread") >= 0
         or find(b"xclaim") >= 0
         or find(b"sort") >= 0
     )
@@ -102,23 +103,24 @@ def is_script(args: list[bytes]) -> bool:
 def has_script(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
     """Whether the command, or one that it wraps, is a script or one of `_ONLY_FROM_LEADERS`.
 
-    Also true if it is nested too deeply to tell, or repeats too often: it is then refused like a misplaced script."""
+    Also true if it is nested too deeply to tell, or must be refused, which is done as for a misplaced script."""
     command = registry.resolve(args)
     if isinstance(command, bytes):
         return False
     if command.wraps is None:
-        return command.needs_draft or command.name in _ONLY_FROM_LEADERS or repeats_too_often(command, args)
+        return command.needs_draft or command.name in _ONLY_FROM_LEADERS or bool(why_refused(command, args))
     return not depth_left or any(has_script(inner, depth_left - 1) for inner in command.wraps(args))
 
 
-def is_repetitive(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bool:
-    """Whether the command, or one that it wraps, repeats too often (see `store/repeats.py`)."""
+def refusal_in(args: list[bytes], depth_left: int = registry.MAX_DEPTH) -> bytes:
+    """Why the command, or one that it wraps, must be refused (see `store/refused.py`); empty if none must."""
     command = registry.resolve(args)
     if isinstance(command, bytes):
-        return False
+        return b""
     if command.wraps is None:
-        return repeats_too_often(command, args)
-    return depth_left > 0 and any(is_repetitive(inner, depth_left - 1) for inner in command.wraps(args))
+        return why_refused(command, args)
+    reasons = (refusal_in(inner, depth_left - 1) for inner in command.wraps(args) if depth_left)
+    return next(filter(None, reasons), b"")
 
 
 def replace_scripts(command: bytes, replace: Replace) -> bytes:

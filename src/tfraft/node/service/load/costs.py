@@ -20,6 +20,7 @@ from tfraft.store import codec, registry
 from tfraft.store.command import Command
 from tfraft.store.long_string import StringValue
 from tfraft.store.numbers import parse_integer
+from tfraft.store.refused import IDLETIME
 from tfraft.store.repeats import FEW_WORDS
 from tfraft.store.scripting.finding import contains_script
 from tfraft.store.selection import IN
@@ -156,6 +157,7 @@ def _quick_starts() -> frozenset[bytes]:
     for name, command in registry.ALL_COMMANDS.items():
         first_word = name.split()[0]
         may_need_draft = command.internal or command.needs_draft or "expands" in command.flags
+        may_need_draft |= command.name == IDLETIME  # The draft refuses it.
         for word_count in range(command.min_args + 1, FEW_WORDS + 1):
             starts = others if may_need_draft or _may_be_slow(command, word_count) else quick
             for spelling in (first_word, first_word.lower()):
