@@ -89,7 +89,7 @@ def test_the_error_for_another_encoding_names_the_line(tmp_path):
 
 def test_a_history_may_have_the_line_ends_of_old_macs(tmp_path):
     (tmp_path / "h.jsonl").write_text(HISTORY.replace("\n", "\r"), encoding="utf-8")
-    assert len(read_history(tmp_path / "h.jsonl")) == 1
+    assert len(read_history(tmp_path / "h.jsonl").operations) == 1
 
 
 @pytest.mark.parametrize(

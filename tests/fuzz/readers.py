@@ -153,7 +153,7 @@ READERS: Final = {
         b"".join(json_lines.lines_of([HISTORY], "test", "")),
     ),
     "history of Jepsen": Reader(
-        lambda data: jepsen.operations_in(data.decode(errors="replace")), (SettingError,), EVENTS
+        lambda data: jepsen.recording_in(data.decode(errors="replace")), (SettingError,), EVENTS
     ),
     "RequestVote": of_grpc(pb.RequestVote(term=1, candidate_id="n1"), protobuf.read_request_vote),
     "PreVote": of_grpc(pb.PreVote(term=1, candidate_id="n1"), protobuf.read_pre_vote),

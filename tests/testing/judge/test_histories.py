@@ -74,7 +74,7 @@ def test_history_file_is_a_header_and_one_object_per_operation(tmp_path: Path) -
         },
         {"client": "c", "keys": ["a"], "command": ["DEL", "a"], "invoked_at": 6, "outcome": "unknown"},
     ]
-    assert read_history(path) == history
+    assert read_history(path).operations == history
 
 
 HEADER = '{"history": "tf-raft", "version": 1}'
@@ -157,7 +157,7 @@ COUNTER = ["0 :invoke :read nil", "0 :ok :read 0", "0 :invoke :add 5", "0 :ok :a
 )
 def test_jepsen_histories_are_judged(history: list[str], last: str, is_linearizable: bool) -> None:
     nemesis = ":nemesis :info :kill nil"
-    assert judge(jepsen.operations_in(events(*history, nemesis, last))).is_linearizable is is_linearizable
+    assert judge(jepsen.recording_in(events(*history, nemesis, last)).operations).is_linearizable is is_linearizable
 
 
 @pytest.mark.parametrize(("seen", "is_linearizable"), [("[1 2]", True), ("[2 1]", False), ("[1]", False)])
@@ -166,7 +166,7 @@ def test_elle_transactions_are_judged(seen: str, is_linearizable: bool) -> None:
     text = f"""{{:type :invoke, :value [[:append x 1] [:append x 2]]}}
         {{:type :ok, :value [[:append x 1] [:append x 2]]}}
         {{:type :invoke, :value [[:r x nil] [:r y nil]]}} {{:type :ok, :value [[:r x {seen}] [:r y nil]]}}"""
-    assert judge(jepsen.operations_in(text)).is_linearizable is is_linearizable
+    assert judge(jepsen.recording_in(text).operations).is_linearizable is is_linearizable
 
 
 @pytest.mark.parametrize(("seen", "is_linearizable"), [("ab", True), ("b", False), ("", False)])
@@ -177,7 +177,7 @@ def test_append_histories_are_judged(seen: str, is_linearizable: bool) -> None:
         f'{{:process 0, :type :ok, :f :{f}, :key "k", :value "{lines}"}}'
         for f, value, lines in steps
     )
-    assert judge(jepsen.operations_in(text)).is_linearizable is is_linearizable
+    assert judge(jepsen.recording_in(text).operations).is_linearizable is is_linearizable
 
 
 @pytest.mark.parametrize(("compared", "is_linearizable"), [(":fail\t:cas\t[3 4]", True), (":fail\t:cas\t[1 4]", False)])
@@ -186,12 +186,12 @@ def test_logs_of_old_jepsen_versions_are_judged(compared: str, is_linearizable: 
     lines = [":invoke\t:write\t1", ":ok\t:write\t1", ":invoke\t:cas\t[3 4]", compared]
     log = "".join(f"INFO  jepsen.util - 0\t{line}\n" for line in ["noise", *lines])
     invocation = compared.replace(":fail", ":invoke")
-    assert judge(jepsen.operations_in(log.replace(lines[2], invocation))).is_linearizable is is_linearizable
+    assert judge(jepsen.recording_in(log.replace(lines[2], invocation)).operations).is_linearizable is is_linearizable
 
 
 def test_data_type_of_a_history_can_be_specified(tmp_path: Path) -> None:
     path = tmp_path / "h.edn"
     path.write_text(events("0 :invoke :add 5", "0 :ok :add 5"))
-    assert read_history(path)[-1].commands == ((b"SADD", b"it", b"5"),)
-    assert read_history(path, "counter")[-1].commands == ((b"INCRBY", b"it", b"5"),)
-    assert read_history(path)[-1].replies == (NOT_RECORDED,)
+    assert read_history(path).operations[-1].commands == ((b"SADD", b"it", b"5"),)
+    assert read_history(path, "counter").operations[-1].commands == ((b"INCRBY", b"it", b"5"),)
+    assert read_history(path).operations[-1].replies == (NOT_RECORDED,)

@@ -20,7 +20,7 @@ def adds_and_read(members):
     calls = [(":add", number) for number in range(SIZE)]
     calls.append((":read", "#{" + " ".join(map(str, members)) + "}"))
     events = [f"{{:type {kind} :process 0 :f {f} :value {value}}}" for f, value in calls for kind in (":invoke", ":ok")]
-    return jepsen.operations_in("\n".join(events))
+    return jepsen.recording_in("\n".join(events)).operations
 
 
 def test_complete_set_of_several_pages_is_linearizable():
@@ -66,7 +66,7 @@ def test_reply_is_shown_whole_if_no_single_member_explains_it():
 def test_completion_before_its_invocation_is_refused():
     text = "{:type :invoke :process 3 :f :write :value 1 :time 9} {:type :ok :process 3 :f :write :value 1 :time 5}"
     with pytest.raises(SettingError, match=r"^the :ok of :process 3 at :time 5 precedes its :invoke$"):
-        jepsen.operations_in(text)
+        jepsen.recording_in(text)
 
 
 @pytest.mark.parametrize(
@@ -87,4 +87,6 @@ def test_error_for_deep_nesting_names_the_line(tmp_path, text):
 @pytest.mark.parametrize(("process", "depth", "count"), [("0", 300, 1), (":nemesis", 2_000, 0)])
 def test_deep_value_is_accepted_if_it_is_ignored_or_python_can_convert_it(process, depth, count):
     value = "[" * depth + "]" * depth
-    assert len(jepsen.operations_in(f"{{:type :invoke :process {process} :f :write :value {value}}}")) == count
+    assert (
+        len(jepsen.recording_in(f"{{:type :invoke :process {process} :f :write :value {value}}}").operations) == count
+    )

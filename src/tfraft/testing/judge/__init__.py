@@ -1,8 +1,9 @@
 """The linearizability checker: could one server, executing one operation at a time, have given all these replies?
 
     history             the recorded operations of clients
-    history_files, json_lines, jepsen, edn
+    history_files, json_lines, jepsen, jepsen_events, edn
                         the formats of history files
+    initial_values      the values with which the registers of a Jepsen history begin, or may have begun
     models, command_steps
                         the effect of each command, and the parts of each operation
     groups              divides a history into independent groups

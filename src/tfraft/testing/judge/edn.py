@@ -4,6 +4,7 @@ Maps become dicts; lists, vectors and sets become lists. Keywords and symbols be
 Tags are ignored.
 """
 
+import json
 import re
 from collections.abc import Iterator
 from typing import Any, Final
@@ -16,12 +17,17 @@ _TOKEN: Final = re.compile(
     | "(?P<string>(?:[^"\\]|\\.)*)" | \#(?P<tag>[\w./*+!?<>=$%&-]+) | (?P<atom>[^\s,;"()\[\]{}]+)""",
     re.VERBOSE | re.DOTALL,
 )
+_PLAIN_WORD: Final = re.compile(r"[\w:][\w:./+*!?<>=-]*")
 _NUMBER: Final = re.compile(r"(?P<whole>[+-]?\d+)N?|(?P<decimal>[+-]?\d+(?:\.\d*)?(?:[eE][+-]?\d+)?)M?")
 _ESCAPES: Final = {"t": "\t", "r": "\r", "n": "\n"}
 _WORDS: Final = {"nil": None, "true": True, "false": False}
 _CLOSES: Final = {"(": ")", "[": "]", "{": "}", "#{": "}"}
 _SKIP: Final = object()
 """Marks the next value as ignored."""
+
+
+class _Members(list[Any]):
+    """A set. It is a list, because its members need not be hashable."""
 
 
 def values_in(text: str, span: tuple[int, int] | None = None) -> Iterator[Any]:
@@ -41,7 +47,7 @@ def values_in(text: str, span: tuple[int, int] | None = None) -> Iterator[Any]:
                 bracket, outer_values = open_brackets.pop() if open_brackets else ("", [])
                 if _CLOSES.get(bracket) != token["close"]:
                     raise SettingError(f"{token['close']} closes nothing in line {_line(text, end)}")
-                collection = _map(values, text, end) if bracket == "{" else values
+                collection = _collection(bracket, values, text, end)
                 values = outer_values
                 _put(values, collection)
             case "skip":
@@ -54,6 +60,25 @@ def values_in(text: str, span: tuple[int, int] | None = None) -> Iterator[Any]:
             yield values.pop()
     if open_brackets or end < stop:
         raise SettingError(f"invalid EDN in line {_line(text, end)}")
+
+
+def text_of(value: Any) -> str:
+    """A parsed value as EDN. Equal values have the same text, in whatever order a map or a set was written."""
+    match value:
+        case None:
+            return "nil"
+        case bool():
+            return str(value).lower()
+        case str() if not _PLAIN_WORD.fullmatch(value) or _atom(value) != value:
+            return json.dumps(value, ensure_ascii=False)
+        case _Members():
+            return "#{" + " ".join(sorted(map(text_of, value))) + "}"
+        case list():
+            return "[" + " ".join(map(text_of, value)) + "]"
+        case dict():
+            return "{" + ", ".join(sorted(f"{text_of(key)} {text_of(item)}" for key, item in value.items())) + "}"
+        case _:
+            return str(value)
 
 
 def line_of_deepest_bracket(text: str) -> int:
@@ -77,7 +102,11 @@ def _put(values: list[Any], value: Any) -> None:
         values.append(value)
 
 
-def _map(inside: list[Any], text: str, end: int) -> dict[Any, Any]:
+def _collection(bracket: str, inside: list[Any], text: str, end: int) -> list[Any] | dict[Any, Any]:
+    if bracket == "#{":
+        return _Members(inside)
+    if bracket != "{":
+        return inside
     try:
         return dict(zip(inside[::2], inside[1::2], strict=True))
     except (TypeError, ValueError):

@@ -4,11 +4,13 @@ Operations that were definitely not executed are left out. An operation without 
 after its invocation, or never: its return time is infinity.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from math import inf
 from typing import Final
+
+from tfraft.record import record
 
 Words = tuple[bytes, ...]
 """A command and its arguments."""
@@ -42,6 +44,17 @@ class Operation:
     def has_returned(self) -> bool:
         """Whether the client has received a response."""
         return self.returned_at < inf
+
+
+@record
+class Recording:
+    """What a history file says: the operations that were or may have been executed, sorted by invocation time."""
+
+    operations: list[Operation]
+    refused: Sequence[Operation] = ()
+    """The operations that were not executed. They are needed only if `assumes_nil`."""
+    assumes_nil: bool = False
+    """Whether the registers begin as nil only because nobody has stated their initial value."""
 
 
 class History:

@@ -8,7 +8,7 @@ from typing import Final
 from tfraft.errors import SettingError
 from tfraft.testing.judge import jepsen, json_lines
 from tfraft.testing.judge.command_steps import is_read
-from tfraft.testing.judge.history import Operation
+from tfraft.testing.judge.history import Operation, Recording
 from tfraft.user_text import text_of
 
 _JSON: Final = re.compile(r'\s*\{\s*"')
@@ -21,9 +21,10 @@ def write_history(path: Path, operations: Iterable[Operation], source: str, titl
         file.writelines(json_lines.lines_of(operations, source, title))
 
 
-def read_history(path: Path, kind: str | None = None) -> list[Operation]:
-    """The history in a file, sorted by invocation time. `kind` is the kind of a Jepsen history. Raises SettingError if
-    the file is invalid or empty."""
+def read_history(path: Path, kind: str | None = None, initial: str | None = None) -> Recording:
+    """The history in a file. `kind` and `initial` are the model and the initial value of a Jepsen history.
+
+    Raises SettingError if the file is invalid or empty."""
     try:
         data = path.read_bytes()
     except OSError as error:
@@ -34,14 +35,15 @@ def read_history(path: Path, kind: str | None = None) -> list[Operation]:
             raise SettingError("the file is empty, but a history needs a header")
         if _ARRAY.match(text):
             raise SettingError("the file is a single array, but a history needs one object per line   (jq -c '.[]')")
-        if _JSON.match(text):
-            operations = list(json_lines.operations_in(text.encode().split(b"\n")))
-            _check_has_replies(operations)
-        else:
-            operations = jepsen.operations_in(text, kind)
+        if not _JSON.match(text):
+            return jepsen.recording_in(text, kind, initial)
+        if initial is not None:
+            raise SettingError("--initial is for histories of Jepsen. In this format, begin with a SET")
+        operations = list(json_lines.operations_in(text.encode().split(b"\n")))
+        _check_has_replies(operations)
     except ValueError as error:  # A SettingError from above, or a file in another encoding.
         raise SettingError(f"{path}: {error}") from None
-    return sorted(operations, key=lambda operation: operation.invoked_at)
+    return Recording(sorted(operations, key=lambda operation: operation.invoked_at))
 
 
 def _check_has_replies(operations: list[Operation]) -> None:
