@@ -1,5 +1,7 @@
 """Histories with large sets, and files that are too strange to be judged."""
 
+import re
+
 import pytest
 
 from tests.testing.judge.notation import operation
@@ -90,3 +92,25 @@ def test_deep_value_is_accepted_if_it_is_ignored_or_python_can_convert_it(proces
     assert (
         len(jepsen.recording_in(f"{{:type :invoke :process {process} :f :write :value {value}}}").operations) == count
     )
+
+
+def hash_with_a_wrong_last_field(size):
+    history = [operation(f"HSET h f{number} v{number}", number, number + 0.5, 1) for number in range(size)]
+    words = [word.encode() for number in range(size) for word in (f"f{number}", f"v{number}")]
+    return [*history, operation("HGETALL h", size, size + 1, (*words[:-1], b"stale"))]
+
+
+@pytest.mark.parametrize("size", [13, 100])
+def test_brief_reply_keeps_the_wrong_value_in_the_sentence_and_the_drawing(size):
+    history = hash_with_a_wrong_last_field(size)
+    explanation = explain(judge(history).impossible)
+    bars = re.findall(r"<text [^>]*>HGETALL[^<]*", page_of("history", explanation, history))
+    assert f'"f{size - 1}" "stale"' in explanation.sentence
+    assert ["stale" in bar for bar in bars] == [True, True]
+
+
+def test_transaction_that_uses_the_wrong_member_twice_is_listed_once():
+    *writes, read = hash_with_a_wrong_last_field(13)
+    writes[-1] = operation("HSET h f12 1; HINCRBY h f12 1", 12, 12.5, 1, 2)
+    explanation = explain(judge([*writes, read]).impossible)
+    assert explanation.counterexample == [writes[-1], read]

@@ -10,7 +10,7 @@ from typing import Final
 from tfraft.record import record
 from tfraft.testing.judge.command_steps import CommandStep, CommandSteps, Register
 from tfraft.testing.judge.counterexample import STEPS, find_counterexample
-from tfraft.testing.judge.groups import groups_of
+from tfraft.testing.judge.groups import OperationSteps, groups_of
 from tfraft.testing.judge.history import Operation, Reply
 from tfraft.testing.judge.linearizability import ImpossibleReply, is_possible
 from tfraft.testing.judge.linearization import Linearization, linearization_of
@@ -41,11 +41,8 @@ class Explanation:
     linearization: Linearization
     alternatives: list[Reply]
     detail: str = ""
-
-    @property
-    def is_brief(self) -> bool:
-        """Whether long replies can be cut. Unless `detail` names the wrong member, that could hide it."""
-        return bool(self.detail)
+    member: bytes | None = None
+    """The wrong member. Long replies can be cut only if it is known, or else that could hide it."""
 
     @property
     def sentence(self) -> str:
@@ -55,7 +52,7 @@ class Explanation:
         if self.alternatives:
             alternatives = "; possible replies: " + " or ".join(format_reply(reply) for reply in self.alternatives)
         return (
-            f"no order of the operations explains the reply {reply_text(operation, self.is_brief)} "
+            f"no order of the operations explains the reply {reply_text(operation, self.member)} "
             f"to {command_text(operation)}, requested by {operation.client} "
             f"from {operation.invoked_at:.3f} to {operation.returned_at:.3f} s{self.detail}{alternatives}"
         )
@@ -81,20 +78,22 @@ def explain_by_member(impossible: ImpossibleReply) -> Explanation | None:
     own_steps = list(steps.of(operation))
     if len(operation.commands) > 1 or len(own_steps) <= MAX_MEMBERS // 2:
         return None
-    at_register: dict[Register, list[tuple[Operation, CommandStep]]] = defaultdict(list)
+    # For each register, the operations that access it, and their steps there. They are found by their ids.
+    at_register: dict[Register, dict[int, OperationSteps]] = defaultdict(dict)
     for other in impossible.history:
         for step in steps.of(other):
-            at_register[step.register].append((other, step))
+            _, steps_there = at_register[step.register].setdefault(id(other), (other, []))
+            steps_there.append(step)
 
     def parts_at(register: Register) -> list[Operation]:
-        return [with_single_step(*access) for access in at_register[register]]
+        return [with_steps_only(*access) for access in at_register[register].values()]
 
     wrong_steps = [step for step in own_steps if is_possible(parts_at(step.register), STEPS) is False]
     if not wrong_steps:
         return None
     step, *further_steps = wrong_steps
     parts = parts_at(step.register)
-    originals = {id(part): other for part, (other, _) in zip(parts, at_register[step.register], strict=True)}
+    originals = {id(part): other for part, (other, _) in zip(parts, at_register[step.register].values(), strict=True)}
     own_part = next(part for part in parts if originals[id(part)] is operation)
     found = explain(ImpossibleReply(own_part, parts))
     counterexample = [originals[id(part)] for part in found.counterexample]
@@ -103,13 +102,16 @@ def explain_by_member(impossible: ImpossibleReply) -> Explanation | None:
     detail = f"; the member {format_reply(step.register[1])} {fault}"
     if further_steps:
         detail += f" (missing or wrong in all: {len(wrong_steps):,})"
-    return Explanation(operation, counterexample, linearization, alternatives=[], detail=detail)
+    return Explanation(
+        operation, counterexample, linearization, alternatives=[], detail=detail, member=step.register[1]
+    )
 
 
-def with_single_step(operation: Operation, step: CommandStep) -> Operation:
-    """The operation, reduced to one of its steps."""
-    words = (_NAMES[step.model], *step.register, *step.args)
-    return replace(operation, commands=(words,), replies=(step.reply,) if operation.replies else ())
+def with_steps_only(operation: Operation, steps: Sequence[CommandStep]) -> Operation:
+    """The operation, reduced to some of its steps."""
+    commands = tuple((_NAMES[step.model], *step.register, *step.args) for step in steps)
+    replies = tuple(step.reply for step in steps) if operation.replies else ()
+    return replace(operation, commands=commands, replies=replies)
 
 
 def linearize(operations: Sequence[Operation]) -> Linearization:

@@ -66,7 +66,7 @@ class TimelineLayout:
 
 def timeline(title: str, operations: Sequence[Operation], linearization: Linearization, fault: Explanation) -> str:
     """The drawing, with the `fault` marked, and the `linearization` of the other operations. Scrolls if wide."""
-    layout = laid_out(operations, linearization, fault.is_brief)
+    layout = laid_out(operations, linearization, fault.member)
     positions = positions_of(layout.bars, len(layout.times))
     height = len(layout.names) * _ROW_HEIGHT + 24
     dots = sorted(
@@ -91,7 +91,7 @@ def timeline(title: str, operations: Sequence[Operation], linearization: Lineari
     )
 
 
-def laid_out(operations: Sequence[Operation], linearization: Linearization, brief: bool) -> TimelineLayout:
+def laid_out(operations: Sequence[Operation], linearization: Linearization, member: bytes | None) -> TimelineLayout:
     """Assign a column to each event, and a row to each operation."""
     # An event is (time, 0 for an invocation or 1 for a linearization point or 2 for a response, number).
     invocations = [(operation.invoked_at, 0, number) for number, operation in enumerate(operations)]
@@ -117,7 +117,7 @@ def laid_out(operations: Sequence[Operation], linearization: Linearization, brie
         row_ends[row] = end
         point = points.get(id(operation))
         point_column = None if point is None else columns[point]
-        text = escaped(f"{command_text(operation)} → {reply_text(operation, brief)}")
+        text = escaped(f"{command_text(operation)} → {reply_text(operation, member)}")
         bars.append(TimelineBar(operation, row, start, point_column, end, text))
     return TimelineLayout(names, bars, times=[time for time, _, _ in events])
 
