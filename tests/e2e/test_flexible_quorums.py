@@ -72,8 +72,8 @@ def test_two_of_four_servers_write_and_read_and_are_called_a_quorum(tmp_path):
     assert output.splitlines() == ["done", "2 of 4 left (any 2 can commit, and any 3 can elect): still a quorum."]
 
 
-def test_search_finds_no_harm_in_quorums_that_intersect(tmp_path):
-    assert "No harm found" in search(tmp_path, TWO_COMMIT)
+def test_search_is_undecided_about_quorums_that_intersect(tmp_path):
+    assert re.search('The result is "(.*?)"', TEXT)[1] + ":" in search(tmp_path, TWO_COMMIT)
 
 
 def test_search_tells_the_printed_harm_of_quorums_that_do_not_intersect(tmp_path):
