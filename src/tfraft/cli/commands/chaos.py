@@ -13,6 +13,7 @@ from typing import Annotated, Any, Final
 
 import uvloop
 
+from tfraft.cli.clones import require_code_of_clone
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import AsJson, checked_page, command_option
 from tfraft.cli.output.results import print_result
@@ -76,6 +77,7 @@ def command(
     """It starts the servers itself, and puts them under load over the Redis protocol."""
     if faults == "list":
         return print_faults(as_json=as_json)
+    require_code_of_clone()
     possible, skipped = split_by_availability(selected_faults(faults))
     number = random.randrange(10_000) if seed is None else seed
     plan = ChaosPlan(
