@@ -37,7 +37,7 @@ def main(count: int, steps: Sequence[str] = ()) -> None:
             for number in range(count):
                 Path(folder, f"student {number}.py").write_text(submission(SYLLABUS[name], number), encoding="utf-8")
             began = perf_counter()
-            command = [sys.executable, "-m", "tfraft", "learn", "grade", name, "."]
+            command = [sys.executable, "-m", "tfraft", "learn", "grade", name, ".", "--no-sandbox"]
             done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True)
         results = done.stdout.partition("\n")[0].partition(": ")[2]
         rows.append([name, f"{perf_counter() - began:.0f} s", results])

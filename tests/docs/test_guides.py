@@ -10,8 +10,10 @@ import pytest
 
 from tests.docs.blocks import PAGES, the_block
 from tests.docs.lessons import Shell, Typed, sit_down, typed_in
+from tests.support.programs import do_without
 from tests.support.project import ROOT, SOURCE
 from tests.support.server_processes import Site
+from tfraft.course.classroom.sandbox import best_confinement
 
 ONLY_GNU = re.compile(r"\b(?:sed(?: -\w+)* (?:-[A-Za-z]*i|--in-place)|grep -\w*P|date -d|stat -c)\b")
 """Options that the tools of macOS refuse, or read differently."""
@@ -43,6 +45,8 @@ def test_first_commands_of_the_course_lead_to_a_finished_step(shell):
 @pytest.mark.slow
 @pytest.mark.process
 def test_class_is_graded_into_the_files_that_the_page_names(tmp_path, shell):
+    if lack := best_confinement().lack:
+        do_without(lack)
     answer, start = ((SOURCE / "course" / "files" / f"election_{name}.py").read_text() for name in ("answer", "start"))
     (tmp_path / "handed-in").mkdir()
     for name, code in {"ann": answer, "bob": answer.replace(" > len(", " >= len("), "cy": start}.items():

@@ -129,7 +129,7 @@ def test_export_gets_a_row_and_a_feedback_file_for_each_student(tmp_path, monkey
         "grades-election-feedback.zip": "from the last run",
     }
     monkeypatch.chdir(unpacked(tmp_path, files))
-    assert run(["learn", "grade", "election", ".", "--seeds", "1"]) == 0
+    assert run(["learn", "grade", "election", ".", "--seeds", "1", "--no-sandbox"]) == 0
     rows = csv.DictReader(io.StringIO((tmp_path / "grades-election.csv").read_text(encoding="utf-8-sig")))
     assert [(row["name"], row["id"], row["result"], row["late"]) for row in rows] == [
         ("Ann Lee", "2002", "passed", ""),

@@ -60,6 +60,7 @@ def graded(folder, files, step="election", *options, timeout_s=280, **environ):
         (folder / "class" / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / "class" / name).write_bytes(content if isinstance(content, bytes) else content.encode())
     command = [sys.executable, "-m", "tfraft", "learn", "grade", step, "class", "--seeds", "5", "--json", *options]
+    command.append("--no-sandbox")  # For machines that have none.
     done = subprocess.run(
         command, cwd=folder, env=os.environ | environ, capture_output=True, text=True, timeout=timeout_s, check=True
     )

@@ -52,7 +52,7 @@ def handed_in(files):
 
 def graded(files, *options):
     handed_in(files)
-    assert run(["learn", "grade", "node", "class.zip", "--seeds", "1", *options]) == 0
+    assert run(["learn", "grade", "node", "class.zip", "--seeds", "1", "--no-sandbox", *options]) == 0
     [row] = csv.DictReader(io.StringIO(Path("grades-node.csv").read_text(encoding="utf-8-sig")))
     return int(row["grade"]), row["details"]
 

@@ -37,7 +37,9 @@ def stand_in(tmp_path, monkeypatch):
     return create
 
 
-def grade(files, *options, step="node"):
+def grade(files, *options, step="node", needs_sandbox=False):
+    if not needs_sandbox:
+        options += ("--no-sandbox",)
     for name, text in files.items():
         Path("class", name).parent.mkdir(parents=True, exist_ok=True)
         Path("class", name).write_text(text, encoding="utf-8")
@@ -101,8 +103,15 @@ def test_probe_is_not_used_with_commands_for_a_whole_project():
 
 def test_bubblewrap_that_apparmor_forbids_gets_its_remedy_first(stand_in, capsys):
     stand_in("bwrap", "echo 'bwrap: setting up uid map: Permission denied' >&2; exit 1")
-    grade({"ann.py": answer("election")}, step="election")
-    assert "kernel.apparmor_restrict_unprivileged_userns=0" in capsys.readouterr().err.splitlines()[1]
+    grade({"ann.py": answer("election")}, step="election", needs_sandbox=True)
+    assert "kernel.apparmor_restrict_unprivileged_userns=0" in capsys.readouterr().err.splitlines()[0]
+
+
+def test_no_submission_runs_without_a_sandbox(tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    code = grade({"ann.py": f"open({str(tmp_path / 'ran')!r}, 'w').close()"}, step="election", needs_sandbox=True)
+    assert (code, os.listdir()) == (ExitCode.USAGE, ["class"])
+    assert "--no-sandbox" in capsys.readouterr().err
 
 
 @needs_go

@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import sys
 from collections.abc import Sequence
 from itertools import count
 from pathlib import Path
@@ -43,7 +42,14 @@ def package(folder: Path, *, as_json: bool) -> int:
 
 
 def grade(
-    folder: Path, settings: GradingSettings, secret: str, output: str, solution: Path | None = None, *, as_json: bool
+    folder: Path,
+    settings: GradingSettings,
+    secret: str,
+    output: str,
+    solution: Path | None = None,
+    *,
+    no_sandbox: bool,
+    as_json: bool,
 ) -> int:
     """Grade a folder or a zip archive. Writes OUTPUT.csv, OUTPUT.html and OUTPUT-feedback.zip."""
     stem = output.removesuffix(".csv").removesuffix(".html")
@@ -58,8 +64,7 @@ def grade(
     known_good = None if solution is None else solution_at(solution, settings.step)
     languages = _languages_of([*entries, known_good] if known_good else entries, settings)
     confinement = best_confinement(_tools_for(languages, settings))
-    in_sandbox = "Each submission has run in a sandbox (bubblewrap)."
-    notes = [_warn_without_sandbox(confinement) if confinement.lack else in_sandbox]
+    notes = [_accept_confinement(confinement, no_sandbox=no_sandbox)]
     if others:
         notes.append(f"Not graded, because they are no submissions for this step: {', '.join(others)}")
     with TemporaryDirectory(prefix="tf-raft-grade-", ignore_cleanup_errors=True) as private:
@@ -154,16 +159,18 @@ def _is_in_submission(program: str) -> bool:
     return "/" in program and not os.path.isabs(program)
 
 
-def _warn_without_sandbox(confinement: Confinement) -> str:
-    """Print a warning that there is no sandbox, and return it. At a terminal, ask whether to continue."""
-    warning = f"NO SANDBOX: {confinement.lack}. Submissions can read and change your files, and use the network."
-    print_to_stderr(escaped(warning))
-    print_to_stderr(confinement.remedy)
-    if os.isatty(0) and os.isatty(2):
-        print_to_stderr("Grade without a sandbox? [y/N]")
-        if sys.stdin.readline().strip().lower() not in ("y", "yes"):
-            raise SettingError("nothing was graded, because there is no sandbox")
-    return warning
+def _accept_confinement(confinement: Confinement, *, no_sandbox: bool) -> str:
+    """A note on how the submissions run. Raises SettingError if there is no sandbox, unless `no_sandbox`."""
+    if not confinement.lack:
+        return "Each submission has run in a sandbox (bubblewrap)."
+    if not no_sandbox:
+        raise SettingError(
+            f"nothing was graded, because there is no sandbox: {confinement.lack}. {confinement.remedy}   "
+            "(or add --no-sandbox, which lets submissions read and change your files, and use the network)"
+        )
+    note = f"NO SANDBOX: {confinement.lack}. Submissions can read and change your files, and use the network."
+    print_to_stderr(escaped(note))
+    return note
 
 
 def _run_self_test(
