@@ -128,6 +128,11 @@ def test_unstated_initial_value_gets_no_verdict_but_the_options_that_decide(chec
     assert (check(text, "--initial", value)[0], check(text, "--initial", "nil")[0]) == (0, ExitCode.VIOLATION)
 
 
+def test_write_of_0_beside_the_first_read_does_not_rule_out_that_the_register_began_at_0(check):
+    text = event(1, "invoke", "write", "0") + read("0") + call("write", "1") + read("1") + read("0")
+    assert check(text)[0] == ExitCode.UNHEALTHY
+
+
 def test_json_names_the_initial_value_that_is_needed(check):
     _, (line,) = check(read("0"), "--json")
     assert json.loads(line)["value"] == {"operations": 1, "undecided": 1, "impossible": None, "needs_initial": "0"}

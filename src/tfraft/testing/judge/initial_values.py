@@ -81,13 +81,16 @@ def _first_attempts(operations: Sequence[Operation], refused: Sequence[Operation
     """The time at which a client first tried to write each key and value.
 
     A refused write counts, since it is a fault if it shows. A failed CAS counts only if it expected nil: no other can
-    have written to a register that is still nil, and most fail just because the register has another value."""
+    have written to a register that is still nil, and most fail just because the register has another value.
+
+    Of the writes of 0, only refused ones count. Otherwise a correct store that begins at 0 would fail about one test in
+    a hundred, in which a write of 0 overlaps the first read."""
     tried_at: dict[tuple[bytes, bytes], float] = {}
     refused_ids = set(map(id, refused))
     for operation in sorted([*operations, *refused], key=lambda operation: operation.invoked_at):
         for (name, key, *args), _, reply in commands_of(operation):
             has_failed = reply == 0 or id(operation) in refused_ids
             may_swap = name == b"CAS" and args[0] != args[1] and (args[0] == NIL or not has_failed)
-            if name == b"SET" or may_swap:
+            if (name == b"SET" or may_swap) and (has_failed or args[-1] != b"0"):
                 tried_at.setdefault((key, args[-1]), operation.invoked_at)
     return tried_at
