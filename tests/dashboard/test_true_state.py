@@ -41,7 +41,9 @@ def test_command_line_reads_its_input_as_the_prompt_does():
     answers = {
         r"SET p C:\Users\tom": "OK",
         "GET p": r"C:\Users\tom",
-        "DEL p # old": "# was read as an argument",
+        "DEL old # p": 'Type what you mean: DEL old DEL old "#" p',
+        "HSET u name:Ada Lovelace": 'HSET u name "Ada Lovelace" HMSET u name:Ada Lovelace',
+        "EXISTS p u": "(integer) 1",
         'SET j {"a": 1}': """needs quotes around it: '{"a": 1}'""",
     }
 

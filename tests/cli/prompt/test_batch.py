@@ -190,20 +190,15 @@ def test_a_line_that_is_too_long_fails_and_the_next_is_answered(tmp_path: Path) 
     assert stderr.startswith("error line 1: a line can have at most ")
 
 
-def test_an_ambiguous_hset_is_explained_on_standard_error(tmp_path):
-    assert run(b"HSET u name:Ada Lovelace\nhset links user:1 http://a.b\n", tmp_path) == (
-        ExitCode.OK,
-        b"1\n2\n",
-        'note line 1: Read as field "name:Ada" = "Lovelace". Quote a field:value pair with spaces.\n'
-        'note line 2: Read as fields "user" = "1", "http" = "//a.b". HMSET does not split at colons.\n',
+def test_an_ambiguous_line_fails_with_the_lines_to_type(tmp_path):
+    assert run(b"SET keep 1\nDEL old # keep\nGET keep\n", tmp_path) == (
+        ExitCode.COMMAND_FAILED,
+        b"OK\n1\n",
+        "error line 2: a comment needs a line of its own, and an argument that starts with # needs quotes. "
+        'Type what you mean:\n  DEL old\n  DEL old "#" keep\n',
     )
 
 
-def test_a_note_belongs_to_its_own_line_even_if_that_fails(tmp_path):
-    _, _, errors = run(b"DEL a # old\nGET a\nGET a # old\n", tmp_path)
-    assert [line.partition(":")[0] for line in errors.splitlines()] == ["note line 1", "error line 3", "note line 3"]
-
-
-def test_json_output_has_the_notes_of_its_line(tmp_path):
+def test_json_output_has_the_lines_to_type(tmp_path):
     _, output, _ = run(b"DEL a # old\nGET a\n", tmp_path, as_json=True)
-    assert ["notes" in json.loads(line) for line in output.splitlines()] == [True, False]
+    assert [json.loads(line).get("choices") for line in output.splitlines()] == [["DEL a", 'DEL a "#" old'], None]

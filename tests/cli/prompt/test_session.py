@@ -218,18 +218,3 @@ def test_a_reply_is_shown_even_if_its_explanation_fails(shell: Shell, monkeypatc
 def test_an_internal_error_shows_the_path_of_the_log_file(shell: Shell, state_home: Path) -> None:
     shell.cluster.fails_with = RuntimeError("boom")
     assert str(state_home / "tf-raft" / "tf-raft.log") in shell.type("GET a")
-
-
-@pytest.mark.parametrize(
-    "args",
-    ["a:1 b:2 c:New York", "a 1 b:2 c:3", "day:1 12:30", "user:1 user:2", "db:1 a.b:80", "user:1 {a:1}", '{"a":1}'],
-)
-def test_an_ambiguous_hset_says_how_it_was_read(shell, args):
-    assert shell.type(f"HSET u {args}").splitlines()[1].startswith("Read as field")
-
-
-@pytest.mark.parametrize(
-    "args", ["name:Ada", "name:Ada born:1815", "a:1 url:http://a.b", "url http://a.b", "'name:Ada L' größe:2"]
-)
-def test_a_plain_hset_gets_no_note(shell, args):
-    assert len(shell.type(f"HSET u {args}").splitlines()) == 1

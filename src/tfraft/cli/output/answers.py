@@ -27,6 +27,8 @@ class Failure:
 
     outcome: FailureOutcome
     text: str
+    choices: tuple[str, ...] = ()
+    """The lines that the user can type instead, if the line was ambiguous."""
 
     @classmethod
     def of(cls, error: Exception) -> "Failure":
@@ -84,10 +86,10 @@ class Output(Protocol):
         """Progress while a verb runs. Not part of the answer, so only a terminal shows it."""
 
     def hint(self, sentence: str) -> None:
-        """Advice on the previous answer, not part of it."""
+        """Advice on the previous answer. Not part of it, so only a terminal shows it."""
 
     def fail(self, failure: Failure) -> None:
-        """The line has failed; only hints and `end` follow."""
+        """The line has failed; only `end` follows."""
 
     def end(self) -> None:
         """The answer is complete."""

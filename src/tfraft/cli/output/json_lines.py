@@ -6,7 +6,7 @@
     {"ok": true, "value": "…"}                          the message of a verb
     {"ok": false, "error": "…", "outcome": "…"}         refused or error: nothing was changed; unknown: it may have been
 
-Any of them can have "notes", a list of sentences on how the line was read.
+The failure of an ambiguous line also has "choices", the lines to type instead.
 New keys may be added; these will not change.
 """
 
@@ -34,7 +34,6 @@ class JsonOutput:
         self._write = write
         self._document: Document = {}
         self._sentences: list[str] = []
-        self._notes: list[str] = []
 
     def reply(self, reply: Reply, took_s: float) -> None:
         self._document = document_of(reply)
@@ -50,10 +49,12 @@ class JsonOutput:
         pass
 
     def hint(self, sentence: str) -> None:
-        self._notes.append(sentence)
+        pass
 
     def fail(self, failure: Failure) -> None:
         self._document = {"ok": False, "error": failure.text, "outcome": failure.outcome.value}
+        if failure.choices:
+            self._document["choices"] = failure.choices
 
     def end(self) -> None:
         """Write the object, and start a new one."""
@@ -62,9 +63,6 @@ class JsonOutput:
             self._document = {"ok": True, "value": text}
         elif text:
             self._document["text"] = text
-        if self._notes:
-            self._document["notes"] = self._notes
         self._write(json.dumps(self._document))
         self._document = {}
         self._sentences = []
-        self._notes = []

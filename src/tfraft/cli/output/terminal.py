@@ -72,6 +72,8 @@ class TerminalOutput:
 
     def fail(self, failure: Failure) -> None:
         self._line(self._style("red", "(error)") + " " + escaped(failure.text))
+        for choice in failure.choices:
+            self._line(f"  {choice}")
 
     def end(self) -> None:
         pass
