@@ -140,7 +140,7 @@ class StateManager(Protocol):
         """Read the state from disk; None if this server has never run. Called once, before `save`.
 
         Runs on another thread, and may block. Acquires exclusive use of the files. Raises `DataError`, without changing
-        anything, if they are damaged, locked or foreign."""
+        anything, if they are damaged, locked or foreign. A file that has been emptied is damaged."""
 
     def save(self, save: Save, on_saved: OnSaved) -> None:
         """Make `save` durable, then call `on_saved(None)`. Must not block the event loop while writing.

@@ -6,9 +6,9 @@ from itertools import count
 
 import pytest
 
-from tfraft import LocalStateManager, MemoryStateManager, Store
+from tfraft import DataError, FileSnapshotStore, LocalStateManager, MemoryStateManager, Store
 from tfraft.store.codec import encode
-from tfraft.testing.contracts import StateMachineContract, StateManagerContract
+from tfraft.testing.contracts import SnapshotStoreContract, StateMachineContract, StateManagerContract
 
 NUMBERS = count()
 
@@ -89,3 +89,34 @@ def test_a_state_manager_that_acknowledges_without_writing_fails_the_contract(tm
 def test_a_state_manager_without_a_lock_fails_the_contract():
     with pytest.raises(AssertionError):
         StateManagerContract().test_two_runs_of_a_server_cannot_both_save(MemoryStateManager)
+
+
+@pytest.mark.parametrize("is_ignored", [lambda data: data, lambda data: not data], ids=["unreadable", "empty"])
+def test_a_state_manager_that_takes_a_damaged_file_for_a_new_server_fails_the_contract(is_ignored, tmp_path):
+    disk = tmp_path / "disk"
+
+    class Forgiving(LocalStateManager):
+        def load(self):
+            try:
+                return super().load()
+            except DataError:
+                if all(is_ignored(path.read_bytes()) for path in disk.glob("*.json")):
+                    return None
+                raise
+
+    contract = StateManagerContract()
+    with pytest.raises(pytest.fail.Exception, match="load has forgotten the vote"):
+        contract.test_a_damaged_file_is_not_taken_for_a_new_server(lambda: Forgiving("n1", disk), tmp_path)
+
+
+def test_a_snapshot_store_that_ignores_a_damaged_file_fails_the_contract(tmp_path):
+    class Forgiving(FileSnapshotStore):
+        def load(self):
+            try:
+                return super().load()
+            except DataError:
+                return None
+
+    contract = SnapshotStoreContract()
+    with pytest.raises(pytest.fail.Exception, match="the snapshot is missing or wrong"):
+        contract.test_a_damaged_snapshot_is_neither_missing_nor_read(lambda: Forgiving(tmp_path), tmp_path)

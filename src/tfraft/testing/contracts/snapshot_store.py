@@ -17,6 +17,7 @@ from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration
 from tfraft.errors import CorruptSnapshot, StorageFailed, TfRaftError
 from tfraft.ports import SnapshotStore, SnapshotWriter
+from tfraft.testing.contracts.damage import each_damage
 from tfraft.testing.recorder import answer_of
 
 T = TypeVar("T")
@@ -111,6 +112,17 @@ class SnapshotStoreContract:
         _, written = run(new_store, lambda store: made(store, 7, *PIECES))
         assert written == snapshot_of(7, DATA)
         assert found(new_store) == (snapshot_of(7, DATA), DATA)
+
+    def test_a_damaged_snapshot_is_neither_missing_nor_read(self, new_store: NewStore, tmp_path: Path) -> None:
+        """`load` or `pieces` must raise CorruptSnapshot, unless the snapshot is still complete."""
+        run(new_store, lambda store: made(store, 7, *PIECES))
+        for damage in each_damage(tmp_path):
+            try:
+                loaded = found(new_store)
+            except Exception:  # With any error, the snapshot is not used.
+                continue
+            if loaded != (snapshot_of(7, DATA), DATA):
+                pytest.fail(f"with {damage}, the snapshot is missing or wrong. The store must raise CorruptSnapshot.")
 
     def test_a_snapshot_can_be_empty(self, new_store: NewStore) -> None:
         run(new_store, lambda store: made(store, 7))

@@ -21,6 +21,7 @@ from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import DataError, StorageFailed, TfRaftError
 from tfraft.ports import StateManager
+from tfraft.testing.contracts.damage import each_damage
 from tfraft.testing.recorder import answer_of
 
 Step = Save | Base
@@ -318,6 +319,19 @@ class StateManagerContract:
         asyncio.run(copy_while_open())
         if any((tmp_path / "disk").iterdir()):  # Otherwise, the state is in memory or on another machine.
             assert run(partial(self.create, tmp_path / "copy")) == Saved(1, "n2", FOUNDING, commands(b"x"))
+
+    def test_a_damaged_file_is_not_taken_for_a_new_server(self, manager: NewManager, tmp_path: Path) -> None:
+        """`load` must raise DataError, unless it still finds the term and the vote. Else a server could vote twice."""
+        # Many saves follow the vote, since an adapter may take a damaged end for a save that a crash has interrupted.
+        run(manager, Save(7, "n2", base=FOUNDING))
+        run(manager, *(Save(7, "n2", index, commands(b"x" * 100)) for index in range(1, 11)))
+        for damage in each_damage(tmp_path / "disk"):
+            try:
+                found = run(manager) or Saved()
+            except Exception:  # With any error, the server does not start.
+                continue
+            if (found.current_term, found.voted_for) != (7, "n2"):
+                pytest.fail(f"with {damage}, load has forgotten the vote. It must raise DataError.")
 
     def test_two_runs_of_a_server_cannot_both_save(self, manager: NewManager) -> None:
         """The second `load` must raise DataError, or stop the first run from saving. Else a server could vote twice."""
