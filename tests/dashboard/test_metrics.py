@@ -42,8 +42,8 @@ async def test_metrics_include_all_nodes_even_stopped_ones() -> None:
     families = {family.name: family for family in text_string_to_metric_families(text)}
     assert [name for name, family in families.items() if family.documentation == UNDECLARED] == [], ADVICE
     ours = {name.removesuffix("_total") for name in METRICS}
-    rare = {"slow_command_seconds", "resp_errors", "resp_commands", "messages_dropped"}
-    rare |= {"object_calls", "object_schema", "state_uncompared_seconds", "certificate_expiry_timestamp_seconds"}
+    rare = {"slow_command_seconds", "messages_dropped"}
+    rare |= {"object_schema", "state_uncompared_seconds", "certificate_expiry_timestamp_seconds"}
     rare |= {"certificate_warning_timestamp_seconds", "container_memory_limit_bytes", "memory_limit_bytes"}
     rare |= {"object_condition", "problem", "object_unknown_call_age_seconds", "slow_command_age_seconds"}
     assert {name.removeprefix(PREFIX) for name in families if name.startswith(PREFIX)} >= ours - rare
@@ -53,6 +53,25 @@ async def test_metrics_include_all_nodes_even_stopped_ones() -> None:
         counts = [one.value for one in families[PREFIX + name].samples if one.name.endswith("count")]
         assert min(counts) > 0, name
     assert min(one.value for one in families["tfraft_wal_segments"].samples) >= 1
+
+
+async def test_counters_are_served_before_they_first_count():
+    cluster = QuickCluster(1, config=CALM, redis_port=0)
+    async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
+
+        async def counters():
+            text = (await Browser(dashboard.url).get("/metrics")).body.decode()
+            return sorted(re.findall(r"^(tfraft_\w+_total\S*) ", text, re.MULTILINE))
+
+        await cluster.set("text", "no number")
+        before = await counters()
+        host, _, port = cluster.members[0].redis.rpartition(":")
+        reader, writer = await asyncio.open_connection(host, port)
+        for line in (b"INCR text", b"LPOP text", b"GET", b"CLIENT ID", b"XINFO STREAM text", b"PING", b"NOSUCH"):
+            writer.write(line + b"\r\n")
+            await reader.readline()
+        writer.close()
+        assert await counters() == before
 
 
 @pytest.mark.parametrize(

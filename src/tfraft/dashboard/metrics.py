@@ -4,21 +4,26 @@ This table is the only place where metrics are described: /metrics, and the aler
 deploy/, are generated from it. Names and units follow the conventions of Prometheus. Labels never contain keys or other
 values chosen by clients.
 
+Prometheus' `rate` ignores the first value of a series, which may be 500 failures. So counters are served from 0.
+
 A sample that is missing from the table is served without a type, so that it cannot make all other metrics fail.
 """
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final
+from itertools import product
+from typing import Final, get_args
 
 from prometheus_client import GC_COLLECTOR, PLATFORM_COLLECTOR, PROCESS_COLLECTOR, CollectorRegistry, generate_latest
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from tfraft.core.configuration import ServerId
+from tfraft.core.messages import Message
 from tfraft.core.state import Role
 from tfraft.node.reporting.counters import Sample
 from tfraft.node.reporting.status import NodeStatus, ObjectCondition
+from tfraft.store import COMMANDS
 
 PREFIX: Final = "tfraft_"
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
@@ -118,6 +123,12 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
 }
 """The type and description of each metric, by its name without prefix."""
 
+_ERROR_CODES: Final = (
+    *("ERR", "WRONGTYPE", "EXECABORT", "NOSCRIPT", "NOGROUP", "BUSYGROUP", "BUSYKEY"),
+    *("NOAUTH", "NOPERM", "WRONGPASS", "BUSY", "CLUSTERDOWN", "OOM", "TRYAGAIN", "UNKNOWN"),
+)
+"""The usual codes of error replies. The list cannot be complete, since a script may reply with any code."""
+
 Statuses = Mapping[ServerId, NodeStatus | None]
 
 
@@ -147,12 +158,49 @@ class _Nodes(Collector):
         info: Sample = next((sample for sample in known if sample[0] == "cluster_info"), ("cluster_info", {}, 1))
         for node, status in self._statuses.items():
             samples: list[Sample] = [("up", {}, status is not None)]
-            samples += samples_of(status) if status else [info]
+            samples += _with_zeros(status) if status else [info]
             for name, labels, value in samples:
                 _add_sample(families, name, {"node": node, **labels}, value)
         for name, labels, value in self._problems:
             _add_sample(families, name, labels, value)
         yield from (family for family in families.values() if family.samples)
+
+
+def _with_zeros(status: NodeStatus) -> list[Sample]:
+    """All measurements of a node, and a 0 for each series of a counter that has not counted anything yet.
+
+    A node does not report these itself: they are over a thousand, and its status is requested every second."""
+    samples = list(samples_of(status))
+    reported = {(name, frozenset(labels.items())) for name, labels, _ in samples}
+    return samples + [zero for zero in _zeros(status) if (zero[0], frozenset(zero[1].items())) not in reported]
+
+
+def _zeros(status: NodeStatus) -> Iterator[Sample]:
+    peers = sorted({*status.voters, *status.old_voters, *status.learners} - {status.server_id})
+    for kind, peer in product(get_args(Message), peers):
+        yield "messages_sent_total", {"kind": kind.__name__, "peer": peer}, 0
+    for name, labels, _ in status.metrics:
+        if name == "object_classes":
+            yield "object_calls_total", {"object": "", "outcome": "error"}, 0
+        elif name == "object_schema":
+            for outcome in ("ok", "error"):
+                yield "object_calls_total", {"object": labels["object"], "outcome": outcome}, 0
+        elif name == "resp_connections":
+            for command, outcome in product(_redis_commands(), ("ok", "failed", "refused")):
+                yield "resp_commands_total", {"command": command, "outcome": outcome}, 0
+            for code in _ERROR_CODES:
+                yield "resp_errors_total", {"code": code}, 0
+
+
+def _redis_commands() -> list[str]:
+    # Imported only for a node with a Redis port, which the lessons in a browser never have.
+    from tfraft.resp.commands.registry import CONNECTION_COMMANDS
+
+    names = {command.name for command in COMMANDS.values()}
+    for command in CONNECTION_COMMANDS.values():
+        names.add(command.name)
+        names.update(subcommand.name for subcommand in command.subcommands.values())
+    return sorted(names)
 
 
 def _add_sample(families: dict[str, Metric], name: str, labels: dict[str, str], value: float) -> None:
