@@ -150,7 +150,7 @@ def test_renamed_field_needs_a_migration():
 
 def test_migration_that_raises_for_a_stored_value_fails():
     check = checked(WithNumbers, stored(water=""))
-    assert check.problem == "Shop.migrate() to schema 2 fails: ValueError: invalid literal for int() with base 10: ''"
+    assert check.problem == "The migration to schema 2 fails: ValueError: invalid literal for int() with base 10: ''"
 
 
 def test_migration_that_forgets_a_changed_field_is_not_safe():
@@ -167,10 +167,6 @@ def test_migration_that_does_not_end_fails():
     check = checked(shop_with(lambda self, old: may_end.wait(60), schema=2), limits=MigrationLimits(0.01, 1000))
     may_end.set()
     assert "(migration_time_limit_s)" in check.problem
-
-
-def test_migrate_without_a_raised_schema_fails():
-    assert checked(shop_with(lambda self, old: None)).verdict is DeployVerdict.FAILS
 
 
 def test_class_with_a_lower_schema_than_the_data_fails():

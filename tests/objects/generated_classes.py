@@ -127,7 +127,7 @@ class Version:
         names |= {"Item": self.item, "types": {slot.identity: slot.annotation for slot in self.fields}}
         exec(source, names)  # noqa: S102
         if self.migrate:
-            names["Shop"].migrate = lambda shop, old: self.migrate(shop, old, self)
+            setattr(names["Shop"], f"migrate_to_{self.schema}", lambda shop, old: self.migrate(shop, old, self))
         return names["Shop"]
 
     @property
@@ -160,6 +160,8 @@ def next_version(random, old):
     if change == "replace":
         return replace(new, **{level: (*others, new_slot(marker=NotRenamedFrom(chosen.stored_name)))})
     slip = random.choice(SLIPS) if change == "slip" else ""
+    if slip == "keeps the schema" and old.schema == 1:  # Such a class cannot even be imported.
+        slip = "says nothing"
     if slip == "has an alias":
         renamed = replace(renamed, alias=chosen.stored_name)
     new = replace(new, slip=slip, **{level: (*others, renamed)})

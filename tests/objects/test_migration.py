@@ -51,7 +51,7 @@ def test_calls_wait_for_one_migration_which_changes_nothing_until_it_has_ended()
     started = delayed(hosts)
     errors = [error_of(hosts.caller(cls).deposit, "ada", 1) for cls in (new, Bank, new)]
     assert {(type(error), str(error)) for error in errors} == {
-        (Refused, "Bank.migrate() to schema 2 is still running, so the call was not executed")
+        (Refused, "the migration of Bank to schema 2 is still running, so the call was not executed")
     }
     started.pop().run()
     assert (started, hosts.database.get(b"tf-raft:object:Bank:accounts")) == ([], {b"ada": b"100"})
@@ -91,7 +91,7 @@ def test_a_migration_that_raises_runs_once_and_each_call_gets_its_exception_with
     hosts = deployed(new)
     for leader in 0, 2, 1:
         hosts.leader = leader
-        with pytest.raises(KeyError, match=r"bob.*Bank\.migrate\(\) to schema 2 has failed.*restart this server"):
+        with pytest.raises(KeyError, match=r"bob.*the migration of Bank to schema 2 has failed.*restart this server"):
             hosts.caller(new).balances.blocking()
     assert len(runs) == 1
 
@@ -126,7 +126,7 @@ def test_a_corrected_migration_on_another_host_takes_over():
 
 def test_an_exception_that_composes_its_own_text_gets_the_remedy_as_a_note():
     new = bank_with(lambda self, old: b"\xff".decode())
-    with pytest.raises(UnicodeDecodeError, match=r"invalid start byte\nBank\.migrate\(\) to schema 2 has failed"):
+    with pytest.raises(UnicodeDecodeError, match=r"invalid start byte\nthe migration of Bank to schema 2 has failed"):
         deployed(new).caller(new).balances.blocking()
 
 
@@ -136,7 +136,9 @@ def inflate(self, old):
 
 def test_a_migration_that_writes_too_much_fails_with_the_limit():
     new = bank_with(inflate)
-    with pytest.raises(CommandError, match=r"more than 500 bytes \(script_effect_bytes\): Bank\.migrate.*a batch at a"):
+    with pytest.raises(
+        CommandError, match=r"more than 500 bytes \(script_effect_bytes\): the migration of Bank.*a batch at a"
+    ):
         deployed(new, effect_bytes=500).caller(new).balances.blocking()
 
 
@@ -148,7 +150,7 @@ def test_stored_shapes_do_not_count_towards_the_limit_of_a_migration():
 def test_a_migration_that_fits_into_no_entry_fails_with_the_limit(monkeypatch):
     monkeypatch.setattr(migration, "MAX_COMPRESSED_BYTES", 100)
     new = bank_with(inflate)
-    with pytest.raises(CommandError, match=r"more than 100 bytes after compression.*Bank\.migrate"):
+    with pytest.raises(CommandError, match=r"more than 100 bytes after compression.*the migration of Bank"):
         deployed(new, effect_bytes=5000).caller(new).balances.blocking()
 
 
@@ -164,7 +166,7 @@ def upgraded_in_memory(migrate):
 def test_a_migration_in_memory_that_writes_more_than_a_server_allows_gets_a_warning(monkeypatch):
     new = upgraded_in_memory(inflate)
     monkeypatch.setattr(migration, "MAX_COMPRESSED_BYTES", 100)
-    with pytest.warns(RuntimeWarning, match=r"a server would stop Bank\.migrate\(\) to schema 2: its writes"):
+    with pytest.warns(RuntimeWarning, match=r"a server would stop the migration of Bank to schema 2: its writes"):
         assert len(new.balances.blocking()) == 101
 
 
@@ -174,7 +176,7 @@ def test_a_slow_migration_and_a_slow_method_in_memory_get_warnings(monkeypatch):
     with pytest.warns(RuntimeWarning) as caught:
         new.deposit.blocking("ada", 1)
     assert [str(one.message).split(":")[0] for one in caught] == [
-        "a server would stop Bank.migrate() to schema 2",
+        "a server would stop the migration of Bank to schema 2",
         "a server would stop Bank.deposit",
     ]
 

@@ -24,12 +24,11 @@ from tfraft.doctor.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
 from tfraft.doctor.object_values import Describe, notes_of, parts_of_field, with_typed_dicts
 from tfraft.doctor.value_changes import LOSSES, Parts, ValueChange, changes_between
 from tfraft.errors import CommandError, TypeMismatch
-from tfraft.objects.definition import DeclaredField, ObjectType, ReplicatedBase
+from tfraft.objects.definition import DeclaredField, ObjectType
 from tfraft.objects.deploys.comparison import Comparison
 from tfraft.objects.deploys.migration import Migration
 from tfraft.objects.deploys.stored_data import compare_with_data, refusal_of
 from tfraft.objects.deploys.value_parts import describe
-from tfraft.objects.fields.layout import STEPS_RUN_AGAIN
 from tfraft.objects.fields.moved_keys import ADVICE, has_moved
 from tfraft.objects.fields.state import ObjectState
 from tfraft.objects.fields.stored_shapes import PREFIX, shapes_in, stored_schema, stored_shapes
@@ -151,7 +150,11 @@ def _check(
         took_s = _run_migration(migration, limits.time_s)
         if migration.failure:
             problem = migration.reason.partition(f": {migration.title} has failed")[0]
-            return replace(check, verdict=DeployVerdict.FAILS, problem=f"{migration.title} fails: {problem}")
+            return replace(
+                check,
+                verdict=DeployVerdict.FAILS,
+                problem=f"The migration to schema {declared.schema} fails: {problem}",
+            )
         written_bytes = sum(len(codec.encode(words)) for words in migration.writes)
         check = replace(check, migration=MigrationCheck(took_s, written_bytes))
         effects_of(database, migration.writes)
@@ -161,11 +164,7 @@ def _check(
         paths = shapes_in(shapes).declared | declared.shape
         check = replace(check, changes=changes_between(with_typed_dicts(before, paths), with_typed_dicts(after, paths)))
     fields = [_with_losses(declared, field_check, check.changes, allowed) for field_check in fields]
-    check = replace(check, fields=fields, verdict=worst_of([field_check.verdict for field_check in fields]))
-    if declared.schema == 1 and _has_migrate(declared):
-        problem = f"migrate() would never run. Raise the schema: class {declared.cls.__name__}(Replicated, schema=2)"
-        return replace(check, verdict=DeployVerdict.FAILS, problem=problem)
-    return check
+    return replace(check, fields=fields, verdict=worst_of([field_check.verdict for field_check in fields]))
 
 
 def _parts(declared: ObjectType, database: Database, names: Collection[str], reader: Describe) -> Parts:
@@ -198,10 +197,6 @@ def _with_losses(
     return FieldCheck(check.name, DeployVerdict.DROPS, detail, tuple(dropped))
 
 
-def _has_migrate(declared: ObjectType) -> bool:
-    return declared.cls.migrate is not ReplicatedBase.migrate
-
-
 def _run_migration(migration: Migration, limit_s: float) -> float:
     """Run the migration, and return its duration in seconds.
 
@@ -216,11 +211,8 @@ def _run_migration(migration: Migration, limit_s: float) -> float:
 
 
 def _notes(declared: ObjectType, check: ClassCheck, copy: ObjectCopy, limits: MigrationLimits) -> Iterator[str]:
-    if check.stored_schema == declared.schema > 1 and _has_migrate(declared):
-        yield (
-            "migrate() will not run, as the data have this schema already. If it has a new step, raise the schema. "
-            f"{STEPS_RUN_AGAIN}."
-        )
+    if check.stored_schema == declared.schema and declared.steps:
+        yield "No migration step will run, as the data have this schema already. A new step needs a higher schema."
     if check.migration is not None and check.migration.took_s > MIGRATION_TIME_FRACTION * limits.time_s:
         yield "The migration needs more than half of its time limit. A server also has other work, and may stop it."
     if check.stored_schema < declared.schema and not copy.is_ordered:
@@ -266,7 +258,7 @@ def _check_fields(
     declared_names = {declared_field.stored_name for declared_field in declared.fields.values()}
     for name in sorted((sizes.keys() | sizes_before.keys()) - declared_names):
         if name not in sizes:
-            checks.append(FieldCheck(name, DeployVerdict.SAFE, f"{_values(sizes_before[name])} taken by migrate()"))
+            checks.append(FieldCheck(name, DeployVerdict.SAFE, f"{_values(sizes_before[name])} taken by the migration"))
         elif name in comparison.conflicts:
             checks.append(FieldCheck(name, DeployVerdict.NEEDS_MIGRATION, comparison.conflicts[name]))
         elif any(name in paths for paths in comparison.renames.values()):

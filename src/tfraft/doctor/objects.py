@@ -28,7 +28,7 @@ def _failed(problem: ObjectProblem) -> Diagnosis:
         Severity.CRITICAL,
         f"The migration of {problem.status.name} has failed on {servers}.",
         f"{problem.status.reason}.",
-        f"Do not go on with the deploy. Restart {servers} with the old class, or with a corrected migrate() that "
+        f"Do not go on with the deploy. Restart {servers} with the old class, or with a corrected migration that "
         "passes tf-raft check-class.",
         problem.servers,
     )

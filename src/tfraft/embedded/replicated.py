@@ -81,8 +81,8 @@ class Replicated(ReplicatedBase):
 
             assert Counter.in_memory().add.blocking(1) == 1
 
-        To test `migrate`, pass the in-memory object of an earlier version of the class as `upgrade_from`: both have the
-        same data. Idempotency keys are kept for `once_ttl_s`; by default, for 24 hours.
+        To test a migration, pass the in-memory object of an earlier version of the class as `upgrade_from`: both have
+        the same data. Idempotency keys are kept for `once_ttl_s`; by default, for 24 hours.
         A method or a migration that a server would stop with its default settings gets a RuntimeWarning."""
         from tfraft.node.settings import NodeSettings  # Callers need neither a node nor the store.
         from tfraft.objects.in_memory import PrivateStore, ServerLimits

@@ -1,4 +1,4 @@
-"""Finds the names that `migrate` uses. They are stored, so that a new step without a higher schema can be noticed.
+"""Finds the names that migration steps use. They are stored, to notice a new step without a higher schema.
 
 The names come from the bytecode, since the source may be missing. But each compiler finds others in the same code: only
 Python 3.12 and later compile a comprehension as a part of its function, and -O drops `assert`. So if another compiler

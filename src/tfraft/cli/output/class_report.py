@@ -41,11 +41,11 @@ def advice_for(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> I
     if "KeyError" in check.problem:
         yield "A plain dict lacks the attributes that were added after its record was stored: use .get(name, default)."
     if unintended and check.migration:
-        yield "migrate() must store every value that it takes, and convert every attribute that was renamed."
+        yield "A migration must store every value that it takes, and convert every attribute that was renamed."
     if any(change.path in unintended and change.example[-1].may_be_default for change in resets):
         yield (
             "A value that was never stored follows its default. If you have changed a default, keep the old one, "
-            "or raise the schema and let migrate() store the old value."
+            "or raise the schema and let a migration step store the old value."
         )
     if unintended:
         yield f"If the result above is intended, pass --allow-loss {','.join(unintended)}"
@@ -73,7 +73,7 @@ def report_lines(check: ClassCheck, limits: MigrationLimits) -> Iterator[str]:
     yield f"{check.name} has schema {check.schema}{of_data}."
     if check.migration is not None:
         yield (
-            f"migrate() takes {check.migration.took_s:.1f} of at most {limits.time_s:g} s, "
+            f"The migration takes {check.migration.took_s:.1f} of at most {limits.time_s:g} s, "
             f"and writes {check.migration.written_bytes:,} of at most {limits.effect_bytes:,} bytes."
         )
     width = max((len(field.name) for field in check.fields), default=0)

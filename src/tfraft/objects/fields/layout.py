@@ -14,9 +14,6 @@ from tfraft.objects.definition import DeclaredField
 from tfraft.objects.fields.hashes import ChangedHash
 from tfraft.objects.values.forms import Form
 
-STEPS_RUN_AGAIN: Final = "Earlier steps of migrate() then run again, unless they are under `if old.schema < …:`"
-"""Follows each advice to raise the schema. A step that multiplies amounts by 100 would otherwise do so twice."""
-
 
 class Layout(msgspec.Struct, omit_defaults=True):
     """How the entries of a field are stored.
@@ -68,6 +65,6 @@ def fits(field: DeclaredField, entries: ChangedHash, stored: Layout | None) -> b
 def other_type(title: str, stored_as: str) -> TypeMismatch:
     """The error for a field that does not fit its data."""
     return TypeMismatch(
-        f"{title} was stored {stored_as}: raise the schema of the class, and in migrate(), "
-        f"take the field with the type that it had. {STEPS_RUN_AGAIN}"
+        f"{title} was stored {stored_as}: raise the schema of the class, and in the migration step for that schema, "
+        "take the field with the type that it had"
     )

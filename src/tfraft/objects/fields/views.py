@@ -465,7 +465,7 @@ class StoredSequence(_View, MutableSequence[Any]):
     """Stands for a list. Its entries are named by their indexes.
 
     An insertion or deletion moves all later items. From the first moved item on, the items are kept in a real list, the
-    list `pending`, until `flush` stores them."""
+    list `_pending`, until `flush` stores them."""
 
     __slots__ = ("_entries", "_pending", "_pending_start", "_values")
     _empty: Any = []  # noqa: RUF012 -- it is never changed
@@ -553,11 +553,6 @@ class StoredSequence(_View, MutableSequence[Any]):
 
     def copy(self) -> list[Any]:
         return list(map(self._item_at, range(len(self))))
-
-    @property
-    def pending(self) -> list[Any]:
-        """The items that are not in the entries yet. Do not change it."""
-        return self._pending
 
     def flush(self) -> None:
         """Store the pending items in the entries."""

@@ -195,7 +195,7 @@ def _read_union(
     label = reading.classes.get(path)
     named = [(kind, read) for kind, read in records if label and has_name(kind.cls, label[0])]
     if label and not named:
-        remedy = f"keep that class in the union, or take it as `Old{label[0]}` in migrate()"
+        remedy = f"keep that class in the union, or take it as `Old{label[0]}` in a migration"
         raise ValueError(f"Unexpected `{label[0]}`: {remedy} - at `{path}`")
     ranks: list[list[tuple[Any, Read]]] = [[], [], []]  # The records by their `distance`.
     for kind, read in named or records:
@@ -225,7 +225,7 @@ def _read_union(
 def ambiguity_error(classes: list[type], path: str, *, is_input: bool) -> ValueError:
     """The error for JSON that fits several members of a union."""
     names = " or a ".join(f"`{cls.__name__}`" for cls in classes)
-    remedy = "give an attribute that tells them apart" if is_input else "convert it in migrate()"
+    remedy = "give an attribute that tells them apart" if is_input else "convert it in a migration"
     return ValueError(f"This may be a {names}: {remedy} - at `{path}`")
 
 
