@@ -79,9 +79,9 @@ def report(check):
     return check.verdict, changes
 
 
-def test_renamed_attribute_that_no_migration_converts_is_lost(member):
+def test_renamed_attribute_that_no_migration_converts_fails(member):
     check = with_members(member()).check_class(release(member(tag=None, tags=(list[str], list)), schema=2))
-    assert report(check) == (DeployVerdict.DROPS, {"members.tag": ("lost", 2)})
+    assert (check.verdict, "have members.tag" in check.problem) == (DeployVerdict.FAILS, True)
 
 
 def test_records_that_a_migration_does_not_store_are_lost(member):

@@ -219,6 +219,7 @@ def test_a_value_that_is_also_a_key_can_be_changed_only_after_that_is_removed(le
 
 def test_a_record_with_a_hook_gets_the_default_of_a_new_attribute():
     earlier = make_dataclass("Note", [("size", int, 0)])
+    later = make_dataclass("Note", [("size", int, 0)], bases=(Note,), frozen=True)
     old = Holder({"x": list[earlier]})
     old.assign(x=[earlier()])
-    assert Holder({"x": list[Note]}, older=old).look(lambda self: self.x) == [Note()]
+    assert Holder({"x": list[later]}, older=old).look(lambda self: self.x) == [later()]

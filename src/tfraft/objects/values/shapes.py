@@ -126,6 +126,8 @@ def _entries_of(wrapped: Any, outer: tuple[Any, ...]) -> Iterator[tuple[str, lis
         yield ":bytes in a model", []  # pydantic does not use Base64.
     elif getattr(cls, "__name__", "") in _VALUE_KINDS:
         yield f":{cls.__name__}", []
+    elif cls is bytearray:
+        yield ":bytes", []
     elif cls in (tuple, deque, Collection, Sequence, MutableSequence):
         yield ":list", []
     elif cls in (Set, MutableSet):
