@@ -38,6 +38,17 @@ def zoned_times_in(key: Any) -> list[datetime]:
     return [time for time in times_in(key) if isinstance(time.tzinfo, ZoneInfo)]
 
 
+def could_have_moved_to(key: Any, note: bytes) -> bool:
+    """False if the text of its note shows that an entry is not that of `key`.
+
+    Decoding each neighbour in a full calendar would double the time of a lookup."""
+    match times_in(key):
+        case [datetime(tzinfo=ZoneInfo(key=str(zone))) as time] if f'"{zone}\\"'.encode() in note:
+            return time.isoformat()[:19].encode() in note  # In the same zone, it has the same local time.
+        case _:
+            return rb"\"type\":\"zone\"" in note  # The note has the key as escaped JSON.
+
+
 def has_moved(codec: KeyCodec, packed_key: str) -> bool:
     """Whether a time in the original key of a note has another offset now than when it was stored."""
     if not has_zone(packed_key):
@@ -50,10 +61,13 @@ def has_moved(codec: KeyCodec, packed_key: str) -> bool:
 
 def names_under_other_rules(key: Any, canonical_name: bytes) -> list[bytes]:
     """The canonical names (see `key_finder.py`) that a key would have if one of its times had moved, or all of them."""
-    times = zoned_times_in(key) or [time for time in times_in(key) if time.tzinfo is not None]
+    times = [time for time in times_in(key) if time.tzinfo is not None]
+    zoned_times = zoned_times_in(key)
     groups = [[time] for time in times]
     if len(times) > 1:
         groups.append(times)
+    if 1 < len(zoned_times) < len(times):
+        groups.append(zoned_times)
     # The times may also have been ambiguous, or may have ceased to be so.
     endings = dict.fromkeys([b"", DISPLACED, canonical_name[len(canonical_name.rstrip()) :], *map(checksum_of, groups)])
     names = []
