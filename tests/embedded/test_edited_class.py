@@ -1,21 +1,19 @@
 """Nodes whose class is edited while they run."""
 
-import logging
 import os
 import subprocess
 import sys
 from contextlib import contextmanager
-from types import ModuleType
 from zipfile import ZipFile
 
 import pytest
 
-from tests.embedded.test_node import Nodes, raft_of
+from tests.embedded.test_node import Bank, Nodes, raft_of
 from tests.objects.reloading import new_tally, reload_in_place
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
 from tests.support.systems import needs_linux
-from tfraft import Consistency, Replicated
+from tfraft import Consistency, SettingError, command
 from tfraft.adapters.state.lock import LOCK_NAME
 
 pytestmark = pytest.mark.slow
@@ -27,41 +25,34 @@ def nodes(tmp_path):
         yield nodes
 
 
-def class_in(file, monkeypatch):
-    """A class in a module with this file; with None, as in a notebook."""
-    module = ModuleType("edited")
-    module.__file__ = file and str(file)
-    monkeypatch.setitem(sys.modules, "edited", module)
-    return type("Edited", (Replicated,), {"__module__": "edited"})
+def with_bonus():
+    class Tally(new_tally()):
+        @command
+        def add(self, amount: int) -> int:
+            return super().add.blocking(amount + 100)
+
+    return Tally
 
 
-def is_warned_on_start(nodes, cls, caplog):
-    nodes.start(objects=[cls])
-    warnings = [record.getMessage() for record in caplog.records if record.levelno == logging.WARNING]
-    return any(text.startswith("n1 is already running") for text in warnings)
+def test_a_node_replaces_those_of_its_process_that_have_an_earlier_class(nodes):
+    first = new_tally()
+    first.using(nodes.start(objects=[first])).add.blocking(1)
+    nodes.start(objects=[first])
+    edited = with_bonus()
+    assert edited.using(nodes.start(objects=[edited])).add.blocking(1) == 102
 
 
-@pytest.mark.parametrize(
-    ("holder", "edited_after_s", "is_warned"),
-    [
-        pytest.param(os.getpid, 1, True, id="streamlit"),
-        pytest.param(os.getpid, -1, False, id="module imported twice"),
-        pytest.param(lambda: os.getpid() + os.getppid(), 1, False, id="worker after a graceful restart"),
-        pytest.param(str, 1, False, id="unknown holder"),
-    ],
-)
-def test_a_second_node_warns_only_if_its_process_runs_a_class_that_was_edited(
-    nodes, tmp_path, monkeypatch, caplog, holder, edited_after_s, is_warned
-):
-    file = tmp_path / "edited.py"
-    file.touch()
-    cls = class_in(file, monkeypatch)
-    nodes.start(objects=[cls])
-    lock = nodes.site.data("n1") / LOCK_NAME
-    lock.write_text(f"{holder()}\n")
-    edited_at_s = lock.stat().st_mtime + edited_after_s
-    os.utime(file, (edited_at_s, edited_at_s))
-    assert is_warned_on_start(nodes, cls, caplog) == is_warned
+def test_a_second_node_with_the_same_class_stands_by(nodes):
+    cls = new_tally()
+    first = nodes.start(objects=[cls])
+    cls.using(nodes.start(objects=[cls])).add.blocking(1)
+    assert first.is_running
+
+
+def test_a_node_does_not_replace_one_that_also_serves_another_class(nodes):
+    nodes.start(objects=[new_tally(), Bank])
+    with pytest.raises(SettingError, match="add Bank to objects=, or stop it first"):
+        nodes.start(objects=[with_bonus()])
 
 
 CHILD = """
@@ -75,32 +66,45 @@ with Edited.node("n1", {"n1": sys.argv[2]}, data=sys.argv[3]):
 EDITED = "from tfraft import Replicated\nclass Edited(Replicated): pass"
 
 
-def is_child_warned(nodes, folder):
-    """Whether a child process that imports its class from `folder` warns, while this process runs the node."""
+def log_of_child(nodes, folder, **variables):
+    """What a child process that imports its class from `folder` prints, while this process runs the node."""
     words = [sys.executable, "-c", CHILD, folder, nodes.members(1)["n1"], nodes.site.data("n1")]
-    log = subprocess.run(words, capture_output=True, text=True, check=True).stderr
-    assert "n1 is already running" in log or "stands by" in log
-    return "n1 is already running" in log
+    return subprocess.run(words, capture_output=True, text=True, env=os.environ | variables).stderr
+
+
+def outcome_of_child(nodes, folder, **variables):
+    log = log_of_child(nodes, folder, **variables)
+    if "SettingError: n1 runs in the parent process" in log:
+        return "raises"
+    assert "stands by" in log
+    return "warns" if "n1 runs in the parent process" in log else "stands by"
 
 
 @pytest.mark.parametrize(
-    ("edited_after_s", "is_warned"),
-    [pytest.param(1, True, id="reloader"), pytest.param(-1, False, id="worker of uvicorn.run")],
+    ("edited", "variables", "outcome"),
+    [
+        pytest.param("", {"WERKZEUG_RUN_MAIN": "true"}, "raises", id="flask"),
+        pytest.param("", {"RUN_MAIN": "true"}, "raises", id="django"),
+        pytest.param("edited.py", {}, "raises", id="another reloader"),
+        pytest.param("helper.py", {}, "warns", id="another module"),
+        pytest.param("", {}, "stands by", id="worker of uvicorn.run"),
+    ],
 )
-def test_a_child_warns_only_if_its_parent_runs_a_class_that_was_edited(nodes, tmp_path, edited_after_s, is_warned):
+def test_a_child_raises_if_its_parent_would_run_old_methods(nodes, tmp_path, edited, variables, outcome):
     nodes.start(objects=[new_tally()])
-    file = tmp_path / "edited.py"
-    file.write_text(EDITED)
-    edited_at_s = (nodes.site.data("n1") / LOCK_NAME).stat().st_mtime + edited_after_s
-    os.utime(file, (edited_at_s, edited_at_s))
-    assert is_child_warned(nodes, tmp_path) == is_warned
+    locked_at_s = (nodes.site.data("n1") / LOCK_NAME).stat().st_mtime
+    for name, text in ("edited.py", f"import helper\n{EDITED}"), ("helper.py", ""):
+        (tmp_path / name).write_text(text)
+        edited_at_s = locked_at_s + (0.001 if name == edited else -1)
+        os.utime(tmp_path / name, (edited_at_s, edited_at_s))
+    assert outcome_of_child(nodes, tmp_path, **variables) == outcome
 
 
-def test_the_worker_of_a_zip_app_does_not_warn(nodes, tmp_path):
+def test_the_worker_of_a_zip_app_stands_by(nodes, tmp_path):
     with ZipFile(tmp_path / "app.pyz", "w") as app:
         app.writestr("edited.py", EDITED)
     nodes.start(objects=[new_tally()])
-    assert not is_child_warned(nodes, tmp_path / "app.pyz")
+    assert outcome_of_child(nodes, tmp_path / "app.pyz") == "stands by"
 
 
 @contextmanager
@@ -115,28 +119,12 @@ def locked_by_another_process(lock):
 
 
 @needs_linux("only Linux has containers")
-@pytest.mark.parametrize("number", [os.getpid, os.getppid])
-def test_a_holder_with_the_same_number_in_another_container_causes_no_warning(nodes, caplog, number):
+def test_a_holder_with_the_number_of_the_parent_in_another_container_is_no_reloader(nodes):
     lock = nodes.site.data("n1") / LOCK_NAME
     with locked_by_another_process(lock):
-        lock.write_text(f"{number()}\n")
+        lock.write_text(f"{os.getppid()}\n")
         os.utime(lock, (1, 1))  # All files of the new container are newer.
-        assert not is_warned_on_start(nodes, new_tally(), caplog)
-
-
-def test_a_second_node_warns_if_another_module_was_edited(nodes, tmp_path, monkeypatch, caplog):
-    nodes.start(objects=[new_tally()])
-    helper = tmp_path / "edited.py"
-    helper.touch()
-    class_in(helper, monkeypatch)
-    edited_at_s = (nodes.site.data("n1") / LOCK_NAME).stat().st_mtime + 1
-    os.utime(helper, (edited_at_s, edited_at_s))
-    assert is_warned_on_start(nodes, new_tally(), caplog)
-
-
-def test_a_second_node_warns_if_its_class_has_no_file(nodes, monkeypatch, caplog):
-    nodes.start(objects=[class_in(None, monkeypatch)])
-    assert is_warned_on_start(nodes, class_in(None, monkeypatch), caplog)
+        assert not nodes.start(objects=[new_tally()]).is_running
 
 
 def test_the_other_servers_answer_for_a_leader_whose_class_was_reloaded(nodes):
