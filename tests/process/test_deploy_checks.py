@@ -85,3 +85,15 @@ def test_file_with_a_relative_import_gets_its_name_as_a_module(tmp_path):
     (tmp_path / "app" / "club.py").write_text("from . import models")
     command = sys.executable, "-m", "tfraft", "check-class", "app/club.py:Club"
     assert "app.club:Club" in subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stderr
+
+
+def test_renamed_class_does_not_pass_as_a_new_one(tmp_path):
+    old = f"{ROOT}/examples/ledger/ledger_v2.py:Ledger"
+    source = "from tfraft import Replicated\nclass Bank(Replicated):\n    accounts: dict[str, int]"
+    (tmp_path / "renamed.py").write_text(source)
+    with Site(tmp_path) as site:
+        site.found("n1", CALM, "--objects", old).wait_until_it_leads()
+        with import_classes([old])[0].connect(site.address("n1"), timeout_s=DEADLINE_S) as ledger:
+            ledger.deposit.blocking("ada", 3)
+        check = site.tf_raft("check-class", f"{tmp_path}/renamed.py:Bank", "--allow-new", at="n1")
+        assert (check.returncode, 'name="Ledger"' in check.stdout) == (5, True)

@@ -61,6 +61,15 @@ def stored_objects(client: Client) -> list[str]:
     return sorted(name.decode(errors="replace") for name in names)
 
 
+def copy_outlines(client: Client) -> Database:
+    """The main hash of each object, and the keys of its other hashes without their entries."""
+    database = Database()
+    for key in client.scan_iter(PREFIX + b"*", BATCH_ENTRIES, "hash"):
+        is_main_hash = b":" not in key.removeprefix(PREFIX)
+        database.put(key, (_read_hash(client, key) or b"") if is_main_hash else b"")
+    return database
+
+
 def _read_object(client: Client, name: str) -> dict[bytes, Value]:
     first_key = PREFIX + name.encode()
     escaped = re.sub(rb"[][*?\\]", rb"\\\g<0>", first_key)  # A backslash before each special character of a pattern.

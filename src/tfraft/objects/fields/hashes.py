@@ -21,6 +21,9 @@ class DatabaseView(Protocol):
     def deadline_of(self, key: bytes) -> int | None:
         """When a key expires."""
 
+    def keys(self) -> Iterator[bytes]:
+        """All keys. Those that pending writes have added may be missing."""
+
 
 class ChangedHash(Overlay):
     """The hash at `key`, with changes on top of it. The database itself is not changed."""

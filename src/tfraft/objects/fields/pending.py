@@ -3,6 +3,8 @@
 A batch of calls collects its writes here, so that the log gets one command for each hash instead of one for each call.
 """
 
+from collections.abc import Iterator
+
 from tfraft.objects.fields.hashes import ChangedHash, DatabaseView
 from tfraft.store.types.values import HashValue, Value
 
@@ -32,6 +34,9 @@ class PendingWrites:
 
     def deadline_of(self, key: bytes) -> int | None:
         return self._base.deadline_of(key)
+
+    def keys(self) -> Iterator[bytes]:
+        return self._base.keys()
 
     def can_merge(self, writes: Writes) -> bool:
         """Whether none of the written keys has a time to live.

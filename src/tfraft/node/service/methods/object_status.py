@@ -16,19 +16,20 @@ def object_statuses(
     """The status of each class of `methods`. No code of the user is run."""
     if is_catching_up:  # The data may be missing, or those of an earlier class.
         return [ObjectStatus(declared.name, ObjectCondition.UNKNOWN) for declared in methods.types.values()]
-    return [_status_of(declared, methods.migrations.get(name), database) for name, declared in methods.types.items()]
+    return [_status_of(declared, methods, database) for declared in methods.types.values()]
 
 
-def _status_of(declared: ObjectType, migration: Migration | None, database: DatabaseView) -> ObjectStatus:
+def _status_of(declared: ObjectType, methods: MethodRunner, database: DatabaseView) -> ObjectStatus:
     name = declared.name
     try:
         schema = stored_schema(database, name.encode())
         if 0 < schema < declared.schema:
-            return _status_of_migration(name, migration)
+            return _status_of_migration(name, methods.migrations.get(name.encode()))
         if schema > declared.schema:
             reason = f"the data have schema {schema}, and the class only {declared.schema}"
             return ObjectStatus(name, ObjectCondition.OUTDATED, reason)
         refusal = refusal_of(declared, compare_with_data(declared, database))
+        refusal = refusal or methods.needs.renamed.refusal_of(declared, database)
     except TypeMismatch as error:  # A Redis client has overwritten the data.
         refusal = error
     if refusal is not None:
