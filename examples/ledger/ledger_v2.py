@@ -15,10 +15,9 @@ class Account:
 class Ledger(Replicated, schema=2):
     accounts: MutableMapping[str, Account]
 
-    def migrate(self, old: OldData) -> None:
-        if old.schema < 2:
-            for name, balance in old.take("accounts", MutableMapping[str, int]).items():
-                self.accounts[name] = Account(balance)
+    def migrate_to_2(self, old: OldData) -> None:
+        for name, balance in old.take("accounts", MutableMapping[str, int]).items():
+            self.accounts[name] = Account(balance)
 
     @command
     def deposit(self, account: str, amount: int) -> int:
