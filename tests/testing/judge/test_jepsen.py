@@ -143,6 +143,15 @@ def test_value_of_a_refused_write_is_no_initial_value(check, attempt):
     assert check(call(*attempt, outcome="fail") + read("3"))[0] == ExitCode.VIOLATION
 
 
+def test_failed_call_needs_no_valid_value(check):
+    assert check(call("write", "1") + call("cas", "nil", outcome="fail") + read("1"))[0] == ExitCode.OK
+
+
+def test_read_that_is_invoked_with_its_pair_is_refused():
+    with pytest.raises(SettingError, match="may be a value, or a key and its value"):
+        recording_in(call("write", "[1 1]") + call("write", "[2 2]") + call("read", "[1 1]"))
+
+
 def test_failure_is_not_blamed_on_a_read_of_the_initial_value(check):
     code, lines = check(read("0") + call("write", "1") + call("write", "2") + read("1"))
     assert (code, 'the reply "1"' in lines[0]) == (ExitCode.VIOLATION, True)
