@@ -67,5 +67,5 @@ async def test_debug_object_shows_the_encoding() -> None:
         reply = await client.replies_to(requests("SET k 1\nDEBUG OBJECT k\nDEBUG PROTOCOL x"))
         one.gateway.refusals = [Answer(AnswerStatus.NOT_LEADER)]
         assert await client.replies_to(requests("DEBUG OBJECT k")) == b"-CLUSTERDOWN No Raft leader\r\n"
-        assert b" encoding:int " in reply
+        assert b" encoding:int\r\n" in reply
         assert b"-ERR Wrong protocol type name." in reply

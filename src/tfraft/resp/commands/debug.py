@@ -98,7 +98,7 @@ def _object_description(reply: bytes) -> bytes:
         return _NO_SUCH_KEY
     if not isinstance(encoding, bytes):
         return reply
-    return replies.simple(b"Value at:0x0 refcount:1 encoding:%b lru:0 lru_seconds_idle:0" % encoding)
+    return replies.simple(b"Value at:0x0 refcount:1 encoding:%b" % encoding)
 
 
 @command("DEBUG DIGEST", arity=2, flags="noscript loading stale fast no_multi", rank=Rank.ADMIN, order=Order.READ)
