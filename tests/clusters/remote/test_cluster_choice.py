@@ -1,6 +1,7 @@
 """Which cluster a new client uses if its addresses lead to several."""
 
 import asyncio
+import socket
 from contextlib import asynccontextmanager
 
 import pytest
@@ -8,7 +9,7 @@ import pytest
 from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tests.support.systems import TAKES_SECONDS
-from tfraft import SettingError, aconnect
+from tfraft import SettingError, Unavailable, aconnect
 from tfraft.clusters.remote import connection
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.clusters.remote.followed_server import FollowedServer
@@ -71,3 +72,12 @@ async def test_cluster_that_answers_first_does_not_win(monkeypatch):
 
         monkeypatch.setattr(FollowedServer, "identify", identify_from_afar)
         assert await chosen_by_client(list(addresses.values())) == OURS
+
+
+async def test_frozen_server_that_is_no_member_prevents_a_choice():
+    async with Hosted("a") as ours:
+        await ours.leader()
+        with socket.create_server(("127.0.0.1", 0)) as frozen:
+            address = f"127.0.0.1:{frozen.getsockname()[1]}"
+            with pytest.raises(Unavailable, match=f"{address} does not answer, and may be of another cluster"):
+                await aconnect([address, ours.address("a")], timeout_s=0.5)
