@@ -1,6 +1,5 @@
 """Adds a port for Redis clients to the server of a node. Both ports open and close together."""
 
-import asyncio
 from typing import Final
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
@@ -20,6 +19,7 @@ from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
 from tfraft.resp.script_commands import script_server
 from tfraft.resp.server import RespServer
 from tfraft.server.config.addresses import host_of, port_of
+from tfraft.system.freeze import Freeze, running_loop
 
 SLOW_PIPELINE_S: Final = 6.0
 """How long a stopping server waits for a pipeline of slow scripts. This must be less than `STOP_TIMEOUT_S`."""
@@ -33,7 +33,7 @@ class RedisPort:
 
     `ask` looks up the Redis address of another node, for CLUSTER and SENTINEL. `guard` authenticates clients.
     `advertised` is how this server describes itself. The memory `budget` for large requests is shared with the port for
-    servers. `RespLimits` describes the other fields."""
+    servers. The port stands still while `freeze` is on. `RespLimits` describes the other fields."""
 
     listen: str
     ask: GetAddress
@@ -43,6 +43,7 @@ class RedisPort:
     notify_keyspace_events: str = ""
     disconnect_on_outage: bool = False
     budget: RequestBudget | None = None
+    freeze: Freeze | None = None
 
 
 class RedisListener:
@@ -91,7 +92,8 @@ class RedisListener:
     async def start(self, handler: Handler) -> None:
         """Open both ports. Raises SettingError if one is taken; then neither is open."""
         assert isinstance(handler, RaftNode), "the Redis server needs the status of the node, too"
-        loop = asyncio.get_running_loop()
+        freeze = self._port.freeze
+        loop = running_loop(freeze)
         gateway = NodeGateway(handler, self._connect, leader_wait_s(self._config.election_timeout_s), loop)
         redis = RespServer(
             host_of(self._port.listen),
@@ -103,6 +105,7 @@ class RedisListener:
             guard=self._port.guard,
             advertised=self._port.advertised,
             budget=self._port.budget,
+            freeze=freeze,
         )
         await self._server.start(_PubSubHandler(handler, redis.subscribers))
         try:

@@ -7,6 +7,7 @@ from time import sleep
 import pytest
 
 from tests.support.cluster_lab import BOTH_KINDS, leader_after, leader_of, others, run, until
+from tests.support.recorder import eventually
 from tests.support.systems import TAKES_SECONDS
 from tfraft.clusters.cluster import Cluster, NodeState
 from tfraft.clusters.local.memory import MemoryCluster
@@ -14,6 +15,7 @@ from tfraft.clusters.local.processes import TcpCluster
 from tfraft.clusters.local.slow_motion import ScaledClock, ScaledLoop
 from tfraft.core.config import IN_PROCESS
 from tfraft.errors import LockNotAcquired, SettingError
+from tfraft.system.freeze import Freeze
 
 pytestmark = TAKES_SECONDS
 
@@ -121,16 +123,17 @@ async def test_changing_the_pace_without_slow_motion_is_refused() -> None:
 
 @pytest.mark.virtual_time
 async def test_paused_event_loop_runs_its_callbacks_in_order_after_it_resumes() -> None:
-    loop = ScaledLoop(ScaledClock())
+    freeze = Freeze()
+    loop = ScaledLoop(ScaledClock(), freeze)
     done: list[int] = []
-    loop.pause()
+    freeze.begin()
     loop.call_soon(done.append, 1)
     cancelled = loop.call_at(loop.time(), done.append, 9)
     cancelled.cancel()
     loop.call_at(loop.time() + 0.001, done.append, 2)
     await asyncio.sleep(0.05)
     assert done == []
-    loop.resume()
+    freeze.end()
     assert done == [1, 2]
 
 
@@ -148,3 +151,56 @@ async def test_a_save_that_takes_longer_than_the_election_timeout_causes_no_elec
             patch.setattr(os, "fsync", slow_fsync)
             await cluster.set("a", 2)
         assert leader_of(cluster) == before
+
+
+async def redis_connection(cluster, node):
+    host, _, port = next(member.redis for member in cluster.members if member.server_id == node).rpartition(":")
+    return await asyncio.open_connection(host, int(port))
+
+
+async def pass_time(cluster):
+    """Longer than any timeout in the tests below, by the clock that the port of a node uses."""
+    await cluster.as_client().blpop(["nothing"], 0.3)
+
+
+async def test_redis_port_of_a_paused_node_answers_only_when_it_resumes():
+    async with MemoryCluster(3, slow_motion=True, redis_port=0) as cluster:
+        node = others(cluster)[0]
+        await cluster.pause_node(node)
+        reader, writer = await redis_connection(cluster, node)
+        writer.write(b"PING\r\nSET a 1\r\n")
+        reply = asyncio.create_task(reader.readexactly(12))
+        await pass_time(cluster)
+        assert (reply.done(), await cluster.get("a")) == (False, None)
+        await cluster.resume_node(node)
+        assert await reply == b"+PONG\r\n+OK\r\n"
+        writer.close()
+
+
+async def test_wait_at_a_paused_node_does_not_time_out():
+    async with MemoryCluster(3, slow_motion=True, redis_port=0) as cluster:
+        node = others(cluster)[0]
+        reader, writer = await redis_connection(cluster, node)
+        writer.write(b"BLPOP q 0.2\r\n")
+        reply = asyncio.create_task(reader.readline())
+        await eventually(lambda: reply.done() or cluster.machine_of(node).waiting_tickets)
+        await cluster.pause_node(node)
+        was_done = reply.done()
+        await pass_time(cluster)
+        assert reply.done() == was_done
+        await cluster.resume_node(node)
+        assert await reply == b"*-1\r\n"
+        writer.close()
+
+
+async def test_paused_node_that_is_killed_executes_nothing_of_its_input():
+    async with MemoryCluster(3, slow_motion=True, redis_port=0) as cluster:
+        node = others(cluster)[0]
+        await cluster.pause_node(node)
+        _, writer = await redis_connection(cluster, node)
+        writer.write(b"SET a 1\r\n")
+        await pass_time(cluster)
+        await cluster.kill_node(node)
+        await pass_time(cluster)
+        assert await cluster.get("a") is None
+        writer.close()

@@ -1,7 +1,7 @@
-"""Slow motion: lets time run slower for the nodes of this process, or pauses a node.
+"""Slow motion: lets time run slower for the nodes of this process, or stops it for one node.
 
-All activity of a node is started by a timer or a callback of its event loop. So it is enough to give each node a
-`ScaledLoop`, which wraps the real loop. All these loops share one `ScaledClock`.
+Each node gets a `ScaledLoop`, which wraps the real loop. All these loops share one `ScaledClock`. To pause a node, its
+`Freeze` holds back the callbacks of that loop, the input of its `FreezableServer`, its links and its Redis port.
 """
 
 import asyncio
@@ -11,8 +11,11 @@ from typing import Final
 
 from tfraft.adapters.state.state_manager_wrapper import StateManagerWrapper
 from tfraft.core.effects import Save
+from tfraft.core.messages import Message
+from tfraft.core.requests import NodeRequest
 from tfraft.errors import SettingError, TfRaftError
-from tfraft.ports import OnSaved, StateManager
+from tfraft.ports import Handler, OnAnswer, OnReply, OnSaved, Server, StateManager
+from tfraft.system.freeze import Freeze
 
 SLOWEST: Final = 0.001
 """The lowest speed of the clock. Real time is 1."""
@@ -79,12 +82,12 @@ class ScaledClock:
 
 
 class ScaledLoop:
-    """The event loop of a node. While the node is paused its callbacks are collected; they run when it continues."""
+    """The event loop of a node. While `freeze` is on, its callbacks wait."""
 
-    def __init__(self, clock: ScaledClock) -> None:
+    def __init__(self, clock: ScaledClock, freeze: Freeze) -> None:
         self._clock = clock
         self._loop = asyncio.get_running_loop()
-        self._paused_callbacks: list[Callable[[], None]] | None = None
+        self._run = freeze.run
 
     def time(self) -> float:
         """The time of the nodes' clock."""
@@ -100,22 +103,38 @@ class ScaledLoop:
         timer.wait()
         return timer
 
-    def pause(self) -> None:
-        """Pause the node."""
-        self._paused_callbacks = []
 
-    def resume(self) -> None:
-        """Let the node continue, beginning with the collected callbacks in order."""
-        callbacks = self._paused_callbacks or []
-        self._paused_callbacks = None
-        for callback in callbacks:
-            callback()
+class FreezableServer:
+    """Wraps the `server` of a node. While `freeze` is on, its input waits, as in the socket of a paused process."""
 
-    def _run(self, callback: Callable[..., object], *args: object) -> None:
-        if self._paused_callbacks is None:
-            callback(*args)
-        else:
-            self._paused_callbacks.append(lambda: self._run(callback, *args))
+    def __init__(self, server: Server, freeze: Freeze) -> None:
+        self._server = server
+        self._freeze = freeze
+
+    @property
+    def address(self) -> str:
+        """See `Server`."""
+        return self._server.address
+
+    async def start(self, handler: Handler) -> None:
+        """See `Server`."""
+        await self._server.start(_FreezableHandler(handler, self._freeze))
+
+    async def stop(self) -> None:
+        """See `Server`."""
+        await self._server.stop()
+
+
+class _FreezableHandler:
+    def __init__(self, handler: Handler, freeze: Freeze) -> None:
+        self._handler = handler
+        self._freeze = freeze
+
+    def receive(self, message: Message, on_reply: OnReply | None = None) -> None:
+        self._freeze.receive(self._handler.receive, message, on_reply)
+
+    def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
+        self._freeze.receive(self._handler.request, request, on_answer)
 
 
 class ScaledTimer:
