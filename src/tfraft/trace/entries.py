@@ -14,6 +14,8 @@ from tfraft.store.transactions import split_commands
 
 LONGEST_TEXT: Final = 60
 MAX_TEXTS: Final = 5
+LOG_TIME_ADVANCES: Final = "log time advances"
+"""The description of an empty command (see `node/log_time.py`)."""
 _MAX_WRITES: Final = 20
 """The maximum number of writes that are shown for a script. More would not fit into any description."""
 _SHA: Final = re.compile(rb"[0-9a-f]{40}")
@@ -55,7 +57,7 @@ def describe_entry(kind: EntryKind, data: bytes, longest: int = LONGEST_TEXT) ->
 def _command(data: bytes, longest: int) -> str:
     """The words of a command; if several commands share the entry, those of the first one."""
     if not data:
-        return "log time advances"
+        return LOG_TIME_ADVANCES
     first, *others = split_commands(data)
     if not others:
         return _words(first, longest)

@@ -10,6 +10,7 @@ import pytest
 from tests.cli.transcript import Shell, lines
 from tests.support.cluster_lab import make, run
 from tfraft.cli.prompt.event_watcher import EventWatcher
+from tfraft.cli.prompt.verbs.log import describe
 from tfraft.clusters.cluster import NodeState
 from tfraft.node.reporting.status import LogEntry, NodeStatus, ObjectStatus, PeerStatus
 from tfraft.store import codec
@@ -84,7 +85,7 @@ def test_status_shows_that_there_is_no_leader(shell: Shell) -> None:
 
 def test_status_shows_a_node_that_has_no_vote(shell: Shell) -> None:
     shell.cluster.states["n4"] = NodeState.RUNNING
-    assert lines(shell.type("STATUS"))[4].startswith("n4 follower 1 1 1 1 – no vote, no contact yet")
+    assert lines(shell.type("STATUS"))[4].startswith("n4 follower 1 1 1 1 – not a member")
 
 
 def test_status_shows_how_far_a_follower_is_behind(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -274,3 +275,28 @@ def test_status_is_not_ok_while_a_deploy_must_stop_or_wait(shell, monkeypatch, c
     shown = lines(shell.type("STATUS"))
     assert f"n1 ★ leader 1 1 1 1 1 {row} n2 follower" in " ".join(shown)
     assert shown[-1].partition(" · ")[0] == summary
+
+
+def test_log_explains_an_empty_command():
+    assert describe(LogEntry(4, 1, "command", b"")) == "(log time advances)"
+
+
+def test_status_claims_no_lag_for_a_node_that_a_new_leader_has_not_reached(shell, monkeypatch):
+    def change(status):
+        if status.role != "leader":
+            return status
+        return replace(status, current_term=2, peers=[replace(peer, match_index=0) for peer in status.peers])
+
+    change_status(shell, monkeypatch, change)
+    assert lines(shell.type("STATUS"))[2].endswith(" 0 no contact yet")
+
+
+def test_status_shows_a_node_whose_add_was_not_completed(shell, monkeypatch):
+    def change(status):
+        if status.server_id == "n3":
+            return replace(status, voters={}, catching_up=True, last_applied=0)
+        peers = [peer for peer in status.peers if peer.server_id != "n3"]
+        return replace(status, voters={"n1": "n1", "n2": "n2"}, peers=peers)
+
+    change_status(shell, monkeypatch, change)
+    assert lines(shell.type("STATUS"))[3].endswith("not a member")

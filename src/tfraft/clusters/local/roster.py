@@ -12,7 +12,7 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.leadership import Leadership
 from tfraft.core.configuration import Configuration, ServerId, quorum_size
 from tfraft.errors import SettingError, for_local_cluster
-from tfraft.node.reporting.status import Event, EventKind
+from tfraft.node.reporting.status import Event, EventKind, NodeStatus
 
 ALIVE: Final = (NodeState.RUNNING, NodeState.PAUSED)
 
@@ -44,13 +44,19 @@ class Roster:
         self._leadership = Leadership()
         self._observers: list[Callable[[Event], None]] = []
         self._highest_number = 0
+        self._configuration: Configuration | None = None
+        self._recency = (0, 0)
+        """The term and the index of the last entry in the log from which `_configuration` is."""
 
     # --- The nodes ---
 
     @property
     def members(self) -> tuple[Member, ...]:
         """All nodes, ordered by number."""
-        return tuple(self._members.values())
+        if self._configuration is None:
+            return tuple(self._members.values())
+        voters = self._configuration.ids
+        return tuple(replace(member, has_vote=member.server_id in voters) for member in self._members.values())
 
     @property
     def addresses(self) -> dict[ServerId, str]:
@@ -97,22 +103,30 @@ class Roster:
 
     @property
     def configuration(self) -> Configuration:
-        """All nodes as voters, since the roster does not know which are learners."""
-        return Configuration.of(list(self._members))
+        """The voters according to `note_status`; before that, all nodes."""
+        return self._configuration or Configuration.of(list(self._members))
+
+    def note_status(self, status: NodeStatus) -> None:
+        """Take the voters from the status of a node, unless it is outdated."""
+        recency = (status.last_term, status.last_index)
+        if status.voters and recency >= self._recency:
+            self._recency = recency
+            self._configuration = Configuration.of(status.voters, old_voters=status.old_voters)
 
     def describe_missing(self, *, is_partitioned: bool = False) -> str:
-        """Which nodes are not running, and whether the rest is a quorum; empty if all are running.
+        """Which nodes are not running, and whether the other voters are a quorum; empty if all nodes are running.
 
         If the network `is_partitioned`, the running nodes may still be no quorum, so the text does not claim one."""
         absent = [member.server_id for member in self.members if member.state is not NodeState.RUNNING]
         if not absent:
             return ""
-        total = len(self._members)
-        can_serve = self.configuration.can_serve
-        remaining = total - len(absent)
-        text = f"{' '.join(absent)} not running, {remaining} of {total} left"
-        if not can_serve(self.running):
-            return f"{text}: no quorum, which is {quorum_size(can_serve, self._members)}"
+        configuration = self.configuration
+        voters = configuration.ids
+        text = f"{' '.join(absent)} not running, {len(set(voters) & set(self.running))} of {len(voters)} left"
+        if not configuration.can_serve(self.running):
+            if configuration.is_joint:
+                return f"{text}: no quorum, which needs a majority of both the old and the new voters"
+            return f"{text}: no quorum, which is {quorum_size(configuration.can_serve, voters)}"
         return text if is_partitioned else f"{text}: still a quorum"
 
     # --- State changes ---

@@ -78,7 +78,8 @@ async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int
 
 def _reached_index(status: NodeStatus, peer: PeerStatus) -> int:
     """The index up to which a follower has stored the log. If it reports that it lags, only applied entries count."""
-    return min(peer.match_index, status.last_applied) if status.is_behind or status.catching_up else peer.match_index
+    stored_index = max(peer.match_index, status.commit_index)  # A new leader begins with a match index of 0.
+    return min(stored_index, status.last_applied) if status.is_behind or status.catching_up else stored_index
 
 
 def _table(cluster_health: ClusterHealth, goal_index: int) -> Table:
@@ -132,7 +133,9 @@ def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match_index)
         health = _health(status, cluster_health, peers.get(server_id), goal_index)
         health = _with_problems(health, status, cluster_health)
-        if server_id not in cluster_health.voters:
+        if leader is not None and server_id not in {leader.server_id, *peers, *members_of(leader)}:
+            health = "not a member"  # As after an ADD that was not completed.
+        elif server_id not in {*cluster_health.voters, *cluster_health.old_voters}:
             is_learner = leader is not None and server_id in leader.learners
             health = f"{'learner' if is_learner else 'no vote'}, {health}"
         yield TableRow((server_id, status.role, *numbers, health), "leader" if is_leader else "")
@@ -181,6 +184,8 @@ def _health(status: NodeStatus, cluster_health: ClusterHealth, peer: PeerStatus 
         return f"receiving a snapshot: {percent} % of {peer.snapshot_bytes:,} bytes"
     if peer.heard_s > SILENT_S:
         return f"no contact for {peer.heard_s:.1f} s"
+    if status.current_term < leader.current_term:  # The leader counts the time from its election.
+        return "no contact yet"
     if status.repairing:
         return "its disk is being repaired: no vote"
     reached_index = _reached_index(status, peer)
