@@ -34,6 +34,7 @@ SHOWN = {
     "docs/prompt.md": ("$ printf", "n2★ t1> "),
     "docs/queues.md": ("listen ", "    default-server ", "rediss://"),
     "docs/redis.md": ("127.0.0.1:", "redis  ", "n1 accepts"),
+    "docs/reference/grpc.md": ("$ grpcurl", "$ export"),
     "docs/reference/redis.md": ("127.0.0.1:",),
     "docs/reference/servers.md": ("raft.write ",),
     "docs/reference/course.md": ("What happened",),
@@ -43,7 +44,7 @@ SHOWN = {
     "docs/testing.md": ("run  ",),
 }
 """How the blocks begin that show what a program says: `test_shown.py` or the test of the page compares it."""
-ELSEWHERE = {"curl", "dask", "docker", "kubectl", "redis-cli", "systemctl", "useradd"}
+ELSEWHERE = {"curl", "dask", "docker", "grpcurl", "kubectl", "redis-cli", "systemctl", "useradd"}
 """Commands that not every machine has; their options are looked at where they are."""
 
 

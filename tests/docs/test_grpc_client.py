@@ -1,4 +1,4 @@
-"""A client that follows "A gRPC client in any language", with none of our client code."""
+"""A client that follows "A client in any language" in docs/reference/grpc.md, with none of our client code."""
 
 import re
 
@@ -13,7 +13,7 @@ from tfraft.adapters.network import raft_pb2 as pb
 pytestmark = pytest.mark.ci
 
 
-@pytest.mark.parametrize("page", ["docs/from-typescript.md", "src/tfraft/adapters/network/raft.proto"])
+@pytest.mark.parametrize("page", ["docs/reference/grpc.md", "src/tfraft/adapters/network/raft.proto"])
 async def test_the_printed_query_reads_a_write_that_was_sent_twice(page):
     printed = re.search(r"92( [0-9a-f]{2})+", (ROOT / page).read_text("utf-8"))[0]
 

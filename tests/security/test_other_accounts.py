@@ -6,7 +6,9 @@ from contextlib import asynccontextmanager, closing
 from urllib.parse import urlsplit
 
 import pytest
+from grpc.aio import AioRpcError
 
+from tests.adapters.network.grpc_lab import reflect
 from tests.adapters.network.tcp_lab import serving
 from tests.dashboard.browser import Browser
 from tests.support.accounts import REFUSAL, needs_accounts
@@ -61,6 +63,13 @@ async def test_port_for_servers_refuses_only_another_account(kind, call, strange
 async def test_insecure_port_for_servers_accepts_another_account(kind, call, stranger):
     async with serving(Recorder(), kind(insecure=True)) as server, stranger.proxy(server.address) as proxy:
         await call(proxy.address)
+
+
+@pytest.mark.parametrize("kind", [TcpServer, GrpcServer])
+async def test_reflection_refuses_another_account(kind, stranger):
+    async with serving(Recorder(), kind()) as server, stranger.proxy(server.address) as proxy:
+        with pytest.raises(AioRpcError, match=REFUSAL):
+            await reflect(proxy.address, list_services="")
 
 
 async def test_another_account_logs_in_with_a_password(stranger, tmp_path, monkeypatch):

@@ -1,12 +1,15 @@
 """Servers and clients over real gRPC, for the tests of that transport."""
 
+import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 import grpc
 import pytest
 from grpc import StatusCode
+from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest
+from grpc_reflection.v1alpha.reflection_pb2_grpc import ServerReflectionStub
 
 from tests.support.recorder import Recorder
 from tfraft.adapters.network import raft_pb2 as pb
@@ -53,6 +56,15 @@ async def raw_client(address: str) -> "AsyncIterator[RaftNodeAsyncStub]":
     """A plain gRPC stub for raft.proto, without our client code."""
     async with grpc.aio.insecure_channel(address) as channel:
         yield RaftNodeStub(channel)
+
+
+async def reflect(address, metadata=(), **question):
+    """The server's answer to one request for reflection."""
+    async with grpc.aio.insecure_channel(address) as channel:
+        call = ServerReflectionStub(channel).ServerReflectionInfo(metadata=metadata)
+        with suppress(grpc.aio.AioRpcError, asyncio.InvalidStateError):  # `read` reports why the call has ended.
+            await call.write(ServerReflectionRequest(**question))
+        return await call.read()
 
 
 @asynccontextmanager
