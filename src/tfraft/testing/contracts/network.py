@@ -18,6 +18,9 @@ from tfraft.ports import PeerConnection, Server
 from tfraft.testing.contracts.traffic import ANSWERS, MESSAGES, REQUESTS, heartbeat
 from tfraft.testing.recorder import DEADLINE_S, Recorder, eventually
 
+PENDING_REQUEST_S = DEADLINE_S / 2
+"""How long a request may take to end after its server or its connection has closed."""
+
 
 async def started(network: "NetworkContract", handler: Recorder, address: str = "") -> Server:
     """Create and start a server that passes what it receives to `handler`."""
@@ -43,6 +46,18 @@ async def connected(network: "NetworkContract", handler: Recorder) -> AsyncItera
     finally:
         await peer.close()
         await server.stop()
+
+
+async def expect_timeout(request: "asyncio.Task[Answer]", method: str) -> None:
+    """Fail, with the rule, unless the call of `method` has ended this pending request."""
+    rule = f"{method} must end each pending request at once, with Answer(AnswerStatus.TIMEOUT)"
+    await asyncio.wait([request], timeout=PENDING_REQUEST_S)
+    if not request.done():
+        request.cancel()
+        pytest.fail(f"{rule}, but one is still waiting after {PENDING_REQUEST_S:g} s")
+    if request.cancelled():
+        pytest.fail(f"{rule}, but one was cancelled")
+    assert request.result() == Answer(AnswerStatus.TIMEOUT), rule
 
 
 def replicating(messages: list[Message]) -> list[Message]:
@@ -329,7 +344,7 @@ class NetworkContract:
                 task = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
                 await received.until(lambda: received.requests)
                 await server.stop()
-                assert await task == Answer(AnswerStatus.TIMEOUT)
+                await expect_timeout(task, "Server.stop")
 
         self.run(scenario())
 
@@ -355,7 +370,7 @@ class NetworkContract:
                 task = asyncio.create_task(peer.request(REQUESTS[0], 3_600))
                 await received.until(lambda: received.requests)
                 await peer.close()
-                assert await task == Answer(AnswerStatus.TIMEOUT)
+                await expect_timeout(task, "PeerConnection.close")
 
         self.run(scenario())
 
