@@ -80,7 +80,9 @@ class Server(Protocol):
         """Start passing everything that arrives to `handler`. Raises TfRaftError if the address is in use."""
 
     async def stop(self) -> None:
-        """Stop receiving and release the address. Further calls have no effect."""
+        """Stop receiving and release the address. Further calls have no effect.
+
+        Answers that were already given still arrive. Other pending requests end at once with TIMEOUT."""
 
 
 class PeerConnection(Protocol):
@@ -102,7 +104,9 @@ class PeerConnection(Protocol):
         the request, or TIMEOUT if that is unknown."""
 
     async def close(self) -> None:
-        """Close the connection. After that, `send` has no effect."""
+        """Close the connection, and end its pending requests at once with TIMEOUT. Further calls have no effect.
+
+        After that, `send` has no effect, and `request` returns NOT_LEADER."""
 
 
 def partial_reads_of(connection: PeerConnection | None) -> int:
@@ -285,6 +289,31 @@ OnSnapshot = Callable[[Snapshot | TfRaftError], None]
 """Receives a durable snapshot, or the error."""
 OnRead = Callable[[bytes | None], None]
 """Receives a part of a snapshot, or None."""
+
+
+class OwnNetwork(Protocol):
+    """Creates your network adapters, for `NetworkContract`, `MemoryCluster` and `tf-raft start`."""
+
+    def server(self, address: str) -> Server:
+        """A new server that has not started yet, at `address`, or at any free one if that is empty."""
+
+    def connect(self, server_id: ServerId, address: str) -> PeerConnection:
+        """A new connection to the server at `address`."""
+
+
+class OwnState(Protocol):
+    """Creates your state adapters, for `StateManagerContract`, `MemoryCluster` and `tf-raft start`."""
+
+    def create(self, directory: Path) -> StateManager:
+        """A new manager that has not loaded yet. Each call with the same `directory` is a restart of one server."""
+
+
+@runtime_checkable
+class OwnSnapshots(Protocol):
+    """An `OwnState` that also creates your snapshot stores. Without this method, nodes use a `FileSnapshotStore`."""
+
+    def create_snapshots(self, directory: Path) -> SnapshotStore:
+        """A new store that has not loaded yet. Its `directory` is not that of the state manager."""
 
 
 @runtime_checkable

@@ -8,6 +8,7 @@ import sys
 import pytest
 
 import tfraft
+from tests.docs.blocks import the_block
 from tests.support.project import ROOT, syntax_tree
 
 FOLDER = ROOT / "examples" / "adapters"
@@ -44,3 +45,16 @@ def test_a_cluster_on_these_adapters_keeps_its_data(tmp_path):
 def test_no_public_name_needs_pytest(tmp_path):
     done = python("-c", "import sys; sys.modules['pytest'] = None; from tfraft import *", cwd=tmp_path)
     assert (done.returncode, done.stderr) == (0, "")
+
+
+@pytest.mark.process
+def test_the_command_of_the_guide_runs_the_prompt_and_continues_after_a_restart(tmp_path):
+    project = shutil.copytree(FOLDER, tmp_path / "my project")
+    _, *words = the_block("docs/adapters.md", "tf-raft start").text.split()
+    command = [sys.executable, "-m", "tfraft", *words, "--data", "my data"]
+    script = "INCR runs\nKILL n1\nINCR runs\nSTART n1\n"
+    runs = [
+        subprocess.run(command, cwd=project, input=script, capture_output=True, text=True, timeout=200) for _ in "12"
+    ]
+    assert [line for run in runs for line in run.stdout.splitlines() if line.isdigit()] == ["1", "2", "3", "4"]
+    assert "tf-raft start unix_network.py:Unix --state sqlite_state.py:Sqlite --data" in runs[0].stderr

@@ -1,11 +1,13 @@
 """Slow motion: lets time run slower for the nodes of this process, or stops it for one node.
 
 Each node gets a `ScaledLoop`, which wraps the real loop. All these loops share one `ScaledClock`. To pause a node, its
-`Freeze` holds back the callbacks of that loop, the input of its `FreezableServer`, its links and its Redis port.
+`Freeze` holds back the callbacks of that loop, the input of its `FreezableServer`, its disk, its links
+and its Redis port.
 """
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 from math import inf
 from typing import Final
 
@@ -102,6 +104,17 @@ class ScaledLoop:
         timer = ScaledTimer(self._clock, when, lambda: self._run(callback, *args))
         timer.wait()
         return timer
+
+
+class FreezableDisk(StateManagerWrapper):
+    """While `freeze` is on, the node does not learn that a save has ended."""
+
+    def __init__(self, state: StateManager, freeze: Freeze) -> None:
+        super().__init__(state)
+        self._freeze = freeze
+
+    def save(self, save: Save, on_saved: OnSaved) -> None:
+        self._state.save(save, partial(self._freeze.run, on_saved))
 
 
 class FreezableServer:

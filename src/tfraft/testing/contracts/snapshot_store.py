@@ -94,15 +94,19 @@ def found(new_store: NewStore) -> tuple[Snapshot | None, bytes]:
 
 
 class SnapshotStoreContract:
-    """The tests of a `SnapshotStore`. A subclass defines `create`."""
+    """The tests of a `SnapshotStore`. A subclass defines `create_snapshots`, or `create`."""
 
     def create(self, directory: Path) -> SnapshotStore:
         """A new store that has not loaded yet. Each call with the same `directory` is a restart of one server."""
         raise NotImplementedError(f"{type(self).__name__} needs a method create(self, directory)")
 
+    def create_snapshots(self, directory: Path) -> SnapshotStore:
+        """The same, for a class whose `create` makes the state manager."""
+        return self.create(directory)
+
     @pytest.fixture
     def new_store(self, tmp_path: Path) -> NewStore:
-        return partial(self.create, tmp_path)
+        return partial(self.create_snapshots, tmp_path)
 
     def test_a_new_store_has_no_snapshot(self, new_store: NewStore) -> None:
         assert found(new_store) == (None, b"")
