@@ -20,7 +20,6 @@ WORDS: Final = frozenset(
         "read|write|admin",
         "[list|new|check|debug|hint|answer|run|grade|package]",
         "[list|show|run]",
-        "memory|json|wal",
         "all|none|LIST",
         "all|none|list|NAME,…",
         "drawn|LIST",
