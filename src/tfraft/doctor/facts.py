@@ -60,7 +60,8 @@ class Facts:
                         refusal may end with its remedy in parentheses.
     waiting             The unanswered addresses at which a server without data waits to join a cluster.
     redis_ports         Whether the address of a server for Redis clients accepts a connection, if that was tried.
-    is_local            Whether it is a local cluster, as of `tf-raft start`."""
+    is_local            Whether it is a local cluster, as of `tf-raft start`.
+    is_manual           Whether its elections start only on request."""
 
     cluster: ClusterStatus
     silent: dict[ServerId, str] = field(default_factory=dict)
@@ -73,6 +74,7 @@ class Facts:
     redis_ports: dict[ServerId, bool] = field(default_factory=dict)
     is_local: bool = False
     waiting: tuple[str, ...] = ()
+    is_manual: bool = False
 
     @property
     def available_voters(self) -> tuple[ServerId, ...]:

@@ -74,6 +74,8 @@ async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
 
     Then collect them again for as long as they `may_change`, but for at most `WAIT_TIMEOUTS` election timeouts."""
     facts = await collect()
+    if facts.is_manual and facts.cluster.leader is None:
+        return facts
     timeout_s = max((status.election_timeout_s for status in facts.cluster.statuses.values()), default=0.0)
     now = asyncio.get_running_loop().time
     give_up_at_s = now() + WAIT_TIMEOUTS * timeout_s
@@ -123,6 +125,7 @@ async def facts_of(cluster: Cluster) -> Facts:
         starting=tuple(member.server_id for member in absent if member.state is NodeState.STARTING),
         refused=tuple(member.server_id for member in absent if member.state is NodeState.REFUSED),
         is_local=cluster.info.is_ours,
+        is_manual=cluster.info.is_manual,
     )
 
 

@@ -210,6 +210,7 @@ TERMS: Final = {
     "configuration": "4.1",
     "election": "3.4",
     "election timeout": "3.4",
+    **dict.fromkeys(("figure 8", "figure 3.7"), "3.6.2"),
     "follower": "3.4",
     "heartbeat": "3.4",
     "joint": "4.3",

@@ -17,6 +17,7 @@ from tfraft.adapters.network.wire.identity import Identity, LeaderInfo
 from tfraft.client.retry import NO_ANSWER, answered_anywhere, is_read
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.managed_cluster import ManagedCluster
+from tfraft.clusters.local.own_client import ManualClient
 from tfraft.clusters.local.ports import HOST, Ports
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.messages import Message
@@ -117,11 +118,15 @@ class ClientPort:
         task.add_done_callback(self._requests.discard)
 
     async def _forward(self, request: NodeRequest, on_answer: OnAnswer) -> None:
+        client = self._cluster.client
+        if isinstance(client, ManualClient) and (refusal := await client.refusal_of(request)):
+            on_answer(refusal)
+            return
         server_id = self._node_for(request)
         if server_id is None:
             on_answer(NO_ANSWER)
             return
-        answer = await self._cluster.client.ask_once(server_id, request, FORWARD_TIMEOUT_S)
+        answer = await client.ask_once(server_id, request, FORWARD_TIMEOUT_S)
         if answer.status is AnswerStatus.TIMEOUT and is_read(request):
             answer = NO_ANSWER  # After two timeouts, the client would not send this read to its only server again.
         on_answer(_without_hints(answer))

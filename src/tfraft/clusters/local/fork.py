@@ -16,7 +16,7 @@ from tfraft.clusters.local.slow_motion import SLOWEST
 
 FIRST_ELECTION_DELAY_S = 3.0
 """A fork starts in slow motion, so that its first election takes about this long to begin. That gives the user time to
-kill a node first."""
+kill a node first. With manual elections, there is no need for that."""
 
 
 class Fork(MemoryCluster):
@@ -40,8 +40,9 @@ class Fork(MemoryCluster):
             self._disks[server_id].snapshot = copy.snapshot
             self._disks[server_id].snapshot_data = copy.data
         assert self._clock is not None, "it has slow motion"
-        self._pace = max(SLOWEST, min(1.0, round(of._config.election_timeout_s / FIRST_ELECTION_DELAY_S, 3)))
-        self._clock.set_rate(self._pace)
+        if not self._is_manual:
+            self._pace = max(SLOWEST, min(1.0, round(of._config.election_timeout_s / FIRST_ELECTION_DELAY_S, 3)))
+            self._clock.set_rate(self._pace)
 
     def _first_nodes(self) -> Sequence[NodeRecord]:
         return [NodeRecord(server_id, started=True) for server_id in self._moment.disks]

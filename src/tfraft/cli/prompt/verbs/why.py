@@ -8,13 +8,17 @@ from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.election_progress import WIDTH
 from tfraft.errors import CommandError
 from tfraft.terminal.escapes import escaped
-from tfraft.trace.sections import TERMS, Section, sections_in, sections_of
+from tfraft.trace.sections import SECTIONS, TERMS, Section, sections_in, sections_of
 
 
 async def why(context: Context, args: list[str]) -> None:
     """Explain the sections of the latest events, or the requested one."""
     if args:
-        explain(context, find_sections(" ".join(args)))
+        sections = find_sections(" ".join(args))
+        explain(context, sections)
+        if SECTIONS["3.6.2"] in sections:
+            context.output.say("Figure 3.7 is Figure 8 of the Raft paper. This talk stages it:")
+            context.output.say("  tf-raft start memory 5 --manual --echo < examples/talks/figure_8.txt")
         return
     sections = sections_in(" ".join(event.section for event in context.watcher.latest))
     if not sections:
