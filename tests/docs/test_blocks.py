@@ -28,6 +28,7 @@ SHOWN = {
     "README.md": ("n2★ t1> ",),
     "docs/architecture.md": ("┌",),
     "docs/dashboard.md": ("$ token=", "$ printf"),
+    "docs/directing.md": ("> PARTITION",),
     "docs/histories.md": ("$ tf-raft check",),
     "docs/learn.md": ("What happened",),
     "docs/operations.md": ("$ printf", "$ tf-raft doctor"),

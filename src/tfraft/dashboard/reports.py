@@ -71,6 +71,7 @@ def _cluster(cluster: Cluster, name: str, cluster_health: ClusterHealth, can_for
         can_break=cluster.info.is_ours,
         can_fork=can_fork,
         has_slow_motion=cluster.info.has_slow_motion,
+        is_manual=cluster.info.is_manual,
         network=cluster.network,
         pace=cluster.pace,
     )

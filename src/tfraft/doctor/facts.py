@@ -61,7 +61,7 @@ class Facts:
     waiting             The unanswered addresses at which a server without data waits to join a cluster.
     redis_ports         Whether the address of a server for Redis clients accepts a connection, if that was tried.
     is_local            Whether it is a local cluster, as of `tf-raft start`.
-    is_manual           Whether its elections start only on request."""
+    needs_timeout       Whether its elections are manual, and no leader reaches a majority."""
 
     cluster: ClusterStatus
     silent: dict[ServerId, str] = field(default_factory=dict)
@@ -74,7 +74,7 @@ class Facts:
     redis_ports: dict[ServerId, bool] = field(default_factory=dict)
     is_local: bool = False
     waiting: tuple[str, ...] = ()
-    is_manual: bool = False
+    needs_timeout: bool = False
 
     @property
     def available_voters(self) -> tuple[ServerId, ...]:

@@ -9,6 +9,7 @@ from typing import Final
 from tfraft.adapters.network.absence import NotJoined, StillStarting
 from tfraft.adapters.network.lookups import CANNOT_LOOK_UP
 from tfraft.clusters.cluster import Cluster, Member, NodeState
+from tfraft.clusters.directing import working_leader
 from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
 from tfraft.doctor.quorum import working_voters
 from tfraft.errors import NotLetIn, Unavailable
@@ -74,7 +75,7 @@ async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
 
     Then collect them again for as long as they `may_change`, but for at most `WAIT_TIMEOUTS` election timeouts."""
     facts = await collect()
-    if facts.is_manual and facts.cluster.leader is None:
+    if facts.needs_timeout:
         return facts
     timeout_s = max((status.election_timeout_s for status in facts.cluster.statuses.values()), default=0.0)
     now = asyncio.get_running_loop().time
@@ -125,7 +126,7 @@ async def facts_of(cluster: Cluster) -> Facts:
         starting=tuple(member.server_id for member in absent if member.state is NodeState.STARTING),
         refused=tuple(member.server_id for member in absent if member.state is NodeState.REFUSED),
         is_local=cluster.info.is_ours,
-        is_manual=cluster.info.is_manual,
+        needs_timeout=cluster.info.is_manual and working_leader(statuses, cluster.network) is None,
     )
 
 

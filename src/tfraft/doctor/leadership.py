@@ -13,6 +13,16 @@ from tfraft.server.health.setup_problems import certificate_remedy
 
 def no_leader(facts: Facts) -> Iterator[Diagnosis]:
     """There are enough voters, but no leader. If there are too few voters, `quorum.py` reports that instead."""
+    if facts.needs_timeout:
+        yield Diagnosis(
+            "no-leader",
+            Severity.WARNING,
+            "No leader reaches a majority: writes and reads are refused.",
+            "Elections are manual, so no timer starts one.",
+            "Type TIMEOUT and the name of a node that reaches a majority. START, RESUME and HEAL bring nodes back.",
+            facts.available_voters,
+        )
+        return
     latest = facts.cluster.latest
     available_voters = facts.available_voters
     if latest is None or facts.cluster.leader is not None or tolerated_failures(latest, available_voters) < 0:

@@ -33,6 +33,8 @@ class OutageWatch:
 
     def check(self, connections: Iterable[Connection], now_s: float) -> None:
         """Start to close the connections that cannot be served, or cancel that when the outage has ended."""
+        if self._server.is_manual:
+            return  # Clients stay, so that they see the error that names TIMEOUT.
         is_cut_off = self._server.leader_contact.is_cut_off(now_s)
         if is_cut_off:
             for connection in connections:

@@ -94,7 +94,9 @@ class RedisListener:
         assert isinstance(handler, RaftNode), "the Redis server needs the status of the node, too"
         freeze = self._port.freeze
         loop = running_loop(freeze)
-        gateway = NodeGateway(handler, self._connect, leader_wait_s(self._config.election_timeout_s), loop)
+        timeout_s = self._config.election_timeout_s
+        wait_s = timeout_s if self._config.elections == "manual" else leader_wait_s(timeout_s)
+        gateway = NodeGateway(handler, self._connect, wait_s, loop)
         redis = RespServer(
             host_of(self._port.listen),
             port_of(self._port.listen),

@@ -1,6 +1,8 @@
 """Distinguishes an outage from an ordinary election."""
 
-from tfraft.resp.gateway.causes import cut_off
+from tfraft.core.configuration import Configuration
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.resp.gateway.causes import NO_MANUAL_LEADER, cut_off
 from tfraft.resp.gateway.gateway import Gateway, leader_wait_s
 
 
@@ -15,7 +17,7 @@ class LeaderContact:
     def cause(self) -> str:
         """The reason that clients get while the node is cut off (see `causes.py`)."""
         status = self._gateway.status()
-        return cut_off(status.server_id, status.leader_id)
+        return NO_MANUAL_LEADER if status.is_manual else cut_off(status.server_id, status.leader_id)
 
     def is_cut_off(self, now_s: float) -> bool:
         """Whether the node lags behind its leader, or has had no leader for `leader_wait_s`.
@@ -23,9 +25,19 @@ class LeaderContact:
         Each call updates the measurement. A learner starts no election, so it never forgets a silent leader; it only
         falls behind."""
         status = self._gateway.status()
+        if status.is_manual:
+            return not _hears_working_leader(status)
         if status.leader_id is not None:
             self._lost_at_s = None
         elif self._lost_at_s is None:
             self._lost_at_s = now_s
         lost_s = 0.0 if self._lost_at_s is None else now_s - self._lost_at_s
         return status.is_behind or lost_s >= leader_wait_s(status.election_timeout_s)
+
+
+def _hears_working_leader(status: NodeStatus) -> bool:
+    """With manual elections, a follower keeps a silent leader, and a leader keeps its role without a majority."""
+    heard = {server for server, silent_s in status.heard_s.items() if silent_s < status.election_timeout_s}
+    if status.role == "leader":
+        return Configuration.of(status.voters).can_commit({status.server_id, *heard})
+    return status.leader_id in heard

@@ -74,6 +74,8 @@ export function adminActions(offered, situation, state) {
   const path = `v1/nodes/${encodeURIComponent(node)}`;
   /** @type {Omit<Action, "consequence">[]} */
   const actions = [];
+  if (state === "running" && node !== leader && situation.isManual)
+    actions.push({ name: "timeout", label: "Time out", request: ["POST", `${path}:timeout`, {}] });
   if (state === "running" && node !== leader && offered.has("POST /v1/leader:transfer"))
     actions.push({ name: "transfer", label: "Make leader", request: ["POST", "v1/leader:transfer", { to: node }] });
   if (state === "running" && offered.has("POST /v1/nodes/{id}:snapshot"))

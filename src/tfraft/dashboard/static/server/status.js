@@ -56,6 +56,7 @@ import { abandonRequests, ask, Refused } from "./api.js";
  * @property {Network} network
  * @property {number} pace  The speed of time for the nodes.
  * @property {boolean} has_slow_motion  Whether `pace` can be changed.
+ * @property {boolean} is_manual  Whether elections start only on request.
  * @property {NodeInfo[]} nodes
  */
 

@@ -10,6 +10,7 @@ import { bestReach, hasQuorum, majority } from "../model/quorum.js";
  * @property {QuorumState} quorumState
  * @property {string | null} leader
  * @property {string} node  The node concerned.
+ * @property {boolean} [isManual]  Whether elections start only on request.
  *
  * @typedef {object} Consequence
  * @property {string} brief  A short text for a button.
@@ -19,6 +20,8 @@ import { bestReach, hasQuorum, majority } from "../model/quorum.js";
 
 /** The effects of the actions that are not faults. @type {Record<string, (situation: Situation) => Consequence>} */
 export const CONSEQUENCES = {
+  timeout: ({ node }) =>
+    harmless("starts an election", `The election timer of ${node} expires: it asks for votes in a new term (§3.4).`),
   transfer: ({ node, leader }) =>
     harmless(
       "no timeout",
@@ -47,12 +50,12 @@ export const CONSEQUENCES = {
  * @param {string} text
  * @returns {Consequence}
  */
-export function faultConsequence({ quorumState, leader, node }, outage, brief, text) {
+export function faultConsequence({ quorumState, leader, node, isManual }, outage, brief, text) {
   if (!outage) return harmless(brief, text);
   if (outage === "isolated")
     return judged(quorumState, { ...quorumState, network: { ...quorumState.network, groups: [[node]] } }, text);
   const left = { ...quorumState, running: quorumState.running.filter((id) => id !== node) };
-  const isReplaced = leader === node && hasQuorum(left);
+  const isReplaced = leader === node && hasQuorum(left) && !isManual;
   return judged(quorumState, left, isReplaced ? `${text} The others elect a new leader.` : text);
 }
 

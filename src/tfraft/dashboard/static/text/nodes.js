@@ -74,8 +74,8 @@ export function remarkOn(node, votes, delay_ms) {
  * @param {number} [delay_ms]
  * @returns {[string, string]}
  */
-export function describeNode(node, delay_ms) {
-  const [sentence, section] = node.paused && node.role !== "down" ? PAUSED : doing(node);
+export function describeNode(node, delay_ms, isManual = false) {
+  const [sentence, section] = node.paused && node.role !== "down" ? PAUSED : doing(node, isManual);
   if (!delay_ms || node.role === "down") return [sentence, section];
   return [`${sentence} Each message to and from it is delayed by ${formatNumber(delay_ms)} ms.`, section];
 }
@@ -86,8 +86,8 @@ const PAUSED = [
   "§3.9",
 ];
 
-/** @param {Node} node @returns {[string, string]} */
-function doing(node) {
+/** @param {Node} node @param {boolean} isManual @returns {[string, string]} */
+function doing(node, isManual) {
   const quorum = majority(node.voters.length);
   switch (node.role) {
     case "leader":
@@ -108,6 +108,7 @@ function doing(node) {
     case "down":
       return ["It is not running. It keeps the data on its disk, and continues from there.", "§3.8"];
     default:
+      if (isManual) return ["It has no running timer, and starts an election only when you let it time out.", "§3.4"];
       if (!node.leader && !shows(node, "leader"))
         return ["The heartbeats of a leader reset its election timer. Without them, it starts an election.", "§3.4"];
       return [

@@ -101,7 +101,7 @@ function nodeDetails(scene, id) {
       summary: [make("h2", {}, id), make("p", { class: "sentence" }, `There is no information about ${id} yet.`)],
       raw: [],
     };
-  const [sentence, section] = describeNode(node, scene.network.delays_ms?.[id]);
+  const [sentence, section] = describeNode(node, scene.network.delays_ms?.[id], scene.status?.is_manual);
   const timer = timerOf(node, scene.t);
   const log = node.last >= node.first ? `${node.first} to ${node.last}` : "empty";
   const raw = [

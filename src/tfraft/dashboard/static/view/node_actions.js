@@ -43,7 +43,7 @@ export class NodeActionView {
     change(this.element, "hidden", !about || !present);
     if (!about || !status || !present) return;
     const leader = leaderOf(world)?.id ?? null;
-    const situation = { quorumState: quorumStateOf(scene), leader, node: about.id };
+    const situation = { quorumState: quorumStateOf(scene), leader, node: about.id, isManual: status.is_manual };
     const { offered, faultButtons } = this.runner;
     const looks = JSON.stringify([about.state, situation, status.can_break, offered.size]);
     if (looks === this.#shown) return;

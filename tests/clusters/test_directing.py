@@ -1,0 +1,150 @@
+"""A cluster with manual elections does what it is told, and nothing else."""
+
+import asyncio
+
+import pytest
+
+import tfraft
+from tests.support.cluster_lab import run
+from tests.support.systems import TAKES_SECONDS
+from tfraft import open_cluster
+from tfraft.clusters.local.client_port import ClientPort
+from tfraft.clusters.local.fork import Fork
+from tfraft.doctor.facts_from_cluster import facts_of
+from tfraft.doctor.rules import examine
+from tfraft.errors import Refused, SettingError, Unavailable
+
+pytestmark = TAKES_SECONDS
+
+
+def directed(nodes=3, **settings):
+    """Make a test of a scene, which gets a running cluster."""
+
+    def decorate(scene):
+        async def main():
+            async with open_cluster("memory", nodes, **{"manual": True, **settings}) as cluster:
+                await scene(cluster)
+
+        return lambda: run(main())
+
+    return decorate
+
+
+@directed()
+async def test_n1_leads_term_1(cluster):
+    assert cluster.leader == ("n1", 1)
+
+
+@directed(manual=False)
+async def test_timeout_is_refused_unless_elections_are_manual(cluster):
+    for call in (cluster.time_out("n2"), cluster.request_votes("n2", 9, [])):
+        with pytest.raises(SettingError, match="--manual"):
+            await call
+
+
+@directed(5)
+async def test_split_vote_stays_split_after_the_network_heals(cluster):
+    await cluster.partition([["n1"], ["n2", "n3"]])
+    await cluster.time_out("n2")
+    await cluster.time_out("n4")
+    await cluster.heal()
+    await cluster.settle()
+    roles = [(await cluster.status(member.server_id)).role for member in cluster.members]
+    assert roles == ["follower", "candidate", "follower", "candidate", "follower"]
+
+
+@directed()
+async def test_timeout_names_a_voter_with_a_more_recent_log(cluster):
+    await cluster.partition([["n3"]])
+    await cluster.execute_on("n1", ["SET", "x", "1"])
+    await cluster.kill_node("n1")
+    await cluster.heal()
+    assert await cluster.time_out("n3") == (
+        "n3 timed out, and remains a candidate in term 2. Votes: n3 (1 of 3). "
+        "n1: not running. n2: refused, with a more recent log (entry 2 of term 1)."
+    )
+
+
+@directed()
+async def test_timeout_names_a_vote_whose_reply_is_lost(cluster):
+    await cluster.cut("n1", "n3")
+    assert (await cluster.time_out("n3")).endswith("Votes: n2 n3 (2 of 3). n1: voted, but the reply is lost.")
+
+
+@directed()
+async def test_held_write_is_committed_after_its_release(cluster):
+    await cluster.inject("hold", "n1", amount=2)
+    outcome = await cluster.execute_on("n1", ["SET", "x", "1"])
+    assert (outcome.reply, outcome.holders, await cluster.fate_of(outcome)) == (None, ("n1",), "open")
+    await cluster.heal()
+    await cluster.settle()
+    assert await cluster.fate_of(outcome) == "committed"
+
+
+@directed()
+async def test_held_snapshot_is_not_waited_for(cluster):
+    await cluster.kill_node("n3")
+    for value in "123":
+        await cluster.execute_on("n1", ["SET", "x", value])
+    await cluster.take_snapshot("n1")
+    await cluster.inject("hold", "n1", amount=4)
+    await cluster.start_node("n3")
+    await cluster.settle()
+    assert (await cluster.status("n3")).last_index == 1
+
+
+@directed()
+async def test_follower_refuses_a_write(cluster):
+    with pytest.raises(Refused, match="it follows n1"):
+        await cluster.execute_on("n2", ["SET", "x", "1"])
+
+
+@directed()
+async def test_cut_off_leader_answers_no_read(cluster):
+    await cluster.partition([["n1"]])
+    with pytest.raises(Unavailable, match="no majority"):
+        await cluster.execute_on("n1", ["GET", "x"])
+
+
+@directed()
+async def test_every_python_client_is_told_to_time_out(cluster):
+    async with ClientPort(cluster) as port, await tfraft.aconnect(port.address) as remote:
+        await remote.set("x", "1")
+        await cluster.partition([["n1"]])
+        for client in (cluster, cluster.as_client(), remote):
+            for call in (client.set("x", "2"), client.get("x")):
+                with pytest.raises(Refused, match="TIMEOUT"):
+                    await call
+
+
+@directed(redis_port=0)
+async def test_redis_client_is_told_to_time_out(cluster):
+    await cluster.kill_node("n1")
+    reader, writer = await asyncio.open_connection(*cluster.members[1].redis.split(":"))
+    for command in (b"GET x\r\n", b"SET x 1\r\n"):
+        writer.write(command)
+        reply = await reader.readline()
+        assert reply.startswith(b"-CLUSTERDOWN")
+        assert b"TIMEOUT" in reply
+    writer.close()
+    await writer.wait_closed()
+
+
+@directed()
+async def test_doctor_names_timeout(cluster):
+    await cluster.partition([["n1"]])
+    assert any("TIMEOUT" in diagnosis.remedy for diagnosis in examine(await facts_of(cluster)))
+
+
+@directed()
+async def test_fork_stays_manual(cluster):
+    async with Fork(cluster, cluster.moment()) as fork:
+        assert (await fork.time_out("n2")).startswith("n2 timed out, and leads term 2.")
+
+
+def test_restarted_cluster_is_led_by_a_node_with_the_latest_log(tmp_path):
+    with open_cluster("memory", 3, data=tmp_path, manual=True).blocking() as cluster:
+        cluster.kill_node("n1")
+        cluster.time_out("n3")
+    with open_cluster(data=tmp_path, manual=True).blocking() as cluster:
+        assert cluster.leader == ("n2", 3)
