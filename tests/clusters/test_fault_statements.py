@@ -125,6 +125,15 @@ async def slow_disk_delays_only_the_confirmation(cluster, node):
     await cluster.heal()
 
 
+async def held_entries_reach_nobody(cluster, node):
+    leader, _ = leader_of(cluster)
+    index = (await cluster.status(leader)).last_index + 1
+    await cluster.inject("hold", leader, amount=index)
+    write = await cluster.execute_on(leader, ["SET", "a", "1"])
+    assert (write.index, write.holders) == (index, (leader,))
+    await cluster.heal()
+
+
 STATEMENTS = {
     "kill": killed_node_confirms_nothing,
     "stop": stopped_node_confirms_nothing,
@@ -140,6 +149,7 @@ STATEMENTS = {
     "slow-link": slow_link_carries_no_entry_yet,
     "lose": node_that_loses_everything_gets_no_entry,
     "slow-disk": slow_disk_delays_only_the_confirmation,
+    "hold": held_entries_reach_nobody,
 }
 
 

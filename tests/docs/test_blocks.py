@@ -25,7 +25,7 @@ from tfraft.trace.step import read_header
 
 SHOWN = {
     "CONTRIBUTING.md": ("Harm: ",),
-    "README.md": ("n2★ t1> ",),
+    "README.md": ("n2★ t1> ", "> ON "),
     "docs/architecture.md": ("┌",),
     "docs/dashboard.md": ("$ token=", "$ printf"),
     "docs/directing.md": ("> PARTITION",),
