@@ -1,13 +1,16 @@
 """A cluster with manual elections does what it is told, and nothing else."""
 
 import asyncio
+from contextlib import closing
 
 import pytest
 
 import tfraft
-from tests.support.cluster_lab import run
+from tests.support.cluster_lab import run, until
+from tests.support.recorder import DEADLINE_S
 from tests.support.systems import TAKES_SECONDS
 from tfraft import open_cluster
+from tfraft.clusters import health
 from tfraft.clusters.local.client_port import ClientPort
 from tfraft.clusters.local.fork import Fork
 from tfraft.doctor.facts_from_cluster import facts_of
@@ -25,7 +28,10 @@ def directed(nodes=3, **settings):
             async with open_cluster("memory", nodes, **{"manual": True, **settings}) as cluster:
                 await scene(cluster)
 
-        return lambda: run(main())
+        def test():
+            run(main())
+
+        return test
 
     return decorate
 
@@ -140,6 +146,101 @@ async def test_doctor_names_timeout(cluster):
 async def test_fork_stays_manual(cluster):
     async with Fork(cluster, cluster.moment()) as fork:
         assert (await fork.time_out("n2")).startswith("n2 timed out, and leads term 2.")
+
+
+async def reply_of_n1(cluster, command):
+    host, _, port = cluster.members[0].redis.rpartition(":")
+    reader, writer = await asyncio.open_connection(host, int(port))
+    writer.write(command)
+    with closing(writer):
+        return await reader.readline()
+
+
+@directed(redis_port=0)
+async def test_redis_write_at_a_leader_without_a_majority_is_refused_before_the_log(cluster):
+    async def has_noticed():
+        status = await cluster.status("n1")
+        return min(status.heard_s.values()) > status.election_timeout_s
+
+    await cluster.partition([["n1"]])
+    await until(has_noticed)
+    assert (await reply_of_n1(cluster, b"INCR p\r\n")).startswith(b"-CLUSTERDOWN")
+    assert (await cluster.status("n1")).last_index == 1
+
+
+@pytest.mark.slow
+@directed(redis_port=0)
+async def test_redis_read_at_a_leader_that_has_just_lost_its_majority_ends(cluster):
+    await cluster.partition([["n1"]])
+    assert b"TIMEOUT" in await reply_of_n1(cluster, b"GET p\r\n")
+
+
+@directed()
+async def test_paused_node_gets_nothing_of_a_leader_that_has_crashed_meanwhile(cluster):
+    await cluster.pause_node("n2")
+    await cluster.execute_on("n1", ["SET", "x", "1"])
+    await cluster.kill_node("n1")
+    await cluster.resume_node("n2")
+    await cluster.settle()
+    assert (await cluster.status("n2")).last_index == 1
+
+
+@pytest.mark.lua
+@directed()
+async def test_entry_of_a_script_is_followed(cluster):
+    await cluster.partition([["n1"]])
+    write = await cluster.execute_on("n1", ["EVAL", "redis.call('SET', 'x', 1)", "0"])
+    await cluster.heal()
+    await cluster.settle()
+    assert (write.holders, await cluster.fate_of(write)) == (("n1",), "committed")
+
+
+@pytest.mark.lua
+@directed()
+async def test_script_behind_an_open_entry_is_refused_for_good(cluster):
+    await cluster.partition([["n1"]])
+    await cluster.execute_on("n1", ["SET", "t", "1", "EX", "100"])
+    with pytest.raises(Refused, match="all earlier entries"):
+        await cluster.execute_on("n1", ["EVAL", "redis.call('SET', 'x', 1)", "0"])
+    await cluster.heal()
+    assert await cluster.get("x") is None
+
+
+@directed()
+async def test_hold_is_named_wherever_it_keeps_a_write_waiting(cluster):
+    await cluster.inject("hold", "n1", amount=2)
+    found = await health.request_health(cluster)
+    assert health.describe_health(found, health.quorum_in(found)).startswith("entries held back from index 2")
+    assert [diagnosis.what for diagnosis in examine(await facts_of(cluster))] == ["Writes wait."]
+    with pytest.raises(Unavailable, match="held back from index 2 on: HEAL"):
+        await cluster.as_client().with_timeout(0.2).set("x", 1)
+
+
+@pytest.mark.parametrize(("nodes", "summary"), [(3, "can lose 0 nodes"), (5, "can lose 2 nodes")])
+async def test_cut_between_two_voters_is_counted(nodes, summary):
+    async with open_cluster("memory", nodes, manual=True) as cluster:
+        await cluster.cut("n1", "n3")
+        found = await health.request_health(cluster)
+    state, _, losses = health.describe_health(found, health.quorum_in(found)).split(" · ")
+    assert (state, losses) == ("degraded", summary)
+
+
+@directed()
+async def test_joint_consensus_is_described_with_both_majorities(cluster):
+    await cluster.inject("hold", "n1", amount=3)
+    changing = asyncio.create_task(cluster.change(["n3", "n4", "n5"], timeout_s=DEADLINE_S))
+
+    async def is_joint():
+        return (await cluster.status("n3")).old_voters
+
+    await until(is_joint)
+    await cluster.settle()
+    changing.cancel()
+    await asyncio.wait([changing])
+    await cluster.kill_node("n1")
+    await cluster.kill_node("n2")
+    assert "(1 of 3 old voters, 3 of 3 new ones)" in await cluster.time_out("n4")
+    assert any("n1 and n2 are missing" in diagnosis.why for diagnosis in examine(await facts_of(cluster)))
 
 
 def test_restarted_cluster_is_led_by_a_node_with_the_latest_log(tmp_path):

@@ -61,7 +61,8 @@ class Facts:
     waiting             The unanswered addresses at which a server without data waits to join a cluster.
     redis_ports         Whether the address of a server for Redis clients accepts a connection, if that was tried.
     is_local            Whether it is a local cluster, as of `tf-raft start`.
-    needs_timeout       Whether its elections are manual, and no leader reaches a majority."""
+    needs_timeout       Whether its elections are manual, and no leader reaches a majority.
+    hold                A sentence if the user holds back the entries of the leader."""
 
     cluster: ClusterStatus
     silent: dict[ServerId, str] = field(default_factory=dict)
@@ -75,6 +76,7 @@ class Facts:
     is_local: bool = False
     waiting: tuple[str, ...] = ()
     needs_timeout: bool = False
+    hold: str = ""
 
     @property
     def available_voters(self) -> tuple[ServerId, ...]:

@@ -9,7 +9,7 @@ from typing import Final
 from tfraft.adapters.network.absence import NotJoined, StillStarting
 from tfraft.adapters.network.lookups import CANNOT_LOOK_UP
 from tfraft.clusters.cluster import Cluster, Member, NodeState
-from tfraft.clusters.directing import working_leader
+from tfraft.clusters.directing import describe_hold, working_leader
 from tfraft.doctor.facts import ClockReading, Facts, tolerated_failures
 from tfraft.doctor.quorum import working_voters
 from tfraft.errors import NotLetIn, Unavailable
@@ -127,6 +127,7 @@ async def facts_of(cluster: Cluster) -> Facts:
         refused=tuple(member.server_id for member in absent if member.state is NodeState.REFUSED),
         is_local=cluster.info.is_ours,
         needs_timeout=cluster.info.is_manual and working_leader(statuses, cluster.network) is None,
+        hold=describe_hold(cluster),
     )
 
 

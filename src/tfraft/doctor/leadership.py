@@ -11,6 +11,12 @@ from tfraft.doctor.formatting import join_names, with_verb
 from tfraft.server.health.setup_problems import certificate_remedy
 
 
+def held_entries(facts: Facts) -> Iterator[Diagnosis]:
+    """The user has typed HOLD for the leader."""
+    if facts.hold:
+        yield Diagnosis("hold", Severity.WARNING, "Writes wait.", f"With HOLD, {facts.hold}.", "Type HEAL.")
+
+
 def no_leader(facts: Facts) -> Iterator[Diagnosis]:
     """There are enough voters, but no leader. If there are too few voters, `quorum.py` reports that instead."""
     if facts.needs_timeout:

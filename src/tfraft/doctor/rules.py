@@ -9,7 +9,7 @@ from tfraft.doctor.data_directories import damaged_data, data_remarks, removed_s
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.disks import full_disk, hanging_disk, kept_replies, slow_disk, writes_refused
 from tfraft.doctor.facts import Facts
-from tfraft.doctor.leadership import no_leader
+from tfraft.doctor.leadership import held_entries, no_leader
 from tfraft.doctor.mismatches import (
     clock_behind,
     clocks_apart,
@@ -30,6 +30,7 @@ Rule = Callable[[Facts], Iterable[Diagnosis]]
 RULES: Final[tuple[Rule, ...]] = (
     nobody_answers,
     no_leader,
+    held_entries,
     too_few_voters,
     writes_refused,
     diverged,

@@ -116,7 +116,7 @@ async def test_node_is_removed_again_if_it_could_not_be_added(tmp_path: Path) ->
         await until(follows)
         server_id, answer = await cluster.add(timeout_s=0.2)
         assert (server_id, answer.status) == ("n4", AnswerStatus.NOT_LEADER)
-        assert "2 of 4 left: no quorum" in answer.reason
+        assert "1 of 3 left: no quorum" in answer.reason
         assert [member.server_id for member in cluster.members] == ["n1", "n2", "n3"]
     assert "n4" not in (tmp_path / "cluster.toml").read_text()
 

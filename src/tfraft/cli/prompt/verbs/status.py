@@ -133,7 +133,11 @@ def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match_index)
         health = _health(status, cluster_health, peers.get(server_id), goal_index)
         health = _with_problems(health, status, cluster_health)
-        if leader is not None and server_id not in {leader.server_id, *peers, *members_of(leader)}:
+        if leader is not None and server_id not in {
+            leader.server_id,
+            *peers,
+            *members_of(cluster_health.latest or leader),
+        }:
             health = "not a member"  # As after an ADD that was not completed.
         elif server_id not in {*cluster_health.voters, *cluster_health.old_voters}:
             is_learner = leader is not None and server_id in leader.learners
