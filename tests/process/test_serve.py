@@ -55,7 +55,7 @@ def test_three_servers_form_a_cluster_that_survives_the_loss_of_its_leader(
         assert (done.stdout, done.stderr, done.returncode) == ("OK\n1\n", "", 0)
         assert site.tf_raft("status", at=leader).returncode == 3
 
-        again = site.serve_alone(leader)
+        again = site.serve(leader)
         eventually(lambda: again.says(f"{leader} follows"), "the old leader to follow the new one")
         eventually(lambda: site.status(left)[leader]["health"].startswith("ok"), "the old leader to catch up")
         assert site.tf_raft("log", leader, at=left).returncode == 0
