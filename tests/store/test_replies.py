@@ -108,3 +108,8 @@ def test_parse_accepts_arrays_nested_up_to_32_levels() -> None:
 def test_large_strings_are_joined_like_small_ones():
     large = bytes(replies.COSTLY_COPY_BYTES)
     assert replies.strings([b"a", None, large]) == replies.array([replies.bulk(b"a"), replies.NIL, replies.bulk(large)])
+
+
+def test_raw_has_a_line_for_each_value():
+    reply = replies.parse(b"*7\r\n+OK\r\n-ERR no\r\n#t\r\n:7\r\n,1.5\r\n_\r\n*1\r\n$1\r\na\r\n")
+    assert replies.raw(reply) == [b"OK", b"ERR no", b"true", b"7", b"1.5", b"(nil)", b"a"]
