@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from math import inf
 from pathlib import Path
 from typing import Final
@@ -132,9 +133,21 @@ class Compaction:
         if not self._stopped:
             self.taker.applied(committed)
 
-    def take_now(self, on_taken: OnSnapshot) -> None:
-        """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none."""
-        self.taker.take_now(on_taken)
+    def take_now(self, on_taken: OnSnapshot, *, empties_log: bool = False) -> None:
+        """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none.
+
+        With `empties_log`, the entries that `keep_entries` would leave for slow followers are removed, too."""
+
+        def empty_log(outcome: Snapshot | TfRaftError) -> None:
+            if isinstance(outcome, Snapshot) and not self._stopped:
+                state = self._raft.state
+                config = state.config
+                state.config = replace(config, keep_entries=0)
+                self._trim(outcome)
+                state.config = config
+            on_taken(outcome)
+
+        self.taker.take_now(empty_log if empties_log else on_taken)
 
     def read(self, snapshot: Snapshot) -> Iterator[bytes]:
         """The bytes of `snapshot`, which must be the latest one. Blocks. Raises `CorruptSnapshot`."""
@@ -185,14 +198,17 @@ class Compaction:
         """Trim the log, as a snapshot of this server is durable."""
         if self._stopped:
             return
-        size_before = _size_of(self._raft.state.log)
-        base = self._raft.snapshot_taken(taken, self._time())
-        if size_before - _size_of(self._raft.state.log) >= LARGE_TRIM_BYTES:
-            self._call_soon(return_free_memory)
         name = self._raft.state.server_id
         index = taken.base.index
         text = f"{name} has taken a snapshot up to index {index} ({taken.size_bytes:,} bytes)"
         self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+        self._trim(taken)
+
+    def _trim(self, taken: Snapshot) -> None:
+        size_before = _size_of(self._raft.state.log)
+        base = self._raft.snapshot_taken(taken, self._time())
+        if size_before - _size_of(self._raft.state.log) >= LARGE_TRIM_BYTES:
+            self._call_soon(return_free_memory)
         if base is not None:
             self._state.trim(base, self._on_trimmed)
 
