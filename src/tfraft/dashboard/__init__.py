@@ -8,6 +8,7 @@ metrics         metrics for Prometheus
 guard           access control, also against other web pages
 cluster_view    the displayed cluster: one in this process, or that of a node in this process
 forks           new clusters from an earlier state, each with its own page
+ended_fork      the response at the address of a fork that no longer exists
 app             all of it as one ASGI application, with the event stream and the health checks
 responses, problems
                 JSON, downloads and errors as HTTP responses

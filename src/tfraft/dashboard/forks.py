@@ -4,7 +4,6 @@ Each fork has its own dashboard with its own token, at /forks/NUMBER/.
 """
 
 import asyncio
-import re
 from collections.abc import Callable, Sequence
 from itertools import count
 from typing import TYPE_CHECKING, Final
@@ -13,6 +12,7 @@ from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.local.fork import Fork
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.dashboard.cluster_view import ClusterView, Forks, OwnCluster
+from tfraft.dashboard.ended_fork import FORK_PATH
 from tfraft.errors import SettingError
 
 if TYPE_CHECKING:
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 MAX_FORKS: Final = 3
 IDLE_TIMEOUT_S: Final = 3600.0
 """A fork without active requests ends after this time. A visible page always has one, a hidden page only rarely."""
-_PATH: Final = re.compile(r"/forks/([0-9]{1,9})(?=/)")
 
 MakeApp = Callable[[ClusterView], "ASGIApp"]
 
@@ -66,7 +65,7 @@ class MemoryForks(Forks):
 
     def serve_with(self, app: "ASGIApp") -> "ASGIApp":
         async def serve(scope: "Scope", receive: "Receive", send: "Send") -> None:
-            path_match = _PATH.match(scope.get("path", ""))
+            path_match = FORK_PATH.match(scope.get("path", ""))
             fork = self._open.get(int(path_match[1])) if path_match else None
             if path_match is None or fork is None:
                 await app(scope, receive, send)

@@ -13,18 +13,19 @@ PROXY_HINT: Final = "behind a proxy, allow its name with --http-hosts NAME, or t
 OF_BROWSERS: Final = "text/html,application/xhtml+xml"
 """The start of the Accept header when a browser opens a page. Java's HTTP client also names text/html first."""
 _PLAIN_NAME: Final = re.compile(r"[a-z0-9][a-z0-9._-]*")
-_PAGE: Final = """<!doctype html>
+PAGE_HEAD: Final = """<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,">
-<title>Unknown host name · tf-raft</title>
+<title>{title} · tf-raft</title>
 <style>
   body {{ max-width: 40em; margin: 2em auto; padding: 0 1em; font: 16px/1.5 system-ui; overflow-wrap: anywhere; }}
   pre {{ padding: 0.7em; border: 1px solid; white-space: pre-wrap; }}
 </style>
-<h1>This host name is not allowed yet</h1>
+"""
+_PAGE: Final = """<h1>This host name is not allowed yet</h1>
 <p>tf-raft refuses unknown host names, so that other websites cannot control it.
 <p>If <b>{name}</b> is your own machine or proxy, as in Codespaces, stop tf-raft.
 Run the same <code>tf-raft</code> command again, and add this option:
@@ -51,4 +52,4 @@ class UnknownHost(RequestRefused):
             return problem_response(self)
         # The name becomes part of the HTML, and of a command that the reader pastes into a shell.
         name = self._host if _PLAIN_NAME.fullmatch(self._host) else "NAME"
-        return HTMLResponse(_PAGE.format(name=name), self.problem.status)
+        return HTMLResponse(PAGE_HEAD.format(title="Unknown host name") + _PAGE.format(name=name), self.problem.status)

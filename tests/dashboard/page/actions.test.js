@@ -8,9 +8,16 @@ const PLAIN = { path: "/v1/x", name: "x", label: "X", hint: "", tooltip: "", sta
 
 const actionsOf = (changes, node = "n2") => faultActions([{ ...PLAIN, ...changes }], { ...SITUATION, node }, "running");
 
-test("the request of a fault names the selected node and the others", () => {
-  const [{ request }] = actionsOf({ path: "/v1/nodes/{id}:x", body: { groups: [["{node}"], "{others}"] } });
-  assert.deepEqual(request, ["POST", "v1/nodes/n2:x", { groups: [["n2"], ["n1", "n3"]] }]);
+test("the request of a fault names the selected node", () => {
+  const [{ request }] = actionsOf({ path: "/v1/nodes/{id}:x", body: { groups: "{isolated}" } });
+  assert.deepEqual(request, ["POST", "v1/nodes/n2:x", { groups: [["n2"]] }]);
+});
+
+test("isolating a second node keeps the first isolated, and says that the quorum is lost", () => {
+  const quorumState = { ...SITUATION.quorumState, network: { groups: [["n1"], ["n2", "n3"]] } };
+  const button = { ...PLAIN, outage: "isolated", body: { groups: "{isolated}" } };
+  const [{ request, consequence }] = faultActions([button], { ...SITUATION, quorumState }, "running");
+  assert.deepEqual([request[2].groups, consequence.loses], [[["n1"], ["n3"], ["n2"]], true]);
 });
 
 test("a fault of a link has a button for each other node", () => {

@@ -6,7 +6,7 @@ import { historyOf, sent } from "./examples.js";
 /** How a vote request is drawn if the trace has no arrival for it, 0.9 s after it has left. */
 function drawingOf({ network = {}, receiver = {}, status = { can_break: true } }) {
   const [leaves] = sent(1, 7, "n1", "n2", "RequestVote");
-  const world = { nodes: { n2: { role: "follower", ...receiver } } };
+  const world = { nodes: { n2: { role: "follower", voters: [], ...receiver } } };
   const [drawn] = messagesIn({ history: historyOf([leaves]), player: { at: 1.9, live: true }, network, world, status });
   if (!drawn) return "not drawn";
   return drawn.willArrive ? "on its way" : "lost";

@@ -25,3 +25,13 @@ test("where the page's own server is gone, the others of a cluster that runs by 
   assert.match(told, /state of 9 s ago.* n1 at n1\.example:7001, n2 at n2\.example:7001\. /);
   assert.doesNotMatch(silenceOf("9 s", { can_break: true, nodes }), /n1/);
 });
+
+test("the number of tolerated losses holds for any choice of nodes", () => {
+  const losses = (voters, changes) =>
+    healthOf(null, { voters, old_voters: [], running: voters, network: {}, ...changes }, "n1").sentence;
+  const [three, five] = [TWO_RUN.voters, [...TWO_RUN.voters, "n4", "n5"]];
+  const network = { cuts: [["n1", "n2"]] };
+  assert.equal(losses(three, { network }), "3 of 3 run, but a link is cut · can lose none");
+  assert.equal(losses(five, { network }), "5 of 5 run, but a link is cut · can lose 2");
+  assert.equal(losses(five, { old_voters: three }), "5 of 5 run · can lose 1");
+});

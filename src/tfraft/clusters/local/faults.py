@@ -6,11 +6,13 @@ amount, such as a delay (see `clusters/faults.py`).
 
 from abc import abstractmethod
 from collections.abc import Iterable
+from dataclasses import replace
 from itertools import chain
 
 from tfraft.clusters.faults import Target, lasting_fault
 from tfraft.clusters.local.roster import Roster
 from tfraft.core.configuration import ServerId
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import SettingError
 from tfraft.trace.step import InjectedFault, Network
 
@@ -92,9 +94,14 @@ class NetworkFaults:
             injected=injected,
         )
 
-    def description(self) -> str:
-        """The partition as PARTITION takes it, without the implicit group, and the cuts; empty if there are none."""
-        groups = [",".join(sorted(group)) for group in self._groups if group]
+    def description(self, servers: Iterable[ServerId] = ()) -> str:
+        """The partition as PARTITION takes it, and the cuts; empty if there are none.
+
+        Those of `servers` that are in no group are listed as the last one."""
+        sides = [group for group in self._groups if group]
+        if sides:
+            sides.append(frozenset(servers).difference(*sides))
+        groups = [",".join(sorted(side)) for side in sides if side]
         cuts = [f"{source} → {target}" for source, target in sorted(self._cuts)]
         parts = [" | ".join(groups), ", ".join(cuts)]
         return "; ".join(part for part in parts if part)
@@ -121,7 +128,7 @@ class FaultInjection:
         new_groups = [list(group) for group in groups]
         await self._require(chain.from_iterable(new_groups))
         self._faults.partition(new_groups)
-        await self._apply("Fault", f"the network is partitioned: {self._faults.description()}")
+        await self._apply("Fault", f"the network is partitioned: {self._faults.description(self._roster.addresses)}")
 
     async def cut(self, source: ServerId, target: ServerId) -> None:
         await self._require((source, target))
@@ -137,6 +144,13 @@ class FaultInjection:
         await self._require(())
         self._faults.heal()
         await self._apply("Heal", "all faults removed: no partitions, delays, lost messages or slow disks")
+
+    def _with_partition(self, answer: Answer) -> Answer:
+        """A refusal also names the partition, if there is one. The leader only sees that a new server is silent."""
+        cut = self._faults.description(self._roster.addresses)
+        if cut and answer.status is AnswerStatus.REFUSED:
+            return replace(answer, reason=f"{answer.reason}; the network is partitioned: {cut}")
+        return answer
 
     async def _require(self, servers: Iterable[ServerId]) -> None:
         for server_id in servers:

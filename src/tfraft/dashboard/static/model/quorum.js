@@ -31,6 +31,23 @@ export function areLinked({ groups = [], cuts = [] }, one, other) {
   return !isCut && side(one) === side(other);
 }
 
+/**
+ * The groups of a partition after it was divided further into `sides`. Nodes that were separated stay so.
+ *
+ * @param {Network} network
+ * @param {string[][]} sides
+ */
+export function dividedGroups({ groups = [] }, sides) {
+  // Nodes that are in no group form another one.
+  const [grouped, listed] = [groups.flat(), sides.flat()];
+  const kept = groups.map((group) => group.filter((id) => !listed.includes(id)));
+  const divided = sides.flatMap((side) => [
+    ...groups.map((group) => side.filter((id) => group.includes(id))),
+    side.filter((id) => !grouped.includes(id)),
+  ]);
+  return [...kept, ...divided].filter((group) => group.length);
+}
+
 /** Whether there is any simulated fault. @param {Network} network */
 export function isFaulty(network) {
   return Object.values(network).some((faults) => Object.keys(faults).length > 0);
@@ -60,4 +77,34 @@ export function hasQuorum(quorumState) {
         return heard.length >= majority(set.length);
       }),
   );
+}
+
+/** The last result of `toleratedLosses`. It is needed for each frame, and tries thousands of cases for 15 voters. */
+let known = { state: "", count: 0 };
+
+/** How many of the running nodes can fail, whichever they are, so that a quorum remains. @param {QuorumState} quorumState */
+export function toleratedLosses(quorumState) {
+  const state = JSON.stringify(quorumState);
+  if (state !== known.state) {
+    let count = 0;
+    while (count < quorumState.running.length && survivesAny(quorumState, count + 1)) count += 1;
+    known = { state, count };
+  }
+  return known.count;
+}
+
+/**
+ * Whether a quorum remains after the loss of any `count` running nodes, of those at the position `from` or later.
+ *
+ * @param {QuorumState} quorumState
+ * @param {number} count
+ * @returns {boolean}
+ */
+function survivesAny(quorumState, count, from = 0) {
+  if (!count) return hasQuorum(quorumState);
+  const { running } = quorumState;
+  return running.slice(from).every((lost, row) => {
+    const left = { ...quorumState, running: running.filter((id) => id !== lost) };
+    return survivesAny(left, count - 1, from + row);
+  });
 }

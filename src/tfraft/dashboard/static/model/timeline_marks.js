@@ -22,6 +22,7 @@ const KINDS = {
   ClientRequest: "write",
   AdvanceCommitIndex: "commit",
   ChangeConfiguration: "members",
+  Remove: "members",
   Tell: "tell",
   Violation: "violation",
 };

@@ -3,6 +3,7 @@
  * @import {Consequence, Situation} from "../text/consequences.js"
  */
 
+import { dividedGroups } from "../model/quorum.js";
 import { CONSEQUENCES, faultConsequence } from "../text/consequences.js";
 
 /**
@@ -39,11 +40,12 @@ import { CONSEQUENCES, faultConsequence } from "../text/consequences.js";
 export function faultActions(buttons, situation, state) {
   const { node, leader, quorumState } = situation;
   const others = quorumState.voters.filter((id) => id !== node);
+  const isolated = dividedGroups(quorumState.network, [[node]]);
   const actionOf = (/** @type {FaultButton} */ button, other = "") => {
     const fill = (/** @type {string} */ text) =>
       text.replace(/\{(node|other)\}/g, (_, name) => (name === "node" ? node : other));
     const body = JSON.parse(JSON.stringify(button.body ?? {}), (_, value) =>
-      value === "{others}" ? others : typeof value === "string" ? fill(value) : value,
+      value === "{isolated}" ? isolated : typeof value === "string" ? fill(value) : value,
     );
     const hint = (node === leader && button.leader_hint) || button.hint;
     const tooltip = (node === leader && button.leader_tooltip) || button.tooltip;

@@ -64,6 +64,7 @@ const EVERY_MS = 1000;
 const TIMEOUT_MS = 5000;
 /** The port has passed to another account of the machine. A newly loaded page says so. */
 const OTHER_ACCOUNT = "urn:tf-raft:this-account-is-not-allowed";
+const ENDED_FORK = "urn:tf-raft:this-fork-has-ended";
 
 /** Requests the status periodically while the page is visible, and keeps the last response. */
 export class StatusPoller {
@@ -71,6 +72,8 @@ export class StatusPoller {
   latest = null;
   /** The time of the last response, or at which the page was shown, in milliseconds of `performance.now()`. */
   heardAt = performance.now();
+  /** Whether this is the page of a fork that no longer exists. */
+  hasEnded = false;
 
   /** @param {(status: Status) => void} onStatus */
   constructor(onStatus) {
@@ -95,9 +98,11 @@ export class StatusPoller {
       if (!nodes) return; // The answer of a proxy.
       this.latest = { ...cluster, nodes };
       this.heardAt = performance.now();
+      this.hasEnded = false;
       this.onStatus(/** @type {Status} */ (this.latest));
     } catch (error) {
       if (error instanceof Refused && error.type === OTHER_ACCOUNT) location.reload();
+      if (error instanceof Refused && error.type === ENDED_FORK) this.hasEnded = true;
       // Otherwise the page displays the age of its data.
     }
   }

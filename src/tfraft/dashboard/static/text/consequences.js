@@ -3,13 +3,14 @@
  * @import {QuorumState} from "../model/quorum.js"
  */
 
-import { bestReach, hasQuorum, majority } from "../model/quorum.js";
+import { bestReach, dividedGroups, hasQuorum, majority } from "../model/quorum.js";
 
 /**
  * @typedef {object} Situation
  * @property {QuorumState} quorumState
  * @property {string | null} leader
  * @property {string} node  The node concerned.
+ * @property {boolean} [isLocal]  Whether this process has started the nodes.
  * @property {boolean} [isManual]  Whether elections start only on request.
  *
  * @typedef {object} Consequence
@@ -27,8 +28,13 @@ export const CONSEQUENCES = {
       "no timeout",
       `${leader ?? "The leader"} brings ${node} up to date, and asks it to start an election at once (§3.10).`,
     ),
-  snapshot: ({ node }) =>
-    harmless("shortens its log", `${node} writes its state to disk, and drops the log up to there (§5.1).`),
+  snapshot: ({ node, isLocal }) =>
+    isLocal
+      ? harmless("shortens its log", `${node} saves its state, and drops the log up to there (§5.1).`)
+      : harmless(
+          "saves its state",
+          `${node} saves its state. Its log keeps the latest entries for slow followers (§5.1).`,
+        ),
   remove: ({ quorumState, node }) => {
     const voters = quorumState.voters.filter((id) => id !== node);
     const left = { ...quorumState, voters, running: quorumState.running.filter((id) => id !== node) };
@@ -52,8 +58,7 @@ export const CONSEQUENCES = {
  */
 export function faultConsequence({ quorumState, leader, node, isManual }, outage, brief, text) {
   if (!outage) return harmless(brief, text);
-  if (outage === "isolated")
-    return judged(quorumState, { ...quorumState, network: { ...quorumState.network, groups: [[node]] } }, text);
+  if (outage === "isolated") return judged(quorumState, divided(quorumState, [[node]]), text);
   const left = { ...quorumState, running: quorumState.running.filter((id) => id !== node) };
   const isReplaced = leader === node && hasQuorum(left) && !isManual;
   return judged(quorumState, left, isReplaced ? `${text} The others elect a new leader.` : text);
@@ -70,6 +75,12 @@ function judged(before, left, text) {
   };
 }
 
+/** @param {QuorumState} quorumState @param {string[][]} sides @returns {QuorumState} */
+function divided(quorumState, sides) {
+  const { network } = quorumState;
+  return { ...quorumState, network: { ...network, groups: dividedGroups(network, sides) } };
+}
+
 /** @param {string} brief @param {string} text @returns {Consequence} */
 function harmless(brief, text) {
   return { brief, text, loses: false };
@@ -79,6 +90,6 @@ function harmless(brief, text) {
 export function describePartition(quorumState, groups) {
   if (groups.some((group) => !group.length)) return "draw between the nodes";
   const sides = groups.map((group) => group.join(" ")).join(" ✂ ");
-  const left = { ...quorumState, network: { ...quorumState.network, groups } };
+  const left = divided(quorumState, groups);
   return `${sides}: ${hasQuorum(left) ? `${bestReach(left).join(" ")} have a quorum` : "no side has a quorum"}`;
 }

@@ -57,3 +57,6 @@ export function hueOf(term) {
 export function formatNumber(value) {
   return String(Math.round(value * 1000) / 1000);
 }
+
+/** Compares names with numbers: n2 comes before n10. */
+export const byName = new Intl.Collator("en", { numeric: true }).compare;

@@ -5,7 +5,7 @@
  * @import {Status} from "../server/status.js"
  */
 
-import { bestReach, hasQuorum, majority } from "../model/quorum.js";
+import { areLinked, bestReach, hasQuorum, majority, toleratedLosses } from "../model/quorum.js";
 
 /**
  * The cluster's own status, if the picture shows the same leader. If the picture shows another moment (the past, a
@@ -27,14 +27,15 @@ export function healthOf(now, quorumState, leader, violation = null) {
 
 /** @param {QuorumState} quorumState @param {boolean} led */
 function inPicture(quorumState, led) {
-  const { voters, running } = quorumState;
+  const { voters, running, network } = quorumState;
   if (!voters.length) return "no cluster yet";
   const reached = bestReach(quorumState).filter((id) => voters.includes(id)).length;
   const areUp = voters.filter((id) => running.includes(id)).length === reached;
   const who = `${reached} of ${voters.length} ${areUp ? "run" : "reach each other"}`;
   if (!hasQuorum(quorumState)) return `no quorum: ${who}, ${majority(voters.length)} are needed`;
-  const spare = reached - majority(voters.length);
-  return `${led ? "" : "electing · "}${who} · can lose ${spare || "none"}`;
+  const isCut = areUp && running.some((one) => running.some((other) => !areLinked(network, one, other)));
+  const losses = toleratedLosses(quorumState) || "none";
+  return `${led ? "" : "electing · "}${who}${isCut ? ", but a link is cut" : ""} · can lose ${losses}`;
 }
 
 /**

@@ -1,21 +1,18 @@
 /** Describes the role and activity of a node, briefly and in a sentence.
  *
- * @import {Node} from "../model/types.js"
+ * @import {Node, Part} from "../model/types.js"
  */
 
 import { majority } from "../model/quorum.js";
 import { formatNumber } from "./format.js";
 
-/** A student's node may not show all of its state. @param {Node} node @param {"leader" | "votes" | "log"} part */
-export const shows = (node, part) => !node.unknown?.includes(part);
-
-/** A node that was already down when tracing began has reported neither voters nor entries. @param {Node} node */
-export const isLogUnknown = (node) => node.role === "down" && !node.voters.length && !node.last;
+/** A student's node may not show all of its state, and a node that was not traced has not. @param {Node} node @param {Part} part */
+export const shows = (node, part) => !node.unknown?.includes(part) && !node.unreported?.includes(part);
 
 /** The role, or why it does not act. @param {Node | undefined} node */
 export function roleOf(node) {
   if (!node) return "unknown";
-  if (node.role === "down") return "✕ down";
+  if (node.role === "down") return node.removed ? "not a member" : "✕ down";
   if (node.paused) return "‖ paused";
   if (node.role === "leader") return "★ leader";
   if (node.role === "candidate") return "candidate";
@@ -91,11 +88,13 @@ function doing(node, isManual) {
   const quorum = majority(node.voters.length);
   switch (node.role) {
     case "leader":
+      if (!node.voters.length) return ["It accepts all writes, and sends them to the others.", "§3.5"];
       return [
         `It accepts all writes, and sends them to the others. Once an entry of its own term is on ${quorum} of ${node.voters.length} disks, it is committed, with all before it.`,
         "§3.5",
       ];
     case "candidate":
+      if (!node.voters.length) return ["It has no leader, and requests votes.", "§3.4"];
       return [
         `It has no leader, and requests votes: it ${shows(node, "votes") ? `has ${node.votes.length}, and ` : ""}needs ${neededBy(node)}.`,
         "§3.4",
@@ -106,6 +105,7 @@ function doing(node, isManual) {
         "§9.6",
       ];
     case "down":
+      if (node.removed) return ["It is not a member of the cluster, and is not running.", "§4.1"];
       return ["It is not running. It keeps the data on its disk, and continues from there.", "§3.8"];
     default:
       if (isManual) return ["It has no running timer, and starts an election only when you let it time out.", "§3.4"];

@@ -11,6 +11,9 @@ import { arrange, change, make, showWholeRows, write } from "./dom.js";
 import { why } from "./why.js";
 
 const SHOWN = 60;
+/** These are reached with the arrow keys. With Tab, it would take over a hundred presses to get past the list. */
+const CONTROLS = "button, summary";
+
 /** Scrolls to new events automatically, unless the user has scrolled up. */
 export class FeedView {
   #list = make("ol", { "aria-label": "Events", tabindex: 0 });
@@ -26,6 +29,7 @@ export class FeedView {
   /** @param {HTMLElement} place */
   constructor(place) {
     this.#all.addEventListener("change", () => (this.#last = null));
+    this.#list.addEventListener("keydown", (event) => walk(this.#list, event));
     const isAtEnd = () => this.#list.scrollHeight - this.#list.scrollTop - this.#list.clientHeight < 40;
     let height = 0;
     this.#list.addEventListener("scroll", () => {
@@ -62,6 +66,18 @@ export class FeedView {
   }
 }
 
+/** Move the focus with ↑ and ↓, starting at the latest event. @param {Element} list @param {KeyboardEvent} event */
+function walk(list, event) {
+  if (event.key !== "ArrowUp" && event.key !== "ArrowDown") return;
+  const all = /** @type {HTMLElement[]} */ ([...list.querySelectorAll(CONTROLS)]);
+  const controls = all.filter((control) => control.offsetParent);
+  const row = controls.findIndex((control) => control === event.target);
+  const next = row < 0 ? controls.at(-1) : controls[row + (event.key === "ArrowUp" ? -1 : 1)];
+  if (!next) return;
+  event.preventDefault();
+  next.focus();
+}
+
 /** @param {Scene} scene @param {boolean} isBrief */
 function notableEvents({ history, player }, isBrief) {
   let { moments } = history.notableEvents;
@@ -93,6 +109,7 @@ function line(moment, { history, player, world }) {
     make("div", {}, event.text ?? "", make("span", { class: "refusal" }), why(event.section)),
   );
   change(item, "data-node", event.node);
+  for (const control of item.querySelectorAll(CONTROLS)) change(control, "tabindex", -1);
   return item;
 }
 

@@ -7,6 +7,7 @@ import { byId, make } from "./dom.js";
 const KEYS = [
   ["Space", "pause or continue"],
   ["← →", "previous or next event"],
+  ["↑ ↓", "move in the list of events, after Tab has reached it"],
   ["[ ]", "slower, faster"],
   ["L", "back to the present of a running cluster"],
   ["Esc", "clear the selection"],

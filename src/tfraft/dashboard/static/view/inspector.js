@@ -5,15 +5,13 @@
  */
 
 import { entryAt, timerOf } from "../model/world.js";
-import { formatDuration, formatTime } from "../text/format.js";
+import { describeEntry } from "../text/entries.js";
+import { byName, formatDuration, formatTime } from "../text/format.js";
 import { describeMessage, sectionOf } from "../text/messages.js";
-import { describeNode, isLogUnknown, shows } from "../text/nodes.js";
+import { describeNode, shows } from "../text/nodes.js";
 import { make } from "./dom.js";
 import { nodeIn, refusalOf } from "./scene.js";
 import { why } from "./why.js";
-
-/** Compares names with numbers: n2 comes before n10. */
-const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /**
  * @typedef {(Element | null)[]} Parts
@@ -98,7 +96,7 @@ function nodeDetails(scene, id) {
   const about = scene.status?.nodes.find((one) => one.id === id);
   if (!node)
     return {
-      summary: [make("h2", {}, id), make("p", { class: "sentence" }, `There is no information about ${id} yet.`)],
+      summary: [make("h2", {}, id), make("p", { class: "sentence" }, `Nothing is known about ${id} at this moment.`)],
       raw: [],
     };
   const [sentence, section] = describeNode(node, scene.network.delays_ms?.[id], scene.status?.is_manual);
@@ -108,10 +106,8 @@ function nodeDetails(scene, id) {
     fields(
       {
         "voted for": shows(node, "votes") ? node.voted_for : undefined,
-        ...(shows(node, "log") && !isLogUnknown(node)
-          ? { log, committed: node.commit, applied: node.applied }
-          : { log: "not shown" }),
-        voters: [...node.voters].sort(byName),
+        ...(shows(node, "log") ? { log, committed: node.commit, applied: node.applied } : { log: "unknown" }),
+        voters: node.voters.length ? [...node.voters].sort(byName) : undefined,
         "old voters": node.old_voters.length ? node.old_voters : undefined,
         learners: node.learners.length ? node.learners : undefined,
       },
@@ -182,15 +178,15 @@ function entryDetails(scene, { node, index, term }) {
   const holders = ids.filter((id) => world.nodes[id] && entryAt(world.nodes[id], index)?.term === term);
   const committed = holders.filter((id) => world.nodes[id].commit >= index);
   const lostOn = ids.filter((id) => world.nodes[id]?.lost.some((lost) => lost.index === index && lost.term === term));
-  const [sentence, section] = fateOf(holders, committed, lostOn);
+  const [sentence, section] = describeEntry(world, history.moments.slice(0, count), index, term);
   const startedAt = history.header.started_at;
   const stored = storedWhen(history.moments, count, index, term);
   const raw = [
     fields({
       says: entry?.command || undefined,
       "refused with": refusalOf(scene, index, term),
-      kind: KINDS[entry?.kind ?? 0],
-      "stored on": holders,
+      kind: entry && KINDS[entry.kind],
+      "in the log of": holders,
       "known to be committed on": committed,
       "overwritten on": lostOn.length ? lostOn : undefined,
       ...Object.fromEntries(stored.map(({ event }) => [`at ${event.node} since`, formatTime(event.t, startedAt)])),
@@ -204,19 +200,6 @@ function entryDetails(scene, { node, index, term }) {
     ],
     raw,
   };
-}
-
-/** @param {string[]} holders @param {string[]} committed @param {string[]} lostOn @returns {[string, string]} */
-function fateOf(holders, committed, lostOn) {
-  if (committed.length)
-    return [
-      "It is committed: it is on the disks of a majority, every later leader will have it, and it never changes.",
-      "§3.6",
-    ];
-  if (!holders.length) return ["It was overwritten everywhere. It was never acknowledged to a client.", "§3.5"];
-  if (lostOn.length)
-    return ["It was overwritten on some nodes by the entries of a later leader, and will be on the others.", "§3.5"];
-  return ["It is stored, but not known to be committed: it may still be overwritten by a later leader.", "§3.6.2"];
 }
 
 /**

@@ -9,7 +9,7 @@
 
 import { entryAt, leaderOf } from "../model/world.js";
 import { hueOf } from "../text/format.js";
-import { isLogUnknown } from "../text/nodes.js";
+import { shows } from "../text/nodes.js";
 import { arrange, change, make, write } from "./dom.js";
 import { refusalOf } from "./scene.js";
 
@@ -65,6 +65,13 @@ export class LogView {
           "committed ",
           make("span", { class: "cell key", "data-hue": 1, "data-state": "stored" }, "2"),
           "stored ",
+          make(
+            "span",
+            { class: "unbroken" },
+            make("span", { class: "cell key", "data-state": "snapshot" }),
+            "in a snapshot",
+          ),
+          " ",
           make("span", { class: "unbroken" }, make("span", { class: "match-key" }), "acknowledged to the leader"),
           " · number and colour: term · N no-op, S session, C configuration",
         ),
@@ -122,7 +129,7 @@ export class LogView {
       (id) => created(id, scene),
       (row, id) => {
         if (!id) numberColumns(row, indexes, end, this.#marked);
-        else fill(row, world.nodes[id], indexes, end, leader, scene);
+        else fill(row, id, indexes, end, leader, scene);
       },
     );
   }
@@ -165,16 +172,16 @@ function numberColumns(row, indexes, end, marked) {
 
 /**
  * @param {Element} row
- * @param {Node | undefined} node
+ * @param {string} id
  * @param {number[]} indexes
  * @param {number} end
  * @param {Node | undefined} leader
  * @param {Scene} scene
  */
-function fill(row, node, indexes, end, leader, scene) {
-  const id = node?.id ?? "";
+function fill(row, id, indexes, end, leader, scene) {
+  const node = scene.world.nodes[id];
   change(row, "data-role", node?.role ?? null);
-  change(row, "data-unknown", node && isLogUnknown(node));
+  change(row, "data-unknown", !node || !shows(node, "log"));
   indexes.forEach((index, column) => {
     const cell = row.children[column + 1] ?? row.appendChild(cellOf(id, scene));
     const entry = node && entryAt(node, index);
@@ -201,7 +208,7 @@ function fill(row, node, indexes, end, leader, scene) {
       "aria-label",
       entry ? `${id}, index ${index}, term ${entry.term}, ${state}: ${content}` : `${id}, index ${index}, ${state}`,
     );
-    change(cell, "title", content);
+    change(cell, "title", state === "snapshot" ? "in a snapshot" : content);
     write(cell, entry ? String(entry.term) : "");
     if (entry && !cell.firstElementChild) cell.append(kindMark());
   });

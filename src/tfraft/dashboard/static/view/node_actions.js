@@ -43,9 +43,15 @@ export class NodeActionView {
     change(this.element, "hidden", !about || !present);
     if (!about || !status || !present) return;
     const leader = leaderOf(world)?.id ?? null;
-    const situation = { quorumState: quorumStateOf(scene), leader, node: about.id, isManual: status.is_manual };
+    const situation = {
+      quorumState: quorumStateOf(scene),
+      leader,
+      node: about.id,
+      isManual: status.is_manual,
+      isLocal: status.can_break,
+    };
     const { offered, faultButtons } = this.runner;
-    const looks = JSON.stringify([about.state, situation, status.can_break, offered.size]);
+    const looks = JSON.stringify([about.state, situation, offered.size]);
     if (looks === this.#shown) return;
     this.#shown = looks;
     this.#node = about.id;

@@ -5,11 +5,13 @@
  * @import {Scene, Selection} from "./scene.js"
  */
 
+import { dividedGroups } from "../model/quorum.js";
 import { RecordedSession } from "../model/session.js";
-import { leaderOf } from "../model/world.js";
+import { leaderOf, serversIn } from "../model/world.js";
 import { describePartition } from "../text/consequences.js";
+import { byName } from "../text/format.js";
 import { ActionRunner } from "./action_runner.js";
-import { ForkBanner } from "./banners.js";
+import { ForkBanner, PaceBanner } from "./banners.js";
 import { CaptionView } from "./caption.js";
 import { ClusterView } from "./cluster.js";
 import { ClusterActionView } from "./cluster_actions.js";
@@ -57,7 +59,7 @@ export class Page {
             )),
       groups: (groups) =>
         void this.runner.run(
-          ["POST", "v1/network:partition", { groups }],
+          ["POST", "v1/network:partition", { groups: dividedGroups(this.#scene?.network ?? {}, groups) }],
           "Partition the cluster",
           this.#describePartition(groups),
         ),
@@ -67,6 +69,7 @@ export class Page {
     /** @type {{show: (scene: Scene) => void}[]} */
     this.parts = [
       new ForkBanner(),
+      new PaceBanner(this.runner),
       new CaptionView(),
       this.cluster,
       new ClusterActionView(byId("cluster-actions"), this.runner),
@@ -82,18 +85,15 @@ export class Page {
   /**
    * @param {RecordedSession | LiveSession} session
    * @param {Status | null} status
-   * @param {{age: number | null, rate: number | null, isDisconnected: boolean}} server  `age` is null without a server.
+   * @param {import("./health.js").Connection} connection
    */
-  show(session, status, { age, rate, isDisconnected }) {
+  show(session, status, connection) {
     const { history, player } = session;
     const isRecorded = session instanceof RecordedSession;
     const count = history.countAt(player.at);
     const world = history.world(count);
     const present = Boolean(status) && player.live;
-    const ids =
-      status && present
-        ? status.nodes.map((node) => node.id)
-        : [...new Set([...history.header.servers, ...Object.keys(world.nodes)])];
+    const ids = (status && present ? status.nodes.map((node) => node.id) : serversIn(world)).sort(byName);
     const network = status && present ? status.network : world.network;
     // Without a selection, the leader is shown.
     const leader = leaderOf(world);
@@ -109,7 +109,7 @@ export class Page {
       status,
       present,
       isLocked: this.isLocked,
-      hasServer: age !== null,
+      hasServer: connection.age !== null,
       t: history.timeAt(player.at),
       refusals: isRecorded ? [] : this.client.refusals,
       selection,
@@ -117,7 +117,7 @@ export class Page {
     };
     this.#scene = scene;
     this.more.show(scene, { isRecorded, hasSelection: this.selection !== null });
-    this.health.show(scene, age, rate, isDisconnected);
+    this.health.show(scene, connection, isRecorded);
     for (const part of this.parts) part.show(scene);
   }
 

@@ -29,7 +29,7 @@
  * @property {(selection: Selection | null) => void} select
  */
 
-import { leaderOf } from "../model/world.js";
+import { leaderOf, membersIn } from "../model/world.js";
 
 /** The voters, the running nodes and the network at this moment. @param {Scene} scene @returns {QuorumState} */
 export function quorumStateOf({ ids, world, network, status, present }) {
@@ -50,6 +50,7 @@ export function quorumStateOf({ ids, world, network, status, present }) {
 
 /**
  * The state of a node. Whether it is paused is taken from the status, because the page may have been opened later.
+ * Only a live cluster reports removals, so a node that is down also counts as removed if the configuration lacks it.
  *
  * @param {Scene} scene
  * @param {string} id
@@ -57,6 +58,10 @@ export function quorumStateOf({ ids, world, network, status, present }) {
  */
 export function nodeIn({ world, status, present }, id) {
   const node = world.nodes[id];
+  if (node?.role === "down") {
+    const members = membersIn(world);
+    return { ...node, paused: false, removed: node.removed || (members.length > 0 && !members.includes(id)) };
+  }
   const about = present ? status?.nodes.find((one) => one.id === id) : undefined;
   return node && about ? { ...node, paused: about.state === "paused" } : node;
 }

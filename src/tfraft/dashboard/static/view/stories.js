@@ -52,6 +52,7 @@ export function prepareStories(open, openFile, isLive, isOffered) {
   file.addEventListener("change", () => {
     dialog.close();
     if (file.files?.[0]) openFile(file.files[0]);
+    file.value = ""; // Otherwise the same file would be no change.
   });
   const show = async () => {
     /** @type {Listed[]} */
