@@ -128,15 +128,15 @@ def test_code_of_a_student_replicates_commands_and_elects_another_leader(site):
             leader = page.locator(".node[data-role=leader]")
             await expect(leader).to_have_count(1, timeout=CHECK_MS)
 
-            await page.locator("#client input").fill("SET greeting hello")
+            await page.locator("#client textarea").fill("SET greeting hello")
             await page.keyboard.press("Enter")
             await expect(page.locator("#client")).to_contain_text("OK", timeout=CHECK_MS)
             first = await leader.get_attribute("data-node")
             await page.get_by_role("button", name="Kill").click()
             await expect(leader).not_to_have_attribute("data-node", first, timeout=CHECK_MS)
-            await page.locator("#client input").fill("GET greeting")
+            await page.locator("#client textarea").fill("GET greeting")
             await page.keyboard.press("Enter")
-            await expect(page.locator("#client")).to_contain_text("hello ·", timeout=CHECK_MS)
+            await expect(page.locator("#client")).to_contain_text('"hello" ·', timeout=CHECK_MS)
 
     run(story(), limit_s=LIMIT_S)
 
@@ -204,7 +204,7 @@ def test_whole_node_is_checked_and_runs_as_a_cluster(site):
             await expect(page.locator("#status")).to_contain_text("Everything passed", timeout=CHECK_MS)
             await page.get_by_role("link", name="Run your Raft").click()
             await expect(page.locator(".node[data-role=leader]")).to_have_count(1, timeout=CHECK_MS)
-            await page.locator("#client input").fill("SET greeting hello")
+            await page.locator("#client textarea").fill("SET greeting hello")
             await page.keyboard.press("Enter")
             await expect(page.locator("#client")).to_contain_text("OK", timeout=CHECK_MS)
 

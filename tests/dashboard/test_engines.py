@@ -107,9 +107,9 @@ def test_lesson_of_the_site_works(site, engine):
 
 
 async def write_a_key(page):
-    await wait_for(page, "#client:not([hidden]) input:enabled")
+    await wait_for(page, "#client:not([hidden]) textarea:enabled")
     await wait_for(page, ".node[data-role=leader]")
-    await page.type("#client input", "SET greeting hello\n")
+    await page.type("#client textarea", "SET greeting hello\n")
     await wait_for(page, "#client", "OK")
 
 

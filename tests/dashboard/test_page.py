@@ -68,8 +68,8 @@ def test_command_line_is_hidden_until_it_can_send() -> None:
         async with dashboard() as (_, url), browsing(url, "before-the-first-frame") as page:
             await page.add_init_script("window.requestAnimationFrame = () => 0")
             await page.reload()
-            await expect(page.locator("#client input")).to_be_attached()
-            assert await page.locator("#client input").is_hidden()
+            await expect(page.locator("#client textarea")).to_be_attached()
+            assert await page.locator("#client textarea").is_hidden()
 
     run(story(), limit_s=LIMIT_S)
 

@@ -45,7 +45,7 @@ def test_cluster_in_a_tab_elects_a_new_leader(request, server):
             await expect(page.get_by_label("Nodes of a new cluster")).to_be_visible(timeout=START_MS)
             await expect(leader).to_have_count(1, timeout=ANSWER_MS)
 
-            await page.locator("#client input").fill("SET greeting hello")
+            await page.locator("#client textarea").fill("SET greeting hello")
             await page.keyboard.press("Enter")
             await expect(page.locator("#client")).to_contain_text("OK", timeout=ANSWER_MS)
 
@@ -56,7 +56,7 @@ def test_cluster_in_a_tab_elects_a_new_leader(request, server):
             await expect(page.locator(f".node[data-node={first}]")).to_have_attribute("data-role", "down")
             await expect(leader).not_to_have_attribute("data-node", first, timeout=ANSWER_MS)
 
-            await page.locator("#client input").fill("GET greeting")
+            await page.locator("#client textarea").fill("GET greeting")
             await page.keyboard.press("Enter")
             await expect(page.locator("#client")).to_contain_text("hello", timeout=ANSWER_MS)
             for width in SIZES:

@@ -15,6 +15,7 @@ from types import TracebackType
 from typing import Any, Final, Self
 
 from tfraft.adapters.network.links import link_faults
+from tfraft.client.sending.receipt import Receipt
 from tfraft.client.waiting import timeout_of
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
 from tfraft.clusters.local.faults import FaultInjection, NetworkFaults
@@ -175,14 +176,24 @@ class StudentCluster(FaultInjection, Cluster):
         max_staleness_s: float = 0.0,
     ) -> bytes:
         """Run a command of the store. Reads go through the log, too, so all are linearizable."""
+        return await self._execute(args, timeout_s, None)
+
+    async def execute_with_receipt(
+        self, args: Sequence[bytes], receipt: Receipt, consistency: Consistency, max_staleness_s: float
+    ) -> bytes:
+        return await self._execute(args, 10.0, receipt)
+
+    async def _execute(self, args: Sequence[bytes], timeout_s: float, receipt: Receipt | None) -> bytes:
         command = TimedCommand(time.time_ns() // 1_000_000, args).encode()
-        reply = await self._replicate(lambda leader: leader.write(command), timeout_s)
+        reply = await self._replicate(lambda leader: leader.write(command), timeout_s, receipt)
         assert reply is not None
         if reply == replies.NIL and timeout_of(list(args)) is not None:
             return replies.error(b"ERR there is no item, and commands do not wait in the cluster of the course")
         return reply
 
-    async def _replicate(self, append: Callable[[StudentNode], int | None], timeout_s: float) -> bytes | None:
+    async def _replicate(
+        self, append: Callable[[StudentNode], int | None], timeout_s: float, receipt: Receipt | None = None
+    ) -> bytes | None:
         """Append an entry on the leader, and return its reply once it is applied. Retries if another entry replaces it.
 
         Returns None if the student's code has refused it."""
@@ -201,6 +212,9 @@ class StudentCluster(FaultInjection, Cluster):
                             raise OutcomeUnknown(f"{member.server_id} has failed. {member.detail}")
                         return None
                     is_sent = True
+                    if receipt is not None:
+                        receipt.answered_index = index
+                        receipt.on_entry(index, leader.server.current_term)
                     future: asyncio.Future[bytes | None] = asyncio.get_running_loop().create_future()
                     self._waiting.setdefault(index, []).append((leader.server.current_term, future))
                     if (reply := await future) is not None:

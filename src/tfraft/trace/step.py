@@ -124,6 +124,11 @@ class Step(msgspec.Struct, omit_defaults=True):
     dropped: int = 0
     """How many routine steps, such as saves and commits, the rate limit has omitted before this step (see
     `rate_limit.py`)."""
+    tag: str = ""
+    """The name that a client of the HTTP API has given to its command."""
+    index: int = 0
+    term: int = 0
+    """These two identify an entry that this command has made."""
 
 
 def line_of(value: Header | Step) -> bytes:

@@ -7,39 +7,13 @@ from collections.abc import Callable
 from textwrap import wrap
 
 from tfraft.cli.output.answers import Cell, Failure, Table
-from tfraft.store.replies import ErrorReply, Reply, Simple, format_float
-from tfraft.terminal.escapes import escaped, quoted
+from tfraft.clusters.reply_text import typed
+from tfraft.store.replies import Reply
+from tfraft.terminal.escapes import escaped
 from tfraft.terminal.style import Style
 
 # The column of remarks on an answer, so that they are aligned.
 _REMARK_COLUMN = 48
-
-
-def typed(reply: Reply, indent: str = "") -> str:
-    """`reply` with a visible type: an empty string, a missing value and the number 2 all look different."""
-    match reply:
-        case Simple(text):
-            return escaped(text)
-        case ErrorReply(code, message):
-            return escaped(f"(error) {code} {message}")
-        case bool():
-            return "true" if reply else "false"
-        case int():
-            return f"(integer) {reply}"
-        case float():
-            return f"(double) {format_float(reply)}"
-        case None:
-            return "(nil)"
-        case bytes():
-            return quoted(reply)
-        case []:
-            return "(empty list)"
-        case list():
-            items = []
-            for number, member in enumerate(reply, start=1):
-                label = f"{number}) "
-                items.append(label + typed(member, indent + " " * len(label)))
-            return f"\n{indent}".join(items)
 
 
 class TerminalOutput:

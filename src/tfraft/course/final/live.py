@@ -9,16 +9,17 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
+from tfraft.client.sending.receipt import Receipt
 from tfraft.clusters.cluster import ClusterInfo, NodeState
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import Answer, AnswerStatus, Consistency
+from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.course.cluster import StudentCluster, explain_broken_code
 from tfraft.course.final.guarantees import NodeGuarantees
 from tfraft.course.final.picture import WORDS, MessageLabels, show
 from tfraft.course.final.program import CLIENTS, FileProgram, NodeProgram, NodeTurn
 from tfraft.course.final.scenarios.directed_network import RETRY_MS
 from tfraft.course.observers import StepMaker
-from tfraft.course.server import LEADER, Entry
+from tfraft.course.server import LEADER, Entry, Server
 from tfraft.course.student import Broken, Mistake
 from tfraft.course.world import Sent
 from tfraft.errors import OutcomeUnknown, SettingError
@@ -156,13 +157,7 @@ class WholeNodeCluster(StudentCluster):
         entries = enumerate(server.log, server.base_index + 1)
         return [_log_entry(index, entry) for index, entry in entries if first <= index <= last]
 
-    async def execute(
-        self,
-        args: Sequence[bytes],
-        timeout_s: float = 10.0,
-        consistency: Consistency = Consistency.LINEARIZABLE,
-        max_staleness_s: float = 0.0,
-    ) -> bytes:
+    async def _execute(self, args: Sequence[bytes], timeout_s: float, receipt: Receipt | None) -> bytes:
         """Send a command to the leader, and repeat it until the leader answers."""
         verb, *words = (word.decode(errors="surrogateescape") for word in args)
         if WORDS.get(verb.upper()) != len(args):
@@ -176,7 +171,7 @@ class WholeNodeCluster(StudentCluster):
             async with asyncio.timeout(timeout_s):
                 while not future.done():
                     if leader := self._current_leader():
-                        self._run_turn(leader.server.server_id, "on_request", client, number, (verb.upper(), *words))
+                        self._request(leader.server, client, number, (verb.upper(), *words), receipt)
                     await asyncio.wait([future], timeout=RETRY_MS / 1000)
         except TimeoutError:
             reason = self._roster.describe_missing() or self._faults.description() or "your node has not answered"
@@ -188,6 +183,13 @@ class WholeNodeCluster(StudentCluster):
         if isinstance(result, str):
             return replies.OK if verb.upper() == "SET" else replies.bulk(result.encode(errors="surrogateescape"))
         return replies.NIL if result is None else replies.integer(result)
+
+    def _request(self, leader: Server, client: str, number: int, words: Sequence[str], receipt: Receipt | None) -> None:
+        """Pass a request to the leader. An entry that it appends in this turn is that of the request."""
+        index = leader.last_index + 1
+        self._run_turn(leader.server_id, "on_request", client, number, words)
+        if receipt is not None and leader.last_index == index:
+            receipt.on_entry(index, leader.current_term)
 
     async def add(
         self, server_id: ServerId | None = None, timeout_s: float = 10.0, *, learner: bool = False

@@ -109,6 +109,7 @@ export class Page {
       status,
       present,
       isLocked: this.isLocked,
+      isDisconnected,
       hasServer: age !== null,
       t: history.timeAt(player.at),
       refusals: isRecorded ? [] : this.client.refusals,

@@ -25,7 +25,7 @@ export function listenToKeys({ page, open }) {
   document.addEventListener("keydown", (event) => {
     if (page.isLocked || isSwitchedOff(event)) return;
     const target = /** @type {Element} */ (event.target);
-    if (event.ctrlKey || event.metaKey || event.altKey || target.closest("input[type=text], select, dialog")) return;
+    if (event.ctrlKey || event.metaKey || event.altKey || target.closest("textarea, select, dialog")) return;
     if (event.key === " " && target.closest("button, summary, input")) return;
     const act = keys[event.key.length === 1 ? event.key.toLowerCase() : event.key];
     if (!act) return;
