@@ -77,6 +77,41 @@ def test_command_is_executed_and_appears_in_the_log() -> None:
     story(scenario)
 
 
+async def text_at(browser, cluster, index):
+    leader = await cluster.wait_for_leader()
+    return (await browser.get(f"/v1/nodes/{leader}/log?from={index}&limit=1")).document["entries"][0]["text"]
+
+
+def test_reply_names_the_entry_of_each_concurrent_write():
+    async def scenario(cluster, browser):
+        answers = await asyncio.gather(*[browser.post("/v1/commands", {"command": ["INCR", key]}) for key in "abc"])
+        texts = [await text_at(browser, cluster, answer.document["index"]) for answer in answers]
+        assert texts == ["INCR a", "INCR b", "INCR c"]
+
+    story(scenario)
+
+
+def test_reply_to_a_read_names_no_entry():
+    async def scenario(cluster, browser):
+        assert (await browser.post("/v1/commands", {"command": ["GET", "a"]})).document["index"] == 0
+
+    story(scenario)
+
+
+def test_reply_to_a_repeated_write_names_the_entry_that_has_executed_it():
+    async def scenario(cluster, browser):
+        await cluster.execute(["SET", "a", "1"])  # This opens a session.
+        leader, _ = leader_of(cluster)
+        followers = others(cluster)
+        index = (await cluster.status(leader)).last_index + 1
+        for follower in followers:
+            await cluster.cut(follower, leader)
+        document = (await browser.post("/v1/commands", {"command": ["INCR", "a"]})).document
+        assert (document["reply"], document["index"]) == (2, index)
+
+    story(scenario)
+
+
 def test_nodes_can_be_killed_and_started_and_the_network_partitioned_and_healed() -> None:
     async def scenario(cluster: MemoryCluster, browser: Browser) -> None:
         leader, _ = leader_of(cluster)

@@ -44,14 +44,16 @@ REPLAY_WRITE = """
         if (exchange) oracle.watchClient(player.at, exchange);
     };
     frame();
+    const tag = events.findLast((event) => event.tag).tag;
+    crypto.getRandomValues = () => tag.split("-");
     const answered = view.send(command);
     frame();
     await answered;
-    for (clock.present = answeredAt; clock.present < committed.t + 5; clock.present += 1 / 60) frame();
+    for (clock.present = answeredAt; clock.present < committed.t + lateS + 5; clock.present += 1 / 60) frame();
     return [oracle.answers, oracle.faults()];
 """
-"""Shows the recorded events of a write again, on a clock of the test. The command line sends the write again only to
-get its OK."""
+"""Shows the recorded events of a write again, on a clock of the test. The command line sends the write again, with the
+same tag, only to get its OK."""
 
 
 async def write(page, command):
@@ -99,7 +101,7 @@ def test_idle_cluster_loses_no_message_although_its_trace_omits_some():
     run(story(), LIMIT_S)
 
 
-@pytest.mark.parametrize("late_s", [0, 0.3])
+@pytest.mark.parametrize("late_s", [0, 0.3, 1, 4])
 def test_ok_waits_for_the_commit_even_if_the_events_come_after_the_answer(late_s):
     async def story():
         async with dashboard() as (_, url), browsing(url, "early-answer") as page:
