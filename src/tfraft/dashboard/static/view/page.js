@@ -109,6 +109,7 @@ export class Page {
       status,
       present,
       isLocked: this.isLocked,
+      isDisconnected: connection.isDisconnected,
       hasServer: connection.age !== null,
       t: history.timeAt(player.at),
       refusals: isRecorded ? [] : this.client.refusals,
