@@ -68,10 +68,11 @@ def test_cluster_with_a_cut_link_can_lose_no_node_now_or_in_the_past(size):
     run(story(), LIMIT_S)
 
 
-def test_follower_that_loses_all_messages_is_not_counted():
+@pytest.mark.parametrize(("fault", "amount"), [("lose", 1), ("slow-disk", 5)])
+def test_follower_that_could_not_vote_in_time_is_not_counted(fault, amount):
     async def story():
-        async with opened("all-lost") as (cluster, page):
-            await cluster.inject("lose", follower_of(cluster), amount=1)
+        async with opened(fault) as (cluster, page):
+            await cluster.inject(fault, follower_of(cluster), amount=amount)
             await expect(page.locator("#health")).to_contain_text("degraded · quorum 2 of 3 · can lose 0 nodes")
 
     run(story(), LIMIT_S)

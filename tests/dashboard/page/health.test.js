@@ -35,3 +35,19 @@ test("the number of tolerated losses holds for any choice of nodes", () => {
   assert.equal(losses(five, { network }), "5 of 5 run, but a link is cut · can lose 2");
   assert.equal(losses(five, { old_voters: three }), "5 of 5 run · can lose 1");
 });
+
+test("a node that is cut off from the leader is not counted as its successor", () => {
+  const voters = ["n1", "n2", "n3", "n4", "n5"];
+  const network = {
+    cuts: [
+      ["n1", "n2"],
+      ["n3", "n4"],
+    ],
+  };
+  assert.match(healthOf(null, { voters, old_voters: [], running: voters, network }, "n1").sentence, /can lose 1$/);
+});
+
+test("of a past with lost messages the page promises no tolerated loss", () => {
+  const quorumState = { ...TWO_RUN, running: TWO_RUN.voters, network: { losses: { n2: 1 } } };
+  assert.equal(healthOf(null, quorumState, "n1").sentence, "3 of 3 run · with injected faults");
+});

@@ -65,12 +65,13 @@ export function bestReach({ voters, old_voters, running, network }) {
   return reaches.reduce((best, reach) => (reach.length > best.length ? reach : best), []);
 }
 
-/** Whether a leader could commit entries. @param {QuorumState} quorumState */
-export function hasQuorum(quorumState) {
+/** Whether one of the `candidates` could commit entries as the leader. @param {QuorumState} quorumState */
+export function hasQuorum(quorumState, candidates = quorumState.running) {
   const { voters, old_voters, running, network } = quorumState;
   const members = [voters, old_voters].filter((set) => set.length);
   return running.some(
     (id) =>
+      candidates.includes(id) &&
       members.some((set) => set.includes(id)) &&
       members.every((set) => {
         const heard = set.filter((other) => running.includes(other) && areLinked(network, id, other));
@@ -82,12 +83,20 @@ export function hasQuorum(quorumState) {
 /** The last result of `toleratedLosses`. It is needed for each frame, and tries thousands of cases for 15 voters. */
 let known = { state: "", count: 0 };
 
-/** How many of the running nodes can fail, whichever they are, so that a quorum remains. @param {QuorumState} quorumState */
-export function toleratedLosses(quorumState) {
-  const state = JSON.stringify(quorumState);
+/**
+ * How many of the running nodes can fail, whichever they are, so that the others can elect a leader with a quorum.
+ *
+ * @param {QuorumState} quorumState
+ * @param {string | null} leader
+ */
+export function toleratedLosses(quorumState, leader) {
+  const state = JSON.stringify([quorumState, leader]);
   if (state !== known.state) {
+    const { running, network } = quorumState;
+    // A node that is cut off from the leader misses entries, so the others would not vote for it (§3.6.1).
+    const candidates = running.filter((id) => areLinked(network, id, leader ?? id));
     let count = 0;
-    while (count < quorumState.running.length && survivesAny(quorumState, count + 1)) count += 1;
+    while (count < running.length && survivesAny(quorumState, candidates, count + 1)) count += 1;
     known = { state, count };
   }
   return known.count;
@@ -97,14 +106,15 @@ export function toleratedLosses(quorumState) {
  * Whether a quorum remains after the loss of any `count` running nodes, of those at the position `from` or later.
  *
  * @param {QuorumState} quorumState
+ * @param {string[]} candidates  The nodes that could be elected.
  * @param {number} count
  * @returns {boolean}
  */
-function survivesAny(quorumState, count, from = 0) {
-  if (!count) return hasQuorum(quorumState);
+function survivesAny(quorumState, candidates, count, from = 0) {
+  if (!count) return hasQuorum(quorumState, candidates);
   const { running } = quorumState;
   return running.slice(from).every((lost, row) => {
     const left = { ...quorumState, running: running.filter((id) => id !== lost) };
-    return survivesAny(left, count - 1, from + row);
+    return survivesAny(left, candidates, count - 1, from + row);
   });
 }

@@ -5,7 +5,7 @@
  * @import {Status} from "../server/status.js"
  */
 
-import { areLinked, bestReach, hasQuorum, majority, toleratedLosses } from "../model/quorum.js";
+import { areLinked, bestReach, hasQuorum, isFaulty, majority, toleratedLosses } from "../model/quorum.js";
 
 /**
  * The cluster's own status, if the picture shows the same leader. If the picture shows another moment (the past, a
@@ -22,11 +22,11 @@ export function healthOf(now, quorumState, leader, violation = null) {
   if (violation)
     return { well: false, sentence: violation.node ? `${violation.node} violates a rule` : "a rule is violated" };
   if (now && now.leader === leader) return { well: now.healthy, sentence: now.sentence };
-  return { well: hasQuorum(quorumState) && leader !== null, sentence: inPicture(quorumState, leader !== null) };
+  return { well: hasQuorum(quorumState) && leader !== null, sentence: inPicture(quorumState, leader) };
 }
 
-/** @param {QuorumState} quorumState @param {boolean} led */
-function inPicture(quorumState, led) {
+/** @param {QuorumState} quorumState @param {string | null} leader */
+function inPicture(quorumState, leader) {
   const { voters, running, network } = quorumState;
   if (!voters.length) return "no cluster yet";
   const reached = bestReach(quorumState).filter((id) => voters.includes(id)).length;
@@ -34,8 +34,10 @@ function inPicture(quorumState, led) {
   const who = `${reached} of ${voters.length} ${areUp ? "run" : "reach each other"}`;
   if (!hasQuorum(quorumState)) return `no quorum: ${who}, ${majority(voters.length)} are needed`;
   const isCut = areUp && running.some((one) => running.some((other) => !areLinked(network, one, other)));
-  const losses = toleratedLosses(quorumState) || "none";
-  return `${led ? "" : "electing · "}${who}${isCut ? ", but a link is cut" : ""} · can lose ${losses}`;
+  const state = `${leader ? "" : "electing · "}${who}${isCut ? ", but a link is cut" : ""}`;
+  // What delays and lost messages allow depends on the election timeout, which a trace does not have.
+  if (isFaulty({ ...network, groups: [], cuts: [] })) return `${state} · with injected faults`;
+  return `${state} · can lose ${toleratedLosses(quorumState, leader) || "none"}`;
 }
 
 /**
