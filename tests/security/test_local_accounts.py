@@ -93,10 +93,14 @@ def test_closed_socket_counts_as_another_account(listener, end):
 
 
 def test_listener_at_the_port_of_a_reset_client_is_not_taken_for_that_client(listener):
-    client = socket.create_connection(listener.getsockname())
-    address = client.getsockname()
-    reset(client)
-    with socket.create_server(address):
+    with socket.socket() as client, socket.socket() as successor:
+        for holder in (client, successor):  # Both hold the port from the start, so that no other test gets it.
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        client.bind(("127.0.0.1", 0))
+        successor.bind(client.getsockname())
+        client.connect(listener.getsockname())
+        reset(client)
+        successor.listen()
         assert accepts_other_account(listener)
 
 

@@ -3,6 +3,7 @@
 documents       the types of requests and responses
 reports         the state of the cluster as such documents
 operations      the operations of the API, by path, and other things to read: streams and texts
+command_entries the log entry that each command made, for the trace
 openapi         the OpenAPI description, generated from all of these
 metrics         metrics for Prometheus
 guard           access control, also against other web pages
