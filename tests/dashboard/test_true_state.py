@@ -89,6 +89,6 @@ def test_log_of_a_server_that_never_answered_is_shown_as_unknown():
             await hosted.leader()
             cluster = RemoteCluster([hosted.address("n1")])
             async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster, browsing(panel.url, "unknown") as page:
-                await expect(page.locator(".log-row[data-unknown]")).to_have_text("n3")
+                await expect(page.locator(".log-row[data-unknown]")).to_have_text(["n3"])
 
     run(story(), LIMIT_S)
