@@ -1,6 +1,5 @@
 """The response at the address of a fork that no longer exists. Its tab often stays open for longer than the fork."""
 
-import re
 from typing import Final
 
 from starlette.responses import HTMLResponse, Response
@@ -9,7 +8,6 @@ from tfraft.dashboard.problems import RequestRefused
 from tfraft.dashboard.responses import problem_response
 from tfraft.dashboard.unknown_host import OF_BROWSERS, PAGE_HEAD
 
-FORK_PATH: Final = re.compile(r"/forks/([0-9]{1,9})(?=/)")
 _REASON: Final = "a fork ends with tf-raft, or when its page has not been used for a while"
 _PAGE: Final = f"""<h1>This fork has ended</h1>
 <p>{_REASON.capitalize()}.

@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING, Final
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.local.fork import Fork
 from tfraft.clusters.local.memory import MemoryCluster
-from tfraft.dashboard.cluster_view import ClusterView, Forks, OwnCluster
-from tfraft.dashboard.ended_fork import FORK_PATH
+from tfraft.dashboard.cluster_view import FORK_PATH, ClusterView, Forks, OwnCluster
 from tfraft.errors import SettingError
 
 if TYPE_CHECKING:
