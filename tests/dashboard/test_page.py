@@ -296,7 +296,7 @@ def test_fork_continues_from_a_past_moment_and_links_back_to_the_original() -> N
                 await expect(page.get_by_label("Speed").get_by_role("status")).to_have_text(rate)
             await page.get_by_label("Command").fill("GET a")
             await page.keyboard.press("Enter")
-            await expect(page.locator(".requests")).to_contain_text("answered1")
+            await expect(page.locator(".requests")).to_contain_text('answered"1"')
 
             await page.get_by_role("link", name="Back to the original").click()
             await expect(page.get_by_role("gridcell", name="index 4, term 1")).to_have_count(3)

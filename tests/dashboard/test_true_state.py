@@ -40,7 +40,7 @@ def test_refused_write_is_marked_wherever_it_is_shown(command, error):
 def test_command_line_reads_its_input_as_the_prompt_does():
     answers = {
         r"SET p C:\Users\tom": "OK",
-        "GET p": r"C:\Users\tom",
+        "GET p": r'"C:\\Users\\tom"',
         "DEL old # p": 'Type what you mean: DEL old DEL old "#" p',
         "HSET u name:Ada Lovelace": 'HSET u name "Ada Lovelace" HMSET u name:Ada Lovelace',
         "EXISTS p u": "(integer) 1",
