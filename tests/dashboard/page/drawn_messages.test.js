@@ -16,6 +16,7 @@ const CASES = [
   ["on a whole link", {}, "not drawn"],
   ["to a paused node", { receiver: { paused: true } }, "on its way"],
   ["on a cut link", { network: { cuts: [["n1", "n2"]] } }, "lost"],
+  ["on a link that is cut in the other direction", { network: { cuts: [["n2", "n1"]] } }, "not drawn"],
   ["to a node that is down", { receiver: { role: "down" } }, "lost"],
   ["from a node with a fault", { network: { injected: [{ name: "lose", nodes: ["n1"], amount: 0.5 }] } }, "lost"],
   ["on a slow link", { network: { slow_links: [["n2", "n1", 3000]] } }, "on its way"],

@@ -17,18 +17,21 @@ export function majority(count) {
 }
 
 /**
- * Whether messages pass between two nodes in both directions.
+ * Whether the messages of one node reach another.
  *
  * @param {Network} network
- * @param {string} one
- * @param {string} other
+ * @param {string} sender
+ * @param {string} receiver
  */
-export function areLinked({ groups = [], cuts = [] }, one, other) {
-  if (one === other) return true;
+export function canReach({ groups = [], cuts = [] }, sender, receiver) {
   // Nodes that are in no group form another one.
   const side = (/** @type {string} */ id) => groups.findIndex((group) => group.includes(id));
-  const isCut = cuts.some(([from, to]) => (from === one && to === other) || (from === other && to === one));
-  return !isCut && side(one) === side(other);
+  return side(sender) === side(receiver) && !cuts.some(([from, to]) => from === sender && to === receiver);
+}
+
+/** Whether messages pass between two nodes in both directions. @param {Network} network @param {string} one @param {string} other */
+export function areLinked(network, one, other) {
+  return one === other || (canReach(network, one, other) && canReach(network, other, one));
 }
 
 /** Whether there is any simulated fault. @param {Network} network */

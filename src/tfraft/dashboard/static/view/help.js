@@ -22,6 +22,7 @@ const SIGNS = [
     "the ring around a node",
     "its election timer: each heartbeat resets it, and when it expires the node starts an election",
   ],
+  ["a red link with ✂", "its messages are lost; with arrows, only in the direction of the red one"],
   ["what travels", "messages with their contents; small dots are heartbeats and their replies"],
   ["full and striped cells", "entries of a log that are committed, or only stored; underlined: applied to the store"],
   ["N, S or C in a cell", "a no-op, the start of a session, or a configuration; other cells are commands"],

@@ -1,13 +1,14 @@
 /** The lines between nodes. Interrupted links are dashed and marked with scissors; slow ones show their additional
- * delay.
+ * delay. A link that loses messages in one direction only has an arrow for each, in the lane of its messages.
  *
  * @import {Scene} from "./scene.js"
- * @import {Ring} from "./ring.js"
+ * @import {Point, Ring} from "./ring.js"
  */
 
-import { areLinked } from "../model/quorum.js";
+import { areLinked, canReach } from "../model/quorum.js";
 import { formatNumber } from "../text/format.js";
 import { arrange, change, draw, write } from "./dom.js";
+import { laneOf } from "./ring.js";
 
 /** In larger clusters, only links of leaders and links with faults are drawn. */
 const ALL_LINKS_UP_TO = 7;
@@ -52,9 +53,16 @@ export class LinkView {
         change(group, "tabindex", isReached ? 0 : null);
         change(group, "role", isReached ? "button" : null);
         change(group, "aria-label", isReached ? `Cut ${one} – ${other}` : null);
-        const [from, to] = [ring.places[one], ring.places[other]];
-        const [line, scissors] = group.children;
+        // On a link that works one way, the line leads in the other direction.
+        const [sender, receiver] = canReach(network, one, other) ? [other, one] : [one, other];
+        const isOneWay = cut && canReach(network, receiver, sender);
+        const [start, end] = [ring.places[sender], ring.places[receiver]];
+        const [from, to] = isOneWay ? laneOf(start, end, ring.radius) : [start, end];
+        const [line, scissors, lost, open] = group.children;
         change(group, "data-cut", cut);
+        change(group, "data-lost-to", isOneWay && receiver);
+        change(lost, "d", isOneWay && headAt(from, to));
+        change(open, "d", isOneWay && arrow(...laneOf(end, start, ring.radius)));
         change(group, "data-slow", !cut && slow > 0);
         write(scissors, !cut && slow ? `${formatNumber(slow)} ms` : "✂");
         for (const [name, value] of Object.entries({ x1: from.x, y1: from.y, x2: to.x, y2: to.y }))
@@ -69,8 +77,19 @@ export class LinkView {
   #created(one, other) {
     const keydown = (/** @type {KeyboardEvent} */ event) =>
       event.key === "Enter" && this.cut(one, other, event.shiftKey);
-    return draw("g", { class: "link", keydown }, draw("line"), draw("text", { "aria-hidden": "true" }, "✂"));
+    const arrows = [draw("path", { class: "lost" }), draw("path", { class: "open" })];
+    return draw("g", { class: "link", keydown }, draw("line"), draw("text", { "aria-hidden": "true" }, "✂"), ...arrows);
   }
+}
+
+/** The path of an arrow. @param {Point} from @param {Point} to */
+const arrow = (from, to) => `M${from.x} ${from.y}L${to.x} ${to.y}${headAt(from, to)}`;
+
+/** The path of an arrowhead at `to`. @param {Point} from @param {Point} to */
+function headAt(from, to) {
+  const back = Math.atan2(from.y - to.y, from.x - to.x);
+  const corner = (/** @type {number} */ angle) => `${to.x + 10 * Math.cos(angle)} ${to.y + 10 * Math.sin(angle)}`;
+  return `M${to.x} ${to.y}L${corner(back - 0.45)}L${corner(back + 0.45)}Z`;
 }
 
 /** The additional delay between two nodes in milliseconds. @param {Scene["network"]} network @param {string} one @param {string} other */

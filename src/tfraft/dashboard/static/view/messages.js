@@ -6,11 +6,11 @@
  * @import {InTransit} from "../model/messages.js"
  * @import {Message, TrackedMessage} from "../model/types.js"
  * @import {Scene} from "./scene.js"
- * @import {Ring} from "./ring.js"
+ * @import {Point, Ring} from "./ring.js"
  */
 
 import { inTransitAt, isHeartbeat } from "../model/messages.js";
-import { areLinked } from "../model/quorum.js";
+import { canReach } from "../model/quorum.js";
 import { hueOf } from "../text/format.js";
 import { isRefusal, labelOf, describeMessage, signOf } from "../text/messages.js";
 import { arrange, change, draw, write } from "./dom.js";
@@ -29,6 +29,8 @@ const LARGE_FROM = 36;
 const TO_PAUSED_S = 1;
 /** The distances by which a label may leave its place, as parts of its way, the smallest first. */
 const SHIFTS = Array.from({ length: 50 }, (_, step) => [step / 50, -step / 50]).flat();
+/** If its link has no room, a label moves towards the middle of the ring, by one of these shares of the distance. */
+const PULLS = [0, 0.15, 0.3, 0.45, 0.6, 0.8];
 
 /** Draws and moves one SVG group for each message. */
 export class MessageView {
@@ -82,7 +84,7 @@ export function messagesIn(scene) {
 
 /** Whether the picture has a fault on the way of a message. @param {Message} message @param {Scene} scene */
 function mayBeLost({ from, to }, { network, world }) {
-  if (!areLinked(network, from, to) || world.nodes[to]?.role === "down") return true;
+  if (!canReach(network, from, to) || world.nodes[to]?.role === "down") return true;
   return (network.injected ?? []).some(({ nodes }) => nodes.includes(from) || nodes.includes(to));
 }
 
@@ -94,7 +96,7 @@ const lengthOfLink = ({ from, to }, { places }) =>
 function delayOf({ from, to }, scene) {
   const { network } = scene;
   const receiver = nodeIn(scene, to);
-  if (!areLinked(network, from, to) || receiver?.role === "down") return 0;
+  if (!canReach(network, from, to) || receiver?.role === "down") return 0;
   if (receiver?.paused) return TO_PAUSED_S;
   const nodesMs = (network.delays_ms?.[from] ?? 0) + (network.delays_ms?.[to] ?? 0);
   return (nodesMs + linkDelayMs(network, from, to)) / 1000;
@@ -154,8 +156,7 @@ function move(group, { message, part, willArrive }, { ring, isLesson, fontPx, is
   if (isLesson) words = isHeartbeat(message) && message.routine ? HEART : labelOf(message);
   let box = boxOf(words);
   if (isLesson && !message.routine) {
-    const shift = SHIFTS.find((one) => isClear(boxOf(words, one), taken));
-    box = boxOf(words, shift);
+    box = freePlace((shift) => boxOf(words, shift), taken, ring) ?? box;
     taken.push(box);
   }
   const { x, y, angle, front, width, height } = box;
@@ -167,6 +168,31 @@ function move(group, { message, part, willArrive }, { ring, isLesson, fontPx, is
   for (const [name, value] of Object.entries({ x: -width / 2, y: -height / 2, width, height, rx: height / 2 }))
     change(body, name, value);
   write(text, words);
+}
+
+/**
+ * The nearest place at which a label covers neither a node nor another label, if there is one.
+ *
+ * @template {Box} Label
+ * @param {(shift: number) => Label} boxAt
+ * @param {Box[]} taken
+ * @param {Ring} ring
+ */
+function freePlace(boxAt, taken, ring) {
+  const places = Object.values(ring.places);
+  for (const pull of PULLS)
+    for (const shift of SHIFTS) {
+      const box = boxAt(shift);
+      box.x += pull * (places[0].x - box.x);
+      box.y += pull * (ring.middle - box.y);
+      if (isClear(box, taken) && places.every((place) => distanceTo(box, place) > 1.1 * ring.radius)) return box;
+    }
+  return undefined;
+}
+
+/** The distance of a point from a label, which has round ends. @param {Box} label @param {Point} point */
+function distanceTo({ x, y, width, height }, point) {
+  return Math.hypot(Math.max(Math.abs(point.x - x) - (width - height) / 2, 0), point.y - y) - height / 2;
 }
 
 /** The `x` at which no card hides a box: further inside if necessary. @param {Box} box @param {Box[]} cards @param {Ring} ring */

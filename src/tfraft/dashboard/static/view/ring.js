@@ -98,6 +98,25 @@ function nearest(points) {
   return Math.min(...distances);
 }
 
+/** The distance of a lane from the line between two nodes. @param {number} radius */
+const besideLink = (radius) => Math.min(11, radius / 3);
+
+/**
+ * The ends of the lane in which messages travel from one node to another.
+ *
+ * @param {Point} from
+ * @param {Point} to
+ * @param {number} radius  Of the nodes.
+ * @returns {[Point, Point]}
+ */
+export function laneOf(from, to, radius) {
+  const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
+  const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
+  const lane = besideLink(radius);
+  const at = (/** @type {number} */ way) => ({ x: from.x + dx * way - dy * lane, y: from.y + dy * way + dx * lane });
+  return [at(radius + RIM), at(length - radius - RIM)];
+}
+
 /** The length of the arrowhead of a message. */
 export const TIP = 8;
 
@@ -121,7 +140,7 @@ export function onTheWay(from, to, radius, part, { width, height }) {
   const clear = radius * 1.15 + ahead + round;
   const way = length - 2 * clear - TIP;
   const along = clear + (way > 0 ? way * part : way / 2);
-  const lane = Math.min(11, radius / 3);
+  const lane = besideLink(radius);
   return {
     x: from.x + dx * along - dy * lane,
     y: from.y + dy * along + dx * lane,
