@@ -23,6 +23,7 @@ LOOK = """async (from) => {
     const indexes = (card) => [...card.querySelectorAll(".indexes")].map((one) => one.textContent);
     const letter = (mark) => getComputedStyle(mark, "::before").content.match(/[A-Z]/)?.[0] ?? "-";
     const letters = (card) => [...card.querySelectorAll(".kind")].map(letter).join("");
+    const remark = (card) => card.querySelector(".about span").innerText;
     const cards = [...document.querySelectorAll("#data li")];
     return JSON.stringify({
         count,
@@ -33,6 +34,8 @@ LOOK = """async (from) => {
         result: text("#guide .result"),
         text: text("#guide .text"),
         indexes: Object.fromEntries(cards.map((card) => [card.dataset.server, indexes(card)])),
+        remarks: Object.fromEntries(cards.map((card) => [card.dataset.server, remark(card)])),
+        lost_to: [...document.querySelectorAll(".link[data-cut]")].map((link) => link.dataset.lostTo ?? "both"),
         letters: Object.fromEntries(cards.map((card) => [card.dataset.server, letters(card)])),
     });
 }"""
@@ -55,6 +58,8 @@ class Picture:
     result: str
     text: str
     indexes: dict
+    remarks: dict
+    lost_to: list
     letters: dict
 
     def __str__(self):
@@ -127,6 +132,12 @@ class Picture:
         texts = " ".join(event.get("text", "") for event in self.events)
         return sorted(re.search(rf"{self.leader} leader of term {self.term} \(votes (.+?)\)", texts)[1].split())
 
+    def shown_votes(self):
+        """The winning votes, which the box of the leader must name."""
+        votes = self.winning_votes()
+        assert self.remarks[self.leader] == f"elected by {', '.join(votes)}"
+        return votes
+
     def has_committed_no_op(self):
         index, _, kind = next(entry for entry in self.log(self.leader) if entry[1] == self.term)
         return kind == EntryKind.NO_OP and index <= self.nodes[self.leader]["commit"]
@@ -174,7 +185,7 @@ def two_servers_confirm_an_order(before, after):
 @claim(INTRODUCTION, 3)
 def two_servers_elect_a_leader(before, after):
     assert f"{after.leader} won with its own vote and that of {after.followers[0]}" in after.result
-    assert after.winning_votes() == before.followers
+    assert after.shown_votes() == before.followers
     assert f"It was term {before.term}, and now it is term {after.term}" in after.result
     assert before.term < after.term
 
@@ -209,7 +220,7 @@ def former_leader_follows(before, after):
 @claim(1, 2)
 def three_votes_win(before, after):
     assert f"{after.leader} became the leader of term {after.term} as soon as it had three votes" in after.result
-    assert (len(after.winning_votes()), after.down) == (3, [before.leader])
+    assert (len(after.shown_votes()), after.down) == (3, [before.leader])
 
 
 @claim(1, 3)
@@ -218,6 +229,7 @@ def two_votes_do_not_win(before, after):
     assert after.with_role("leader") == [before.leader]
     assert after.term > before.term + 1, "one election after another"
     assert max(len(votes) for _, votes in after.changes("votes")) == 2
+    assert "2 votes, needs 3" in after.remarks.values()
 
 
 @claim(1, 4)
@@ -228,6 +240,7 @@ def one_leader_remains(before, after):
     assert dict(stepping_down.changes("term"))[before.leader] >= before.term
     assert f"only {after.leader} leads term {after.term}" in after.result
     assert len(after.followers) == 4
+    assert len(after.shown_votes()) == 3
 
 
 @claim(2, 2)
@@ -347,7 +360,7 @@ def slow_leader_is_replaced(before, after):
 @claim(6, 3)
 def a_timeout_starts_the_election(before, after):
     assert f"This time {after.leader} won" in after.result
-    assert after.winning_votes() == after.running
+    assert after.shown_votes() == after.running
     assert not after.received("TimeoutNow")
 
 
@@ -355,7 +368,7 @@ def a_timeout_starts_the_election(before, after):
 def transfer_is_an_election(before, after):
     assert f"TimeoutNow made {after.leader} a candidate at once, and it won term {after.term}" in after.result
     assert (before.leader, after.leader) in after.received("TimeoutNow")
-    assert len(after.winning_votes()) == 2
+    assert len(after.shown_votes()) == 2
 
 
 @claim(7, 3)
@@ -373,6 +386,7 @@ def new_server_catches_up_first(before, after):
     assert after.nodes["s4"]["log"][-1]["kind"] == EntryKind.CONFIGURATION
     assert "the round cell with a C" in after.result
     assert after.letters["s4"].endswith("C")
+    assert set(after.remarks.values()) == {"voters: s1 s2 s3 s4"}
 
 
 @claim(8, 3)
@@ -386,6 +400,7 @@ def two_of_four_are_no_majority(before, after):
 def removed_server_does_not_count(before, after):
     voters = sorted(after.nodes[after.leader]["voters"])
     assert "The voters are now {}, {} and {},".format(*voters) in after.result
+    assert after.remarks[after.leader] == f"voters: {' '.join(voters)}"
     assert before.nodes.keys() - voters == {before.down[0]}
 
 
@@ -407,6 +422,7 @@ def snapshots_discard_entries(before, after):
     assert "The blank cells are discarded entries" in after.result
     assert all(after.nodes[server]["first"] > before.nodes[server]["last"] for server in before.running)
     assert after.having("a = 2") == before.running
+    assert (before.answer, after.received("ReadIndex")) == ("OK", []), "only what the text explains is shown"
 
 
 @claim(10, 3)
@@ -423,6 +439,8 @@ def repeated_request_gets_the_stored_reply(before, after):
     original, *copies = after.entries(after.leader, "INCR visits")
     assert ("It became a second entry" if copies else "added no second entry") in after.result
     assert f"{after.leader} had the entry from {before.leader}, committed it along with its own no-op" in after.result
+    assert "the network loses all messages to it" in after.text
+    assert after.lost_to == [before.leader] * 2
     assert original["term"] == before.term < after.term
     assert after.has_committed_no_op()
     assert (after.answer, after.having("visits = 1")) == ("1", before.followers)

@@ -111,7 +111,7 @@ async def check_page(page, number):
         verbs = [label.removesuffix(f" {server}") for label in labels if label.endswith(f" {server}")]
         if number in ENDED_BY:
             expected = [ENDED_BY[number] if server in running else "Start"]
-            if number == WITH_SNAPSHOTS and leaders and server in running:
+            if number == WITH_SNAPSHOTS and server in running:
                 expected.append("Snapshot")
             assert verbs == expected
         if number in WITH_CUTS:
@@ -235,3 +235,66 @@ def test_exercise_explains_the_terms_of_a_server_that_was_cut_off(lessons_url):
             await expect(state).to_be_in_viewport()
 
     run(story(), LIMIT_S)
+
+
+async def send_read_behind_a_write(reader, fault):
+    """Get `b = 1` confirmed, take the majority away with two moves, and send another write and a read."""
+    await press(reader.page, "Send SET b 1")
+    followers = await reader.servers("[data-role=follower]")
+    for label in (*(f"{fault} {server}" for server in followers), "Send SET b 2", "Send GET b"):
+        await press(reader.page, label)
+    return followers
+
+
+@pytest.mark.parametrize(("number", "fault"), [(5, "Kill"), (12, "Cut off")])
+def test_write_that_waits_stays_in_sight_behind_a_later_read(lessons_url, number, fault):
+    async def story():
+        async with exercise(lessons_url, number) as reader:
+            await send_read_behind_a_write(reader, fault)
+            await expect(reader.page.locator("#asker > text")).to_have_text(
+                ["client", "GET b", "waiting …", "SET b 2 waits"]
+            )
+            await reader.look(f"waiting-write-{number}")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@pytest.mark.parametrize(("number", "fault", "repair"), [(5, "Kill", "Start"), (12, "Cut off", "Connect")])
+def test_exercise_explains_why_a_read_may_miss_a_write_that_waited(lessons_url, number, fault, repair):
+    async def story():
+        async with exercise(lessons_url, number) as reader:
+            followers = await send_read_behind_a_write(reader, fault)
+            await press(reader.page, f"{repair} {followers[0]}")
+            state = reader.page.locator(".exercise .state")
+            await expect(state).to_contain_text("SET b 2 and GET b were waiting at the same time")
+            await reader.look(f"concurrent-read-{number}")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_exercise_explains_a_write_if_and_only_if_it_is_in_the_log_twice(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 4) as reader:
+            (leader,) = await reader.servers("[data-role=leader]")
+            (follower,) = await reader.servers("[data-role=follower]")
+            for label in (f"Kill {follower}", "Send SET b 1", f"Kill {leader}", f"Start {leader}", f"Start {follower}"):
+                await press(reader.page, label)
+            log = await reader.page.evaluate("(id) => window.tfraftApp.live.history.latest.nodes[id].log", leader)
+            copies = [str(entry["index"]) for entry in log if entry["command"] == "SET b 1"]
+            state = await reader.page.locator(".exercise .state").inner_text()
+            assert (f"repeated it, so it is in entries {' and '.join(copies)}." in state) == (len(copies) == 2)
+            print(state)
+            await reader.look("repeated-write")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_earlier_step_keeps_its_request_after_many_commands(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 2) as reader:
+            for value in range(1, 5):
+                await press(reader.page, f"Send SET b {value}")
+            await reader.page.get_by_role("button", name="Back").click()
+            await expect(reader.page.locator("#asker > text")).to_have_text(["client", "SET a 2", "answer: OK", ""])
+
+    run(story(), limit_s=LIMIT_S)

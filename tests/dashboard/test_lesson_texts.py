@@ -6,6 +6,7 @@ from playwright.async_api import expect
 from tests.dashboard.chromium import browsing, run
 from tests.dashboard.test_returning import at_step
 from tests.dashboard.test_tab import LIMIT_S
+from tests.dashboard.test_tab_lessons import Reader
 from tests.support.project import SOURCE
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
@@ -16,6 +17,29 @@ AFTER_A_LONE_ELECTION = """async () => {
     return BASICS[4].steps[2]({ down: ["s2", "s3"], nodes, term: 2 }).text;
 }"""
 """The text of lesson 5, step 3, if s1 has started an election since the power came back."""
+WATCH_DOWN = """(command) => window.tfraftApp.page.parts.push({
+    show() {
+        if (document.querySelector("#asker .request").textContent === command)
+            window.downAtRequest ??= document.querySelectorAll(".node[data-role=down]").length;
+    },
+})"""
+"""Counts the crashed servers in the first picture that shows the command."""
+
+
+@pytest.mark.parametrize(
+    ("lesson", "step", "command"), [(2, 3, "SET a 1"), (3, 2, "SET a 2"), (4, 3, "SET a 2"), (10, 1, "SET a 1")]
+)
+def test_crash_is_shown_before_the_write_that_follows_it(lessons_url, lesson, step, command):
+    async def story():
+        async with browsing(f"{lessons_url}/#lessons", "crash-first", site=lessons_url) as page:
+            await expect(page.locator("#guide .lessons")).to_be_visible()
+            await page.evaluate(WATCH_DOWN, command)
+            await page.goto(f"{lessons_url}/#lesson={lesson}&step={step}")
+            await at_step(page, step)
+            await Reader(page).go_on()
+            assert await page.evaluate("window.downAtRequest") == 1
+
+    run(story(), limit_s=LIMIT_S)
 
 
 def test_last_term_before_the_power_failure_leaves_out_later_elections(lessons_url):

@@ -1,4 +1,4 @@
-/** The client in the picture of a lesson, with its latest request and the answer.
+/** The client in the picture of a lesson, with its latest request and the answer, and earlier requests that still wait.
  *
  * @import {Exchange} from "../../model/types.js"
  * @import {Point, Ring} from "../../view/ring.js"
@@ -25,6 +25,7 @@ export class ClientView {
   #name = draw("text", { class: "name" }, "client");
   #request = draw("text", { class: "request" });
   #answer = draw("text", { class: "answer" });
+  #earlier = draw("text", { class: "earlier" });
   #underWay = draw("g");
   /** A label on its way passes below the box, so that it never hides the request or the answer. */
   #group = draw(
@@ -37,6 +38,7 @@ export class ClientView {
     this.#name,
     this.#request,
     this.#answer,
+    this.#earlier,
   );
 
   constructor() {
@@ -49,10 +51,14 @@ export class ClientView {
     change(this.#group, "display", isStaged(scene) ? null : "none");
     if (!isStaged(scene)) return;
     const exchange = exchangeOf(scene);
-    const [width, top, line] = ring.radius >= LARGE_FROM ? [180, 2, 23] : [116, 2, 14];
+    const [widest, top, line] = ring.radius >= LARGE_FROM ? [180, 2, 23] : [116, 2, 14];
+    // The first server is beside the box.
+    const width = Math.min(widest, (Object.values(ring.places)[0]?.x ?? Infinity) - ring.radius - 9);
+    write(this.#earlier, noteOnEarlier(scene, exchange));
+    const height = (this.#earlier.textContent ? 4.6 : 3.6) * line;
     change(this.#group, "font-size", ring.radius >= LARGE_FROM ? 17 : 11);
-    set(this.#box, { x: 1, y: top, width, height: 3.6 * line });
-    [this.#name, this.#request, this.#answer].forEach((text, row) =>
+    set(this.#box, { x: 1, y: top, width, height });
+    [this.#name, this.#request, this.#answer, this.#earlier].forEach((text, row) =>
       set(text, { x: 1 + width / 2, y: top + (row + 1.1) * line }),
     );
     const { server, request, answer } = exchange ?? { server: "", request: "", answer: null };
@@ -62,7 +68,7 @@ export class ClientView {
       !exchange ? "no request yet" : answer === null ? "waiting …" : `answer: ${answer.replace("(integer) ", "")}`,
     );
     change(this.#group, "data-answered", answer !== null);
-    const way = routeTo(server, { x: 0.8 * width, y: top + 3.6 * line }, ring);
+    const way = routeTo(server, { x: 0.8 * width, y: top + height }, ring);
     if (answer !== null) way.reverse();
     change(this.#line, "points", way.map(({ x, y }) => `${x.toFixed(1)},${y.toFixed(1)}`).join(" "));
     change(this.#tip, "transform", way.length ? atEndOf(way) : "scale(0)");
@@ -84,6 +90,15 @@ function exchangeOf({ history, count, player, world }) {
   // A request follows the leader until it is answered.
   const then = latest.answer === null ? world : history.world(history.countAt(latest.shownAt));
   return { ...latest, server: leaderOf(then)?.id ?? "" };
+}
+
+/** A line about the requests before the latest one that have no answer yet. @param {Scene} scene @param {Exchange | null} latest */
+function noteOnEarlier({ history, player }, latest) {
+  if (history.header.source !== "live") return "";
+  const open = app.page.client.openAt(player.at);
+  const earlier = latest?.answer === null ? open.slice(0, -1) : open;
+  if (earlier.length > 1) return `${earlier.length} others wait`;
+  return earlier.length ? `${earlier[0]} waits` : "";
 }
 
 /** The transformation of an arrowhead. @param {Point[]} way */

@@ -9,7 +9,7 @@ import { Refused } from "../../server/api.js";
 import { arrange, change, make, write } from "../../view/dom.js";
 import { announce } from "./announcer.js";
 import { labelOf } from "./moves.js";
-import { formatted } from "./steps.js";
+import { formatted, inTurn } from "./steps.js";
 
 /**
  * @typedef {object} Turn  A move of the reader, and its effect.
@@ -19,6 +19,7 @@ import { formatted } from "./steps.js";
  * @property {Cluster} after
  * @property {string} request  The latest command of the client, unless it was answered before this move.
  * @property {string | null} answer  Its answer; null if there is none yet.
+ * @property {string[]} open  All commands that had no answer at some time during this move, the oldest first.
  *
  * @typedef {object} Goal
  * @property {string} text
@@ -83,13 +84,15 @@ export class ExerciseView {
   async #play({ verb, id = "", run }) {
     const { lab } = this;
     const before = lab.now;
+    const { waiting } = lab;
     const wasWaiting = lab.exchange?.answer === null;
-    const sent = lab.sent;
+    const sentBefore = lab.sent.length;
     this.#lock();
     write(this.#state, "Watch the picture …");
     const refusal = await run(lab).catch(reasonOf);
     await lab.halt();
-    const exchange = wasWaiting || lab.sent > sent ? lab.exchange : null;
+    const sent = lab.sent.slice(sentBefore).map(({ command }) => command);
+    const exchange = wasWaiting || sent.length ? lab.exchange : null;
     const turn = {
       verb,
       id,
@@ -97,6 +100,7 @@ export class ExerciseView {
       after: lab.now,
       request: exchange?.request ?? "",
       answer: exchange?.answer ?? null,
+      open: [...waiting, ...sent],
     };
     if (refusal) this.#update(refusal);
     else this.#judge(turn);
@@ -109,9 +113,9 @@ export class ExerciseView {
     const isReached = goal?.isReached(turn, this.#turns);
     this.#turns.push(turn);
     if (isReached) this.#reached += 1;
-    const waiting = turn.request && turn.answer === null && "The client is waiting.";
+    const notes = [noteOnTerms(turn), noteOnAnswers(turn, this.lab.waiting), ...notesOnCopies(turn, this.lab.sent)];
     const hint = !isReached && goal?.hint?.(turn);
-    const state = [stateOf(turn.after), noteOnTerms(turn), waiting, hint].filter(Boolean).join(" ");
+    const state = [stateOf(turn.after), ...notes, hint].filter(Boolean).join(" ");
     this.#update(state);
     this.#state.scrollIntoView({ block: "nearest" });
     if (!isReached) announce(state);
@@ -186,6 +190,26 @@ function noteOnTerms({ before, after }) {
   const earlier = before.leader ? before.nodes[before.leader].term : lowest;
   if (term <= earlier + 1) return "";
   return `The term jumped from ${earlier} to ${term}: failed elections raise it, too, and all servers adopt the highest.`;
+}
+
+/** Which commands wait, or why their answers need not follow their order. @param {Turn} turn @param {string[]} waiting */
+function noteOnAnswers({ open }, waiting) {
+  if (waiting.length) return `The client is waiting for ${inTurn(waiting)}.`;
+  if (open.length < 2 || open.every((command) => command.startsWith("GET"))) return "";
+  const order = `${inTurn(open)} were waiting at the same time, so they may take effect in any order`;
+  if (!open.some((command) => command.startsWith("GET"))) return `${order}.`;
+  return `${order}: a read need not see a write that had no OK when the read began.`;
+}
+
+/** A sentence for each command of this move that is in the leader's log more than once. @param {Turn} turn @param {Lab["sent"]} sent */
+function notesOnCopies({ open, after: { nodes, leader } }, sent) {
+  return open.flatMap((text) => {
+    const { after = 0 } = sent.findLast(({ command }) => command === text) ?? {};
+    const copies = nodes[leader]?.log.filter(({ command, index }) => command === text && index > after) ?? [];
+    if (copies.length < 2) return [];
+    const indexes = inTurn(copies.map(({ index }) => String(index)));
+    return `The client had no answer to ${text}, and repeated it, so it is in entries ${indexes}. Only the first is executed, as lesson 11 explains.`;
+  });
 }
 
 /** @param {Cluster} now */

@@ -244,15 +244,17 @@ export const REPEATED_REQUEST = {
 
 /** @type {Step} */
 export const FRESH_READ = {
-  text: "**Your turn.** A read gets the latest value, or no answer.",
+  text: "**Your turn.** A read sees all writes that were confirmed before it, or gets no answer.",
   exercise: {
     offers: [links, writeAndRead("b")],
     goals: [
       {
         text: "Read a value that one of the servers does not have.",
-        isReached: (turn) =>
-          hasRead(turn) &&
-          turn.after.voters.some((id) => !dataOf(id, turn.after.nodes[id].applied).includes(`b = ${turn.answer}`)),
+        isReached(turn) {
+          const { voters, leader, nodes } = turn.after;
+          const hasValue = (/** @type {string} */ id) => dataOf(id, nodes[id].applied).includes(`b = ${turn.answer}`);
+          return hasRead(turn) && Boolean(leader) && hasValue(leader) && !voters.every(hasValue);
+        },
       },
       {
         text: "Make a read wait, although two servers have the value.",

@@ -17,6 +17,7 @@ From this lesson on, the servers run all of tf-raft, with faster timers: a serve
       },
       ({ leader, followers: [next] }) => ({
         text: `An operator asks ${leader} to hand the leadership over to ${next}.`,
+        showsVotes: true,
         question: `How does ${next} become the leader?`,
         ...choices(
           wrong("It takes over the current term", "A term never has a second leader."),
@@ -267,7 +268,7 @@ In this cluster, one server crashes, and a client then sends \`SET a 1\` and \`S
 So each client opens a **session** and numbers its requests. The servers remember the reply to each number, as part of the replicated data.`,
       },
       ({ leader, followers }) => ({
-        text: `The counter is 0. ${leader} will replicate \`INCR visits\`, but the acknowledgements get lost, so it never replies. The client then repeats the request at the next leader.`,
+        text: `The counter is 0. ${leader} will replicate \`INCR visits\`, but the network loses all messages to it, including the acknowledgements. So it never replies. The client then repeats the request at the next leader.`,
         question: "What will the counter be?",
         ...choices(
           wrong(

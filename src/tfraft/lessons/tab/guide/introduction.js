@@ -44,6 +44,7 @@ The order was not entry 1, because the log began with an empty entry of the lead
       text: `The leader keeps sending **heartbeats**, the small hearts. The ring around each follower is a timer, and every heartbeat resets it.
 
 Now ${leader} crashes without warning.`,
+      showsVotes: true,
       question: "What will the other two servers do?",
       ...choices(
         wrong(`Wait until ${leader} is back`, "They cannot know whether it will ever be back."),

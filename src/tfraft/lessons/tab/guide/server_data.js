@@ -23,24 +23,39 @@ const [SHOWN_ENTRIES, FEW_ENTRIES] = [7, 4];
 const WIDE = matchMedia("(min-width: 901px)");
 const MAX_STAGED = 5;
 
-/** The height that the next and match indexes add to a card. */
-const PROGRESS_PX = { wide: 40, narrow: 26 };
-/** The height that a vote adds to a card on a phone. A wide card has it beside the role. */
-const VOTE_PX = 13;
+/** The width of a card among more than three on a phone, as in guide.css. */
+const NARROW_CARD_PX = 72;
+/** The radius of a server on a phone, with its timer and some room. */
+const SERVER_PX = 36;
+/** In a pentagon, the lower side has this share of the width, and the outer corners are at this share of the height. */
+const LOWER_SHARE = 0.618;
 
 /**
- * The room for the cards in a picture of this width.
+ * The room around the ring for cards of this height, and the least height of the picture on a phone.
  *
- * @param {number} width
- * @param {boolean} isMany
- * @param {boolean} hasProgress
- * @param {boolean} showsVotes
+ * Some room is always reserved, so that the servers do not move whenever a card gets another line.
+ *
+ * @param {number} width  Of the picture.
+ * @param {number} count  Of the servers.
+ * @param {number} cardPx
  */
-function spareIn(width, isMany, hasProgress, showsVotes) {
-  const more = hasProgress ? PROGRESS_PX[WIDE.matches ? "wide" : "narrow"] : 0;
-  if (WIDE.matches) return { above: 76 + more, beside: Math.round(width * 0.235), below: 56 + more };
-  const extra = more + (showsVotes ? VOTE_PX : 0);
-  return { above: (isMany ? 20 : 34) + extra, beside: 20, below: (isMany ? 54 : 78) + extra };
+function roomFor(width, count, cardPx) {
+  if (WIDE.matches) {
+    const above = Math.max(76, cardPx - 48);
+    return { spare: { above, beside: Math.round(width * 0.235), below: Math.max(56, cardPx - 48) }, least: 0 };
+  }
+  const card = Math.max(cardPx, count > 3 ? 68 : 82);
+  const spare = { above: card - 48, beside: 20, below: card - 4 };
+  let betweenPx = count > 3 ? 144 : 106; // From the first server down to the lowest.
+  if (count === 5) {
+    // The lower servers stand between the cards of the outer ones, and their own cards are below those.
+    const outermost = (width / 2 - NARROW_CARD_PX - SERVER_PX + 8) / LOWER_SHARE;
+    const lostPx = Math.max(0, Math.round(width / 2 - outermost - SERVER_PX - spare.beside));
+    spare.beside += lostPx;
+    // The labels of messages need the lost room, so the ring gets higher instead.
+    betweenPx = Math.max(betweenPx + 3 * lostPx, Math.round((card + 2) / LOWER_SHARE));
+  }
+  return { spare, least: spare.above + 2 * SERVER_PX + betweenPx + spare.below };
 }
 
 /** Whether the picture has room for the client and the data: a lesson operates a small cluster. @param {Scene} scene */
@@ -48,6 +63,10 @@ export const isStaged = ({ isLocked, ids }) => isLocked && ids.length <= MAX_STA
 
 export class ServerDataView {
   #place = make("ul", { id: "data", "aria-label": "Data on each server" });
+  /** The height of the highest card so far in this layout. The room for it stays, or the picture would keep jumping. */
+  #cardPx = 0;
+  /** @type {unknown[]} */
+  #layout = [];
 
   /** @param {Scene} scene */
   show(scene) {
@@ -58,9 +77,6 @@ export class ServerDataView {
     const isMany = ids.length > 3;
     const hasProgress = isBeside && picture.hasAttribute("data-progress");
     const showsVotes = picture.hasAttribute("data-votes");
-    const spare = spareIn(picture.clientWidth, isMany, hasProgress, showsVotes);
-    app.page.cluster.spare = isBeside ? spare : null;
-    change(this.#place, "style", `--beside: ${spare.beside}px`);
     change(this.#place, "data-many", isMany);
     // Of the recorded runs, only those of lessons have data.
     const hasData = isLive ? !isFork : scene.isLocked;
@@ -72,7 +88,11 @@ export class ServerDataView {
     const promise = promiseIn(scene);
     const cards = nodes.map((node) => ({
       ...contentOf(node, hasData, isLive),
-      remark: remarkOn(node, votesOnCard(node, nodes, showsVotes), scene.network.delays_ms?.[node.id]),
+      remark: remarkOn(
+        node,
+        votesOnCard(node, nodes, showsVotes) || votersOnCard(node, nodes),
+        scene.network.delays_ms?.[node.id],
+      ),
       cells: indexes.map((index) => cellOf(node, index, promise)),
       progress: hasProgress ? progressOf(node) : [],
     }));
@@ -83,8 +103,23 @@ export class ServerDataView {
       created,
       (item, { id }) => place(item, id),
     );
-    const areNearLinks = isBeside && isMany && !WIDE.matches;
-    app.page.cluster.messages.cards = areNearLinks ? [...this.#place.querySelectorAll("li")].slice(1).map(boxOf) : [];
+    this.#makeRoom(scene);
+  }
+
+  /** Fit the ring and the picture to the cards as they are drawn. @param {Scene} scene */
+  #makeRoom(scene) {
+    const { cluster } = app.page;
+    const width = byId("picture").clientWidth;
+    const boxes = isStaged(scene) ? [...this.#place.querySelectorAll("li")].map(boxOf) : [];
+    // The height of a card depends on its width, which follows that of the picture a frame later.
+    const layout = [scene.history, width, boxes.map((box) => box.width).join()];
+    if (layout.some((part, row) => part !== this.#layout[row])) this.#cardPx = 0;
+    this.#layout = layout;
+    this.#cardPx = Math.max(this.#cardPx, ...boxes.map(({ height }) => height));
+    const { spare, least } = roomFor(width, scene.ids.length, this.#cardPx);
+    cluster.spare = isStaged(scene) ? spare : null;
+    change(byId("picture"), "style", `--beside: ${spare.beside}px; --least: ${least}px`);
+    cluster.messages.cards = boxes.length > 3 && !WIDE.matches ? boxes.slice(1) : [];
   }
 }
 
@@ -116,10 +151,17 @@ function contentOf(node, hasData, isLive) {
   };
 }
 
-/** A phone has room for votes only in a step that is about them. @param {Node} node @param {Node[]} nodes @param {boolean} showsVotes */
+/** In a step about votes, they stay on the cards after the election. @param {Node} node @param {Node[]} nodes @param {boolean} showsVotes */
 function votesOnCard(node, nodes, showsVotes) {
-  if (showsVotes) return node.role === "candidate" ? partInElection(node, nodes) : voteOf(node);
-  return WIDE.matches ? partInElection(node, nodes) : "";
+  const current = partInElection(node, nodes);
+  if (current || !showsVotes) return current;
+  return node.role === "leader" ? `elected by ${node.votes.join(", ")}` : voteOf(node);
+}
+
+/** Once the members have changed, servers may use different configurations. @param {Node} node @param {Node[]} nodes */
+function votersOnCard({ voters }, nodes) {
+  const hasChanged = nodes.some(({ log }) => log.some(({ kind }) => KINDS[kind] === "members"));
+  return hasChanged && voters.length ? `voters: ${voters.join(" ")}` : "";
 }
 
 /** What a leader has noted about each follower. @param {Node} node */

@@ -16,7 +16,7 @@ import { make } from "../../view/dom.js";
  * @property {number} [right]  The index of the right choice.
  * @property {string[]} [whyNot]  For each wrong choice, what a reader who took it has overlooked.
  * @property {boolean} [showsProgress]  Whether the box of a leader has its next index and match index for each follower.
- * @property {boolean} [showsVotes]  Whether the box of each server has its vote, also when no election is under way.
+ * @property {boolean} [showsVotes]  Whether the box of each server has its vote, also after the election.
  * @property {string} [action]  The label of the button that starts the experiment.
  * @property {(lab: Lab) => Promise<void>} [run]  The experiment. It ends when the picture shows its result.
  * @property {import("./one_write.js").Write} [write]  An experiment that follows one command, and stops
@@ -51,8 +51,11 @@ export const choices = (...offered) => ({
   whyNot: offered.map(({ whyNot }) => whyNot),
 });
 
+/** Words as in a sentence, in the given order: "c, a and b". @param {string[]} words */
+export const inTurn = (words) => new Intl.ListFormat("en-GB").format(words);
+
 /** Names as in a sentence: "s1, s2 and s3". @param {string[]} ids */
-export const listed = (ids) => new Intl.ListFormat("en-GB").format([...ids].sort());
+export const listed = (ids) => inTurn([...ids].sort());
 
 /** Groups for a partition in which no server reaches another. @param {string[]} ids */
 export const apart = (ids) => ({ groups: ids.map((id) => [id]) });
