@@ -1,6 +1,9 @@
 /** Remembers in the browser which exercises the reader has solved. Without storage, it does so while the page lives. */
 
-const keyOf = (/** @type {number} */ lesson) => `tfraft-lesson-${lesson}`;
+/** All sites of an origin share the storage, so a key has the path of this site. @param {number} lesson */
+const keyOf = (lesson) => `tfraft-lesson ${new URL(".", import.meta.url).pathname}${lesson}`;
+/** The key of earlier releases does not say to which site it belongs, so each site reads it. @param {number} lesson */
+const oldKeyOf = (lesson) => `tfraft-lesson-${lesson}`;
 
 /** @type {Set<number>} */
 const solvedHere = new Set();
@@ -20,7 +23,7 @@ export function markSolved(lesson) {
 /** @param {number} lesson */
 function isSolved(lesson) {
   try {
-    return solvedHere.has(lesson) || localStorage.getItem(keyOf(lesson)) !== null;
+    return solvedHere.has(lesson) || [keyOf(lesson), oldKeyOf(lesson)].some((key) => localStorage.getItem(key));
   } catch {
     return false;
   }
