@@ -35,6 +35,7 @@ LOOK = """async (from) => {
         text: text("#guide .text"),
         indexes: Object.fromEntries(cards.map((card) => [card.dataset.server, indexes(card)])),
         remarks: Object.fromEntries(cards.map((card) => [card.dataset.server, remark(card)])),
+        has_arrow: document.querySelector("#asker polyline").points.length > 0,
         lost_to: [...document.querySelectorAll(".link[data-cut]")].map((link) => link.dataset.lostTo ?? "both"),
         letters: Object.fromEntries(cards.map((card) => [card.dataset.server, letters(card)])),
     });
@@ -59,6 +60,7 @@ class Picture:
     text: str
     indexes: dict
     remarks: dict
+    has_arrow: bool
     lost_to: list
     letters: dict
 
@@ -311,6 +313,8 @@ def complete_log_wins(before, after):
 @claim(4, 2)
 def new_leader_appends_a_no_op(before, after):
     assert "A new leader starts by appending an empty entry" in after.result
+    assert f"{before.leader} tells {after.leader} to take over" in after.text
+    assert (before.leader, after.leader) in after.received("TimeoutNow")
     assert after.leader == before.followers[0]
     assert after.has_committed_no_op()
     assert all(after.log(server)[:-1] == before.log(server) for server in after.nodes)
@@ -392,8 +396,11 @@ def new_server_catches_up_first(before, after):
 @claim(8, 3)
 def two_of_four_are_no_majority(before, after):
     assert f"{before.leader} reaches no majority, and has stepped down" in after.result
+    assert "Neither server gets enough pre-votes to start an election" in after.result
+    assert after.term == before.term
     assert "four servers survive no more failures than three do" in after.result
     assert (len(after.running), len(after.down), after.with_role("leader")) == (2, 2, [])
+    assert (before.has_arrow, after.has_arrow) == (True, False), "the client's OK is from before the crashes"
 
 
 @claim(8, 4)

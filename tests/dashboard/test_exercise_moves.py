@@ -283,7 +283,6 @@ def test_exercise_explains_a_write_if_and_only_if_it_is_in_the_log_twice(lessons
             copies = [str(entry["index"]) for entry in log if entry["command"] == "SET b 1"]
             state = await reader.page.locator(".exercise .state").inner_text()
             assert (f"repeated it, so it is in entries {' and '.join(copies)}." in state) == (len(copies) == 2)
-            print(state)
             await reader.look("repeated-write")
 
     run(story(), limit_s=LIMIT_S)

@@ -87,9 +87,10 @@ function exchangeOf({ history, count, player, world }) {
     return history.moments.slice(0, count).findLast(({ event }) => event.client)?.event.client ?? null;
   const latest = app.page.client.latestAt(player.at);
   if (!latest) return null;
-  // A request follows the leader until it is answered.
+  // A request follows the leader. An answer loses its arrow with that leader, or it would seem to be a new one.
+  const leader = leaderOf(world);
   const then = latest.answer === null ? world : history.world(history.countAt(latest.shownAt));
-  return { ...latest, server: leaderOf(then)?.id ?? "" };
+  return { ...latest, server: leader && leader.term === leaderOf(then)?.term ? leader.id : "" };
 }
 
 /** A line about the requests before the latest one that have no answer yet. @param {Scene} scene @param {Exchange | null} latest */

@@ -11,9 +11,9 @@ export const EXTENSIONS = [
       {
         text: `If a leader just stops, the others notice only after an election timeout, and clients have to wait. A leader that stops on purpose, say for an upgrade, can do better.
 
-It holds back new writes, brings one follower up to date, and sends it a **TimeoutNow** message.
+It holds back new writes, brings one follower up to date, and sends it a **TimeoutNow** message, which says “take over”.
 
-From this lesson on, the servers run all of tf-raft, with faster timers: a server “asks first” before an election (lesson 9), and a leader that loses its majority steps down.`,
+From this lesson on, the servers run all of tf-raft, with faster timers: a server “asks first” for pre-votes before an election (lesson 9), and a leader that loses its majority steps down.`,
       },
       ({ leader, followers: [next] }) => ({
         text: `An operator asks ${leader} to hand the leadership over to ${next}.`,
@@ -87,7 +87,7 @@ So only **one** server is added or removed at a time: every majority of the old 
         action: "Add a server",
         run: (lab) => lab.request("POST", "v1/nodes", {}).then(() => lab.settle()),
         result:
-          "It first received the log without a vote, so that the cluster never had to wait for it. Then the leader appended the new configuration, the round cell with a C.",
+          "It first received the log without a vote, as a **learner**, so that the cluster never had to wait for it. Then the leader appended the new configuration, the round cell with a C.",
       },
       ({ leader, followers }) => ({
         text: `Now there are four voters, and ${listed(followers.slice(0, 2))} crash.`,
@@ -102,7 +102,7 @@ So only **one** server is added or removed at a time: every majority of the old 
         ),
         action: "Kill two servers",
         run: (lab) => lab.act("kill", ...followers.slice(0, 2)).then(() => lab.until((now) => now.isLeaderless)),
-        result: `${leader} reaches no majority, and has stepped down. A majority of four is three, so four servers survive no more failures than three do. That is why clusters usually have an odd number of servers.`,
+        result: `${leader} reaches no majority, and has stepped down. Neither server gets enough pre-votes to start an election. A majority of four is three, so four servers survive no more failures than three do. That is why clusters usually have an odd number of servers.`,
       }),
       ({ down }) => ({
         text: `Both start again, and the operator removes ${down[0]}.`,
