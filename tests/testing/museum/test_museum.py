@@ -1,5 +1,6 @@
 """The museum of bugs proves the quality of the simulator: it finds each bug, and the correct code passes."""
 
+import re
 from inspect import getattr_static
 
 import pytest
@@ -16,6 +17,8 @@ FAST = 25
 """The number of bugs that `make check` searches for with random seeds: those that take the fewest events."""
 SEEDS = 60
 """Which seeds show a bug changes with the code; this number of seeds must be sufficient."""
+PYTHON_VALUE = re.compile(r"\w\(|\w=|\(\d+, |\[|\bb'|\.\d{7}")
+"""Signs of the `repr` of a record, a tuple, a list, bytes or a float."""
 
 
 def fastest(count: int) -> list[str]:
@@ -29,6 +32,7 @@ def fastest(count: int) -> list[str]:
 def test_script_of_each_bug_shows_it(name: str) -> None:
     violation = search_by_script(EXHIBITS[name])
     assert violation is not None, f"the script does not show {name}: the simulator misses this bug"
+    assert not PYTHON_VALUE.search(violation.facts), "the facts are the last caption of the bug, so they need words"
 
 
 def test_snapshot_that_is_not_loaded_leaves_wrong_data_instead_of_a_stuck_server() -> None:

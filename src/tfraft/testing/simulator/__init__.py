@@ -16,6 +16,7 @@
     clients/            the clients, their operations, and how their requests reach a node
     ledger, shop        the replicated objects that clients call
     checks/, violation  checks of logs, messages, servers, answers and reads, and the exception that they raise
+    wording             requests, messages and snapshots in words, for the facts of a violation
     state_machine_checker
                         the state machine that each host runs, which compares its outcomes with those of the others
     write_ledger, message_ledger

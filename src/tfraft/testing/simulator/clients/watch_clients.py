@@ -44,7 +44,7 @@ class CounterWatch:
             changes = self._position.read(answer.response)
             revisions = [self._revision, *(change.revision for change in changes)]
             if revisions != sorted(revisions):
-                raise Violation(_IN_ORDER, f"the revisions are {revisions}")
+                raise Violation(_IN_ORDER, f"the revisions arrive in the order {', '.join(map(str, revisions))}")
             self._revision = revisions[-1]
             for change in changes:
                 self._check_change(change)

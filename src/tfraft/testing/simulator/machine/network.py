@@ -28,6 +28,7 @@ from tfraft.ports import OnAnswer, OnReply
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.random_streams import Draw, RandomStreams, exponential, uniform
 from tfraft.testing.simulator.violation import Violation
+from tfraft.testing.simulator.wording import message_in_words
 
 LATE_COPY_S: Final = (0.3, 6.0)
 """The range of the delay for late copies ("zombies"), which arrive after elections and truncations."""
@@ -181,7 +182,9 @@ class SimulatedNetwork:
         Requests may have no address if the receiver left the configuration while they waited for the disk. Replies must
         always have one, whatever the configuration says."""
         if not target and isinstance(message, RequestVoteReply | AppendEntriesReply | InstallSnapshotReply):
-            raise Violation("a reply has an address", f"{source} does not know where to send {message}")
+            raise Violation(
+                "a reply has an address", f"{source} does not know where to send {message_in_words(message)}"
+            )
         self._on_send(source, target, message)
         self._transmit(source, target, message)
 
@@ -267,7 +270,10 @@ class SimulatedNetwork:
         def answer(reply: Reply) -> None:
             nonlocal answered
             if answered:
-                raise Violation("each message gets one reply", f"{target} answers {source} twice, now with {reply}")
+                raise Violation(
+                    "each message gets one reply",
+                    f"{target} answers {source} twice, now with {message_in_words(reply)}",
+                )
             answered = True
             self._on_send(target, source, reply)
             if self._servers[source].life == life and self._loop.now - called_at < CALL_TIMEOUT_S:

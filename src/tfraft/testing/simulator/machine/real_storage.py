@@ -26,6 +26,7 @@ from tfraft.testing.simulator.machine.file_workers import ImmediateWorker, Virtu
 from tfraft.testing.simulator.machine.vfs import CrashMode, VirtualFiles
 from tfraft.testing.simulator.random_streams import Draw, pick
 from tfraft.testing.simulator.violation import Violation
+from tfraft.testing.simulator.wording import snapshot_in_words
 
 DIRECTORY: Final = Path("/server")
 SEGMENT_BYTES: Final = 4096
@@ -210,7 +211,8 @@ class RealSnapshots:
             if snapshot is None or snapshot.base not in self.device.finishing:
                 raise Violation(
                     "a finished snapshot is not lost",
-                    f"{disk.server_id} finds {snapshot}, and has finished {disk.snapshot}",
+                    f"{disk.server_id} finds {snapshot_in_words(snapshot)}, "
+                    f"and has finished {snapshot_in_words(disk.snapshot)}",
                 )
             disk.keep(snapshot, b"")
         self.device.finishing.clear()

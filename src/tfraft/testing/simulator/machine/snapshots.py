@@ -12,6 +12,7 @@ from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.disk import KEPT_IN_A_CRASH, VirtualDisk
 from tfraft.testing.simulator.random_streams import Draw
 from tfraft.testing.simulator.violation import Violation
+from tfraft.testing.simulator.wording import snapshot_in_words
 
 PIECE_BYTES: Final = 97
 """The size of the pieces from which snapshots are restored. A prime, so that pieces end anywhere in the format."""
@@ -69,7 +70,9 @@ class SimulatedSnapshots:
         """The data of the latest snapshot."""
         if snapshot != self.disk.snapshot:
             raise Violation(
-                "only the latest snapshot is read", f"{self.disk.server_id} wants {snapshot}, has {self.disk.snapshot}"
+                "only the latest snapshot is read",
+                f"{self.disk.server_id} wants {snapshot_in_words(snapshot)}, "
+                f"but has {snapshot_in_words(self.disk.snapshot)}",
             )
         data = self.disk.snapshot_data
         return (data[first : first + PIECE_BYTES] for first in range(0, len(data), PIECE_BYTES))
@@ -167,7 +170,8 @@ class SimulatedWriter:
             return CorruptSnapshot("the simulated snapshot is damaged")
         if self._expected is not None and made != self._expected:
             raise Violation(
-                "a snapshot arrives unchanged", f"{disk.server_id} was sent {self._expected} and has {made}"
+                "a snapshot arrives unchanged",
+                f"{disk.server_id} was sent {snapshot_in_words(self._expected)}, and has {snapshot_in_words(made)}",
             )
         if disk.snapshot is not None and disk.snapshot.base.index > self._base.index:
             return disk.snapshot
