@@ -25,6 +25,7 @@ def setup(sphinx: Sphinx) -> dict[str, bool]:
     sphinx.connect("source-read", fill)
     sphinx.connect("html-page-context", add_frame)
     sphinx.connect("html-page-context", make_accessible, priority=600)  # After the theme.
+    sphinx.connect("html-page-context", break_long_names)
     return {"parallel_read_safe": True}
 
 
@@ -40,6 +41,16 @@ def make_accessible(sphinx: Sphinx, page: str, template: str, context: dict[str,
     for part in context.keys() & {"body", "furo_navigation_tree"}:
         html = re.sub(r'<pre\b|<div(?= class="table-wrapper)', r'\g<0> tabindex="0"', str(context[part]))
         context[part] = html.replace('role="heading">', 'role="heading" aria-level="2">')
+
+
+def break_long_names(sphinx: Sphinx, page: str, template: str, context: dict[str, object], doctree: object) -> None:
+    """Let long names and paths wrap. In a table, they would leave the other columns room for one word per line."""
+
+    def with_breaks(name: re.Match[str]) -> str:
+        return re.sub(r"(?<=[_/])(?=\w)", "<wbr>", name[0])
+
+    if "body" in context:
+        context["body"] = re.sub(r'(?<=<span class="pre">)[^<]{30,}', with_breaks, str(context["body"]))
 
 
 def fill(sphinx: Sphinx, page: str, source: list[str]) -> None:

@@ -3,9 +3,11 @@
 import re
 from html import unescape
 
+import pytest
 from playwright.async_api import expect
 
 from tests.dashboard.chromium import browsing, run
+from tests.dashboard.engines import visit
 from tests.dashboard.test_site import of_the_built_site
 from tests.dashboard.test_tab import LIMIT_S
 from tests.support.project import ROOT
@@ -51,3 +53,28 @@ def test_click_on_a_function_shows_its_first_line(site):
             await expect(page.locator(":target")).to_be_in_viewport()
 
     run(story(), limit_s=LIMIT_S)
+
+
+@of_the_built_site
+@pytest.mark.parametrize("engine", ["chromium", "firefox"])
+def test_linked_function_is_marked(site, site_folder, engine):
+    _, path, anchor = next(link for link in links_of_the_tour(site_folder) if link[0] == "advance_commit_index")
+
+    async def story(page):
+        colour = await page.evaluate("() => getComputedStyle(document.querySelector(':target')).backgroundColor")
+        assert colour != "rgba(0, 0, 0, 0)"
+
+    visit(engine, site, f"code/{path}.html#{anchor}", story, "source-marked")
+
+
+@of_the_built_site
+@pytest.mark.parametrize("engine", ["chromium", "firefox"])
+def test_tables_of_the_tour_fit_the_page_and_leave_room_for_their_rules(site, engine):
+    measure = """() => [...document.querySelectorAll(".table-wrapper:has(th:nth-child(3))")].map(
+        (table) => [table.scrollWidth - table.clientWidth, table.querySelector("td").offsetWidth])"""
+
+    async def story(page):
+        overflows, widths = zip(*await page.evaluate(measure), strict=True)
+        assert (max(overflows), min(widths) > 130) == (0, True), widths
+
+    visit(engine, site, "docs/reading-the-code.html", story, "source-tables")
