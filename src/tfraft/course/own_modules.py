@@ -57,6 +57,20 @@ def packages_imported_by(path: Path) -> list[str]:
     return sorted(imported - {*helpers, *sys.stdlib_module_names, "msgspec", "tfraft"})
 
 
+def files_imported_by(path: Path) -> list[Path]:
+    """The files in the folder of a Python file that it imports, directly or not. Empty if it is not valid Python."""
+    folder = path.absolute().parent
+    search_path = sys.path.copy()
+    allow_imports_beside(path)
+    try:
+        packages = {name.partition(".")[0] for name in _helpers_of(outline_of(path), folder)}
+        return [file for name in sorted(packages) for file in _files_of(name, folder)]
+    except (OSError, SyntaxError, ValueError, RecursionError, MemoryError):
+        return []
+    finally:
+        sys.path[:] = search_path
+
+
 def _helpers_of(outline: Outline, folder: Path) -> dict[str, Outline]:
     """The modules in a folder that a file imports, directly or not, by their names."""
     helpers: dict[str, Outline] = {}

@@ -9,7 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tfraft.cli.commands.learn_actions.debug import check_scene, debug, list_scenes, next_commands, with_moves
-from tfraft.cli.commands.learn_actions.progress import remember
+from tfraft.cli.commands.learn_actions.progress import fingerprint_of, is_unchanged, progress, remember
 from tfraft.cli.commands.learn_actions.results import failure_lines, result_value, scene_lines
 from tfraft.cli.commands.learn_actions.student_code import StudentCode, code_of
 from tfraft.cli.exit_codes import ExitCode
@@ -26,6 +26,7 @@ from tfraft.course.final.verdict import check_node
 from tfraft.course.guidance import Guidance, guidance_for, without_later_faults
 from tfraft.course.syllabus import (
     NODE,
+    NODE_WITH_SNAPSHOTS,
     SYLLABUS,
     AnyStep,
     FinalStep,
@@ -115,6 +116,7 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
         )
     if what == "debug":
         return debug(find_target, scene, options.http_hosts, insecure=options.insecure)
+    checked = fingerprint_of(code.sources())
     with handling_signals(exit_once):
         if scene or options.verbose or options.save_input is not None:
             server = None if options.save_input is None else (options.server or "").lower()
@@ -122,20 +124,31 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
         else:
             result = SceneResult(check(step, code, seeds, first_seed, options), [], [])
     failure = result.report.failure
-    if failure is None and not scene:
-        file = "" if "--command" in code.arguments else str(code.path.absolute())
-        for folder in (Path(), code.path.parent):
-            remember(step, folder, finished=True, file=file)
+    if not scene:
+        _remember_verdict(step, code, checked | fingerprint_of(code.built_files()), has_passed=failure is None)
     guidance = None if scene else _guidance(step, code, result.report)
     if guidance is not None and guidance.milestone is not None:
         remember(step, Path(), milestone=guidance.milestone.name)
     if guidance is None or guidance.is_begun or options.asks_for_the_run:
-        show_result(step, code, result, options, guidance)
+        show_result(step, code, result, options, guidance, is_current=is_unchanged(checked))
     else:
         show_task(step, code, result.report, guidance, options)
-    if options.replay and failure is not None and failure.trace:
+    if options.replay and failure is not None and failure.trace and not result.report.cannot_run:
         show_replay(failure.trace, options.http_hosts, insecure=options.insecure)
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
+
+
+def _remember_verdict(step: AnyStep, code: StudentCode, checked: dict[str, str], *, has_passed: bool) -> None:
+    """Store a pass. Withdraw one if the same code has failed, as with other seeds, unless in the optional scenes."""
+    file = "" if "--command" in code.arguments else str(code.path.absolute())
+    for folder in (Path(), code.path.parent):
+        if has_passed:
+            remember(step, folder, finished=True, file=file, code=checked, milestone=None)
+        elif step is not NODE_WITH_SNAPSHOTS:
+            known = progress(folder).get(step.name, {})
+            is_same_code = known.get("file", "") == file and known.get("code", {}).items() <= checked.items()
+            if known.get("finished") and is_same_code:
+                remember(step, folder, finished=False)
 
 
 def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, options: CheckOptions) -> Report:
@@ -185,9 +198,15 @@ def show_task(step: AnyStep, code: StudentCode, report: Report, guidance: Guidan
 
 
 def show_result(
-    step: AnyStep, code: StudentCode, result: SceneResult, options: CheckOptions, guidance: Guidance | None
+    step: AnyStep,
+    code: StudentCode,
+    result: SceneResult,
+    options: CheckOptions,
+    guidance: Guidance | None,
+    *,
+    is_current: bool,
 ) -> None:
-    """Show the result of a check, and explain the first mistake."""
+    """Show the result of a check, and explain a mistake. `is_current` says whether the files still have that code."""
     report = without_later_faults(result.report, guidance)
     failure = report.failure
     is_whole = not options.scene
@@ -195,7 +214,7 @@ def show_result(
     if failure is not None:
         parts.append(failure_lines(failure, report, code.path))
     elif is_whole:
-        parts += [meaning_of_a_pass(step, report), [_praise(step, code)]]
+        parts += [meaning_of_a_pass(step, report), [_praise(step, code, is_current=is_current)]]
     elif is_run_of_the_search(options.scene or ""):
         parts.append([MAY_HAVE_MOVED])
     parts.append(result.notes)
@@ -227,7 +246,9 @@ def show_replay(text: str, hosts: Sequence[str], *, insecure: bool) -> None:
         replay.show(path, None, hosts, insecure=insecure)
 
 
-def _praise(step: AnyStep, code: StudentCode) -> str:
+def _praise(step: AnyStep, code: StudentCode, *, is_current: bool) -> str:
+    if not is_current:
+        return f"Your code has changed during the check, so check again: {code.line_for('check', step)}"
     names = list(SYLLABUS)
     following = names[names.index(step.name) + 1 :]
     if following:

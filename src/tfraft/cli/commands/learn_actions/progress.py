@@ -1,7 +1,13 @@
-"""Stores the progress of a student in each folder. The course still works if the file is lost."""
+"""Stores the progress of a student in each folder. The course still works if the file is lost.
 
+A pass is stored with a *fingerprint* of the code: the hash of each of its files, by path. The step is finished only
+while these files have those hashes.
+"""
+
+import hashlib
 import json
 import os
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -20,9 +26,39 @@ def _file() -> Path:
 
 def _stored() -> dict[str, dict[str, Any]]:
     try:
-        return _tables_in(json.loads(_file().read_text(encoding="utf-8")))
+        stored = _tables_in(json.loads(_file().read_text(encoding="utf-8")))
+        stored_at = _file().stat().st_mtime
     except (OSError, ValueError, AttributeError):
         return {}
+    for table in stored.values():
+        for known in (table, *_tables_in(table).values()):
+            if known.get("finished") is True and not isinstance(known.get("code"), dict):
+                known["code"] = _fingerprint_at(known.get("file"), stored_at)
+    return stored
+
+
+def _fingerprint_at(file: object, stored_at: float) -> dict[str, str]:
+    """Releases up to 0.13 have stored no fingerprint. Their pass counts for a file that has not been written since."""
+    if not file:
+        return {}
+    with suppress(OSError):
+        if os.path.getmtime(str(file)) <= stored_at:
+            return fingerprint_of([Path(str(file))])
+    return {str(file): "unknown"}
+
+
+def fingerprint_of(files: Iterable[Path]) -> dict[str, str]:
+    """The fingerprint of these files as they are now. It ignores line endings, which git and editors may convert."""
+    hashes = {}
+    for file in files:
+        with suppress(OSError):
+            hashes[str(file.absolute())] = hashlib.sha256(file.read_bytes().replace(b"\r\n", b"\n")).hexdigest()
+    return hashes
+
+
+def is_unchanged(fingerprint: dict[str, str]) -> bool:
+    """Whether the files of a fingerprint still have the same content."""
+    return fingerprint_of(map(Path, fingerprint)) == fingerprint
 
 
 def _tables_in(values: dict[str, Any]) -> dict[str, dict[str, Any]]:
@@ -37,6 +73,11 @@ def progress(folder: Path) -> dict[str, dict[str, Any]]:
     steps = {name: known for name, known in stored.items() if name in SYLLABUS and _is_of(folder, name, known)}
     steps |= _tables_in(stored.get(os.path.realpath(folder), {}))
     return {name: known for name, known in steps.items() if os.path.exists(str(known.get("file") or folder))}
+
+
+def is_finished(known: dict[str, Any]) -> bool:
+    """Whether a step with these values of `progress` has passed, and still has the code that passed."""
+    return known.get("finished") is True and is_unchanged(known["code"])
 
 
 def _is_of(folder: Path, step: str, known: dict[str, Any]) -> bool:

@@ -14,6 +14,7 @@ from tfraft.course.carry import continued_by
 from tfraft.course.final.builds import OUTPUT_FOLDER, commands_for, in_utf8
 from tfraft.course.final.command import require_program, words_of
 from tfraft.course.final.languages import GO, JAVASCRIPT, LANGUAGES, Language, language_of_file
+from tfraft.course.own_modules import files_imported_by
 from tfraft.course.source import source_of
 from tfraft.course.syllabus import NODE, AnyStep
 from tfraft.errors import SettingError
@@ -48,6 +49,20 @@ class StudentCode:
             return "" if "--command" in self.arguments else source_of(self.path)
         except OSError:
             return ""
+
+    def sources(self) -> list[Path]:
+        """The files of this code. Of a program with --command, only those that its commands name are known."""
+        if not self.command:
+            return [self.path, *files_imported_by(self.path)]
+        named = [Path(word) for word in self.build or self.command if os.path.isfile(word)]
+        if "--command" not in self.arguments:
+            return [self.path, *(file for file in named if file.suffix == self.path.suffix)]
+        return [file for file in named if file not in self.built_files()]
+
+    def built_files(self) -> list[Path]:
+        """The files that --command names if it comes with --build, which writes them during a check."""
+        is_built = "--build" in self.arguments
+        return [Path(word) for word in self.command if is_built and os.path.isfile(word)]
 
     def earlier_files(self) -> dict[str, Path]:
         """The student's file for each step. A file beside `path` is preferred to one in the current folder."""
