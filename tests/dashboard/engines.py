@@ -22,11 +22,11 @@ INSTALLED = os.pathsep.join(str(ROOT / "build" / name / "bin") for name in ("fir
 """Where `.ci/install` puts the programs that the system does not offer."""
 
 
-def visit(engine, site, path, story, picture):
+def visit(engine, site, path, story, picture, *, may_complain=False):
     """Run `story(page)` on a page of `site`, and store a final screenshot."""
 
     async def with_playwright():
-        async with browsing(f"{site}/{path}", f"{picture}-{engine}", site=site) as page:
+        async with browsing(f"{site}/{path}", f"{picture}-{engine}", site=site, may_complain=may_complain) as page:
             await story(page)
 
     async def with_selenium(page):
@@ -53,6 +53,12 @@ class SeleniumPage:
 
     async def evaluate(self, function, argument=None):
         return self._driver.execute_script(f"return ({function})(arguments[0])", argument)
+
+    async def goto(self, url):
+        self._driver.get(url)
+
+    async def set_viewport_size(self, size):
+        self._driver.set_window_size(size["width"], size["height"])  # Firefox has a minimum width.
 
     async def click(self, selector):
         self._driver.find_element(By.XPATH if selector.startswith("//") else By.CSS_SELECTOR, selector).click()

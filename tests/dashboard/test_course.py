@@ -1,6 +1,5 @@
 """The course in the browser: the code of a student is checked in the tab, and cannot harm the page."""
 
-import json
 import zlib
 from base64 import urlsafe_b64encode
 
@@ -117,12 +116,9 @@ request.send()
 
 
 def test_code_of_a_student_replicates_commands_and_elects_another_leader(site):
-    finished = {"persistence": {"code": STEPS["persistence"].answer, "finished": True}}
-
     async def story():
         async with browsing(f"{site}/learn/", "course-run", site=site) as page:
-            await page.evaluate("known => localStorage.setItem('tf-raft learn', known)", json.dumps(finished))
-            await page.reload()
+            await with_finished(page, STEPS["persistence"])
             await page.get_by_role("link", name="Run your Raft").click()
             await expect(page.get_by_text("These nodes run your code for persistence")).to_be_visible(timeout=CHECK_MS)
             leader = page.locator(".node[data-role=leader]")
@@ -143,8 +139,11 @@ def test_code_of_a_student_replicates_commands_and_elects_another_leader(site):
 
 async def with_finished(page, *steps):
     """Reload the page of a reader who has finished these steps."""
-    known = {step.name: {"code": f"# my {step.name}\n{step.answer}", "finished": True} for step in steps}
-    await page.evaluate("known => localStorage.setItem('tf-raft learn', known)", json.dumps(known))
+    store = "([key, value]) => localStorage.setItem(`tf-raft learn ${location.pathname}${key}`, JSON.stringify(value))"
+    for step in steps:
+        code = f"# my {step.name}\n{step.answer}"
+        await page.evaluate(store, [f"{step.name}/code", code])
+        await page.evaluate(store, [f"{step.name}/passed", [[code, 1]]])
     await page.reload()
 
 

@@ -77,10 +77,11 @@ def _described(step: AnyStep, path: Path, code: str, starter: str, report: Repor
         if report.cannot_run:
             told["cannotRun"] = True
             del told["explanation"][0]
+        else:
+            told["trace"] = report.failure.trace
         if (unsafe := report.unsafe_failure) is not None:
             told["explanation"].append(f"Unsafe:    in “{unsafe.title}”, {unsafe.mistake.facts}.")
         told["printed"] = report.failure.printed
-        told["trace"] = report.failure.trace
     return msgspec.json.encode(told).decode()
 
 

@@ -12,6 +12,7 @@ const RUN_TIMEOUT_MS = 5000;
  * @property {string[]} [task]  What to write next. If the reader has not begun it, there is no explanation.
  * @property {boolean} [cannotRun]  Whether the code fails before any scene, as with a syntax error.
  * @property {string | null} [milestone]  The first one that is unfinished.
+ * @property {string} [title]  The scene that is explained.
  * @property {number | null} [line]
  * @property {string[]} [explanation]
  * @property {string} [printed]
@@ -20,6 +21,7 @@ const RUN_TIMEOUT_MS = 5000;
 
 /**
  * The report on this code, or null if `python` was restarted meanwhile. `onResult` gets the title of each scene, and whether it passed.
+ * Throws if Python cannot start.
  *
  * @param {Python} python
  * @param {string} step
@@ -64,17 +66,15 @@ export async function check(python, step, code, starter, onResult, onProgress) {
  * @returns {Promise<Outcome>}
  */
 async function watched(python, args, timeoutMs, onMessage) {
-  await python.ready;
   let timer = 0;
   let early = "";
   /** @type {Outcome} */
-  const outcome = await new Promise((done) => {
+  const outcome = await new Promise((done, fail) => {
     const wait = () => {
       clearTimeout(timer);
       timer = setTimeout(() => done({}), timeoutMs);
     };
-    wait();
-    void python.run("check", args, (message) => {
+    const begun = python.run("check", args, (message) => {
       wait();
       const [kind, text] = message;
       if (kind === "report") done({ report: JSON.parse(text) });
@@ -83,6 +83,7 @@ async function watched(python, args, timeoutMs, onMessage) {
       else if (kind === "stopped") done({ isStopped: true });
       else onMessage(message);
     });
+    begun.then(wait, fail);
   });
   clearTimeout(timer);
   if (outcome.report || outcome.isStopped) return outcome;

@@ -13,11 +13,17 @@ export async function linkTo(step, code) {
   return address.href;
 }
 
-/** The step and the code in the fragment of an address; null for what it does not have. @param {string} hash */
+/**
+ * The step and the code in the fragment of an address; null for what it does not have. It `isDamaged` if anything
+ * follows the step that is not complete code.
+ *
+ * @param {string} hash
+ */
 export async function readLink(hash) {
   const fields = new URLSearchParams(hash.slice(1));
-  const code = fields.get("code");
-  return { step: fields.get("step"), code: code && (await unpacked(code).catch(() => null)) };
+  const packed = fields.get("code");
+  const code = packed ? await unpacked(packed).catch(() => null) : null;
+  return { step: fields.get("step"), code, isDamaged: code === null && hash.includes("&") };
 }
 
 /** @param {string} text */

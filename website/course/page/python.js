@@ -11,38 +11,44 @@ const FILES = {
   "python_stdlib.zip": new URL("pyodide/python_stdlib.zip", PYTHON),
   "packages.zip": new URL("packages.zip", PYTHON),
   "worker.js": new URL("worker.js", HERE),
+  "sandbox.html": new URL("sandbox.html", HERE), // The frame loads it too, but would report no error.
 };
+/** A download can stall without an error, and a frame reports none. Loading fails after this time without progress. */
+const SILENCE_MS = 20_000;
 
 /** @typedef {[kind: string, ...values: any[]]} Message */
 
 export class Python {
-  #frame = document.createElement("iframe");
-  /** @type {Promise<void>} */
-  #loaded;
-  /** @type {Promise<MessagePort>} */
-  #worker;
+  /** The frame of the sandbox, with all files. @type {Promise<HTMLIFrameElement> | null} */
+  #frame = null;
+  /** @type {Promise<MessagePort> | null} */
+  #worker = null;
+  /** Whether the worker has been given a task. */
+  #isUsed = false;
   /** @type {(message: Message) => void} */
   #tellTask = () => {};
 
   /**
-   * Load Python, and start the first worker.
-   *
    * @param {string} module  A Python file beside this one, without its ending. Its functions are what a worker can do.
    * @param {(loaded: number) => void} onLoad  Gets the number of bytes loaded so far.
    */
   constructor(module, onLoad) {
     this.module = module;
-    this.#loaded = this.#load(onLoad);
-    this.#worker = this.#start();
+    this.onLoad = onLoad;
   }
 
-  /** Whether the next task can begin at once. */
-  get ready() {
-    return this.#worker.then(() => {});
+  /** Load Python and start a worker, unless that is done or under way. After a failure, the next call tries again. */
+  start() {
+    this.#worker ??= this.#newWorker().catch((error) => {
+      this.close();
+      throw error;
+    });
+    return this.#worker;
   }
 
   /**
    * Call a function of the module with these arguments. It sends messages. The last one is `stopped` if it is stopped.
+   * Returns when the function has begun.
    *
    * @param {string} call
    * @param {unknown[]} args
@@ -50,7 +56,9 @@ export class Python {
    */
   async run(call, args, onMessage) {
     this.#tellTask = onMessage;
-    const port = await this.#worker;
+    const port = await this.start();
+    if (this.#tellTask !== onMessage) return;
+    this.#isUsed = true;
     port.onmessage = ({ data }) => {
       // Messages can still arrive after the worker was stopped.
       if (this.#tellTask === onMessage) onMessage(data);
@@ -62,50 +70,96 @@ export class Python {
   restart() {
     this.#tellTask(["stopped"]);
     this.#tellTask = () => {};
-    this.#worker = this.#start();
+    if (!this.#isUsed) return;
+    this.#isUsed = false;
+    this.#worker = null;
+    this.start().catch(() => {}); // The next task tries again, and reports the error.
   }
 
-  /** @param {(loaded: number) => void} onLoad */
-  async #load(onLoad) {
-    let loaded = 0;
-    const files = await Promise.all(
-      Object.entries(FILES).map(async ([name, address]) => {
-        const response = await fetch(address);
-        if (!response.ok || !response.body) throw new Error(`${name} did not load.`);
-        const counter = new TransformStream({
-          transform(part, controller) {
-            onLoad((loaded += part.length));
-            controller.enqueue(part);
-          },
-        });
-        const body = response.body.pipeThrough(counter);
-        const file = name.endsWith(".wasm") ? body.pipeThrough(new DecompressionStream("deflate")) : body;
-        return [name, await new Response(file).arrayBuffer()];
-      }),
-    );
-    this.source = await (await fetch(new URL(`${this.module}.py`, HERE))).text();
-    this.#frame.hidden = true;
-    this.#frame.setAttribute("sandbox", "allow-scripts");
-    this.#frame.src = new URL("sandbox.html", HERE).href;
-    const isLoaded = new Promise((done) => this.#frame.addEventListener("load", done, { once: true }));
-    document.body.append(this.#frame);
-    await isLoaded;
-    this.#tell({ files: Object.fromEntries(files) });
+  /** Remove the sandbox, with its worker and its files. */
+  close() {
+    this.#frame?.then((frame) => frame.remove()).catch(() => {});
+    this.#frame = null;
+    this.#worker = null;
   }
 
   /** @returns {Promise<MessagePort>} */
-  async #start() {
-    await this.#loaded;
+  async #newWorker() {
+    this.#frame ??= this.#load();
+    const frame = await this.#frame;
     const { port1, port2 } = new MessageChannel();
-    this.#tell({ start: { main: this.module, source: this.source } }, [port2]);
+    // The frame has no origin that could be named.
+    frame.contentWindow?.postMessage({ start: { main: this.module } }, "*", [port2]);
     return new Promise((done, fail) => {
       port1.onmessage = ({ data: [kind, text] }) => (kind === "ready" ? done(port1) : fail(new Error(text)));
+      void messageOf(frame).then((text) => fail(new Error(text)));
     });
   }
 
-  /** @param {object} message @param {Transferable[]} [ports] */
-  #tell(message, ports = []) {
-    // The frame has no origin that could be named.
-    this.#frame.contentWindow?.postMessage(message, "*", ports);
+  async #load() {
+    const frame = document.createElement("iframe");
+    const downloads = new AbortController();
+    let timer = 0;
+    let loaded = 0;
+    /** @type {(bytes: number) => void} */
+    let onBytes = () => {};
+    const stalled = new Promise((_, fail) => {
+      onBytes = (bytes) => {
+        if (downloads.signal.aborted) return;
+        clearTimeout(timer);
+        timer = setTimeout(() => fail(new Error("its files have stopped arriving")), SILENCE_MS);
+        this.onLoad((loaded += bytes));
+      };
+    });
+    onBytes(0);
+    frame.hidden = true;
+    frame.setAttribute("sandbox", "allow-scripts");
+    frame.src = FILES["sandbox.html"].href;
+    document.body.append(frame);
+    const addresses = { ...FILES, "main.py": new URL(`${this.module}.py`, HERE) };
+    const files = Object.entries(addresses).map(async ([name, address]) => {
+      return [name, await download(address, downloads.signal, onBytes)];
+    });
+    try {
+      const [, ...named] = await Promise.race([Promise.all([messageOf(frame), ...files]), stalled.then(() => [])]);
+      frame.contentWindow?.postMessage({ files: Object.fromEntries(named) }, "*");
+      return frame;
+    } catch (error) {
+      frame.remove();
+      throw error;
+    } finally {
+      clearTimeout(timer);
+      downloads.abort();
+    }
   }
+}
+
+/** The content of a file. @param {URL} address @param {AbortSignal} signal @param {(bytes: number) => void} onBytes */
+async function download(address, signal, onBytes) {
+  const counter = new TransformStream({
+    transform(part, controller) {
+      onBytes(part.length);
+      controller.enqueue(part);
+    },
+  });
+  try {
+    const response = await fetch(address, { signal });
+    if (!response.ok || !response.body) throw new Error(response.statusText);
+    const body = response.body.pipeThrough(counter);
+    const file = address.pathname.endsWith(".deflated") ? body.pipeThrough(new DecompressionStream("deflate")) : body;
+    return await new Response(file).arrayBuffer();
+  } catch (cause) {
+    throw new Error(`${address.pathname.split("/").at(-1)} did not load`, { cause });
+  }
+}
+
+/** The next message of the sandbox, see `sandbox.js`. @param {HTMLIFrameElement} frame @returns {Promise<string>} */
+function messageOf(frame) {
+  return new Promise((done) => {
+    addEventListener("message", function take({ source, data }) {
+      if (source !== frame.contentWindow) return;
+      removeEventListener("message", take);
+      done(String(data));
+    });
+  });
 }

@@ -16,16 +16,18 @@ export function byId(id) {
 
 export class Results {
   #progress = /** @type {HTMLProgressElement} */ (byId("progress"));
-  #replay = /** @type {HTMLIFrameElement} */ (byId("replay"));
   #scenes = byId("scenes");
   #size = Number(document.querySelector('meta[name="tfraft-download"]')?.getAttribute("content"));
   #isLoading = true;
   #seeds = 0;
   #passedSeeds = 0;
+  /** The result that is shown, and the code that has earned it. @type {{text: string, code: string, passed: boolean} | null} */
+  #verdict = null;
 
   /** @param {string} text */
   say(text) {
-    byId("status").textContent = text;
+    // A screen reader would repeat the text after each key.
+    if (byId("status").textContent !== text) byId("status").textContent = text;
   }
 
   /** Show how much of Python is loaded. @param {number} bytes */
@@ -34,25 +36,58 @@ export class Results {
     const state =
       bytes < ALMOST_ALL * this.#size ? `loading, ${megabytes(bytes)} of ${megabytes(this.#size)} MB` : "starting";
     this.say(`Python is ${state}. You can write meanwhile.`);
+    this.#isLoading = true;
+    this.#progress.hidden = false;
     this.#progress.max = this.#size * 1.2;
     this.#progress.value = bytes;
   }
 
-  /** Python has started, or could not. @param {string} [error] */
-  loaded(error) {
+  /** Python has started. */
+  loaded() {
+    if (this.#isLoading) this.say(this.#scenes.children.length ? CHECKING : "Python is ready.");
     this.#isLoading = false;
     this.#progress.hidden = true;
-    this.say(error ?? (this.#scenes.children.length ? CHECKING : "Python is ready."));
+  }
+
+  /** Python could not start. The message stays until it loads again. @param {Error} error */
+  failed({ message }) {
+    this.clear();
+    this.#isLoading = true;
+    this.#progress.hidden = true;
+    this.say(`Python could not start: ${message}. Press Check to try again.`);
+  }
+
+  /** The check was stopped. */
+  stopped() {
+    // Otherwise the page would say that it is checking when Python has started.
+    if (this.#isLoading) this.#scenes.replaceChildren();
+    this.say("The check was stopped.");
   }
 
   clear() {
     if (!this.#isLoading) this.say("");
+    this.#verdict = null;
     this.#scenes.replaceChildren();
-    byId("next").hidden = true;
-    byId("explanation").hidden = true;
-    byId("solution").hidden = true;
-    this.#replay.hidden = true;
-    this.#replay.removeAttribute("src");
+    for (const id of ["offer", "next", "explanation", "solution"]) byId(id).hidden = true;
+    byId("results").removeAttribute("data-outdated-pass");
+    document.getElementById("replay")?.remove();
+  }
+
+  /** Show the verdict only while the editor has the code that earned it. @param {string} code */
+  compareWith(code) {
+    if (!this.#verdict) return;
+    const { text, passed } = this.#verdict;
+    const isOutdated = code !== this.#verdict.code;
+    byId("results").toggleAttribute("data-outdated-pass", isOutdated && passed);
+    if (!isOutdated) this.say(text);
+    else if (passed) this.say("This code is not the code that passed. Check it.");
+    else this.say("Your code has changed. The results below are for the code that was checked.");
+  }
+
+  /** Scroll to the explanation, or else to the top of the results. */
+  reveal() {
+    byId("results").scrollTop = 0;
+    byId(byId("explanation").hidden ? "results" : "explanation").scrollIntoView();
   }
 
   /** @param {string[]} scenes @param {Record<string, string>} milestones @param {number} seeds */
@@ -86,15 +121,20 @@ export class Results {
     row.dataset.passed = String(passed);
   }
 
-  /** Show a report. `next` says what to do when everything has passed. @param {Report} report @param {string} next */
-  end({ passed, meaning, task, milestone, cannotRun, explanation, printed, trace }, next) {
-    if (meaning) this.#showTask(meaning);
-    if (passed) return this.say(`Everything passed. ${next}`);
-    if (task) this.#showTask(task);
+  /** Show the report on this code. `next` says what to do after a pass. @param {Report} report @param {string} code @param {string} next */
+  end(report, code, next) {
+    const { passed, meaning, task } = report;
+    this.#showTask(meaning ?? task ?? []);
+    const text = passed ? `Everything passed. ${next}` : this.#showFailure(report);
+    byId("offer").hidden = !passed;
+    this.#verdict = { text, code, passed };
+  }
+
+  /** Returns the sentence for the status. @param {Report} report */
+  #showFailure({ milestone, cannotRun, title, explanation, printed, trace }) {
     if (!explanation) {
       this.#scenes.replaceChildren();
-      this.say("Write the code that is described below, then check again.");
-      return byId("next").scrollIntoView({ block: "nearest" });
+      return "Write the code that is described below, then check again.";
     }
     if (milestone) this.#keepScenesOf(milestone);
     // Code that never ends has no result in the scene that was played, and the search has a row only if it fails.
@@ -103,12 +143,7 @@ export class Results {
       row.setAttribute("data-passed", "false");
       if (!row.isConnected) this.#scenes.append(row);
     }
-    const failed = this.#scenes.querySelectorAll("[data-passed=false]").length;
-    this.say(failed === 1 ? "One check failed." : `${failed} checks failed. The first one is explained below.`);
-    if (cannotRun) {
-      this.#scenes.replaceChildren();
-      this.say("Your code cannot run.");
-    }
+    if (cannotRun) this.#scenes.replaceChildren();
     const lines = explanation.map((text) => {
       const shown = line("p", text);
       if (text.startsWith("  ")) shown.className = "story";
@@ -117,7 +152,10 @@ export class Results {
     byId("explanation").replaceChildren(...lines, ...printedPart(printed ?? ""));
     byId("explanation").hidden = false;
     if (trace) this.#play(trace);
-    byId("explanation").scrollIntoView();
+    if (cannotRun) return "Your code cannot run.";
+    const failed = this.#scenes.querySelectorAll("[data-passed=false]").length;
+    if (failed === 1) return "One check failed.";
+    return `${failed} checks failed.${title ? ` The explanation below is for “${title}”.` : ""}`;
   }
 
   /** Show what to write next. Lines that begin with a dash are rules. @param {string[]} lines */
@@ -131,7 +169,7 @@ export class Results {
         part.lastElementChild?.append(line("li", text.slice(4)));
       }
     }
-    part.hidden = false;
+    part.hidden = !lines.length;
   }
 
   /** Remove the scenes and headings of all other milestones. @param {string} milestone */
@@ -142,7 +180,6 @@ export class Results {
   /** @param {string[]} hints */
   showHints(hints) {
     byId("hints").replaceChildren(...hints.map(withCode));
-    byId("hints").lastElementChild?.scrollIntoView({ block: "nearest" });
   }
 
   /** @param {string} answer */
@@ -156,9 +193,13 @@ export class Results {
 
   /** Replay a run. The frame reads the trace from its element, see `replay.js`. @param {string} trace */
   #play(trace) {
-    this.#replay.dataset.trace = trace;
-    this.#replay.src = "replay.html";
-    this.#replay.hidden = false;
+    // A frame that was used again would add an entry to the browser's history each time.
+    const frame = document.createElement("iframe");
+    frame.id = "replay";
+    frame.title = "The run that failed, step by step";
+    frame.dataset.trace = trace;
+    frame.src = "replay.html";
+    byId("solution").before(frame);
   }
 }
 

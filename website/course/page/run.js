@@ -4,14 +4,14 @@
  */
 
 import { Python } from "./python.js";
-import { recall } from "./store.js";
+import { isFinished, recall } from "./store.js";
 
 /** The finished steps whose code runs here. The final step is a cluster of its own. */
 const OWN = (
   new URLSearchParams(location.search).has("node")
     ? ["node"]
     : ["election", "log", "persistence", "snapshots", "membership"]
-).filter((step) => recall(step).finished && recall(step).code);
+).filter(isFinished);
 
 /** Looks like the worker in which `tab.js` otherwise starts a cluster, see `worker.js` there. */
 class StudentWorker extends EventTarget {
@@ -30,7 +30,7 @@ class StudentWorker extends EventTarget {
     const steps = await (await fetch(new URL("steps.json", import.meta.url))).json();
     const codes = Object.fromEntries(OWN.map((step) => [step, recall(step).code]));
     const solutions = Object.fromEntries(steps.filter((step) => step.answer).map((step) => [step.name, step.answer]));
-    await this.#python.ready;
+    await this.#python.start();
     this.#tell({ state: "cluster" });
     this.#call("start", JSON.stringify(codes), JSON.stringify(solutions));
   }

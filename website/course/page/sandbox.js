@@ -1,7 +1,7 @@
 /** Starts workers in a frame that has no origin, so that they have no access to the site, its storage, or the network.
  *
  * The build puts this script into `sandbox.html`, whose Content-Security-Policy also holds for the workers. The page sends
- * {files} once, {start} with a port for each new worker, and {stop: true}.
+ * {files} once, and {start} with a port for each new worker. The frame first says that it listens, and then only errors.
  */
 
 /** @type {Promise<object> | undefined} */
@@ -22,8 +22,11 @@ addEventListener("message", async ({ data, source, ports }) => {
   if (order !== orders) return;
   // Chromium does not load modules as workers in a frame without an origin.
   worker = new Worker(program);
+  worker.onerror = ({ message }) => parent.postMessage(message, "*");
   worker.postMessage({ ...given, ...data.start }, [...ports]);
 });
+addEventListener("unhandledrejection", ({ reason }) => parent.postMessage(String(reason), "*"));
+parent.postMessage("listening", "*");
 
 /** Compile what all workers need only once. @param {Record<string, ArrayBuffer>} files */
 async function prepare(files) {

@@ -1,6 +1,6 @@
 /** Runs Python in a worker that can reach neither the page nor the network.
  *
- * The first message has the files that Python needs, the name of a Python module with its source, and a port. The port then
+ * The first message has the files that Python needs, the module name for its `main.py`, and a port. The port then
  * gets {ready: true}, takes {call, args}, and gets [kind, ...values] for each call of `send` in Python.
  */
 
@@ -14,10 +14,10 @@ self.addEventListener("message", ({ data, ports: [port] }) => {
 
 /**
  * @param {{files: Record<string, ArrayBuffer>, scripts: Record<string, string>, wasm: WebAssembly.Module,
- *   main: string, source: string}} data
+ *   main: string}} data
  * @param {MessagePort} port
  */
-async function start({ files, scripts, wasm, main, source }, port) {
+async function start({ files, scripts, wasm, main }, port) {
   // Pyodide takes a worker with this function for one that cannot import modules.
   Object.assign(self, { importScripts: undefined });
   // Pyodide loads its files with `fetch`, which has no network here.
@@ -41,7 +41,7 @@ async function start({ files, scripts, wasm, main, source }, port) {
     env: { PYTHONHASHSEED: "0" },
   });
   python.unpackArchive(files["packages.zip"], "zip");
-  python.FS.writeFile(`${main}.py`, source);
+  python.FS.writeFile(`${main}.py`, new Uint8Array(files["main.py"]));
   const module = python.pyimport(main);
   const send = (/** @type {any[]} */ ...message) => port.postMessage(message);
   port.onmessage = ({ data: { call, args } }) => {
