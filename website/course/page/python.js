@@ -121,8 +121,8 @@ export class Python {
       return [name, await download(address, downloads.signal, onBytes)];
     });
     try {
-      const [, ...named] = await Promise.race([Promise.all([messageOf(frame), ...files]), stalled.then(() => [])]);
-      frame.contentWindow?.postMessage({ files: Object.fromEntries(named) }, "*");
+      await Promise.race([Promise.all([messageOf(frame), ...files]), stalled]);
+      frame.contentWindow?.postMessage({ files: Object.fromEntries(await Promise.all(files)) }, "*");
       return frame;
     } catch (error) {
       frame.remove();
