@@ -1,10 +1,12 @@
 """The museum of bugs proves the quality of the simulator: it finds each bug, and the correct code passes."""
 
+import json
 import re
 from inspect import getattr_static
 
 import pytest
 
+from tfraft.lessons.runs import trace_of_bug
 from tfraft.testing.museum.bug_search import load_known, search_by_script, search_by_seeds
 from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.museum.script import BugScript
@@ -33,6 +35,13 @@ def test_script_of_each_bug_shows_it(name: str) -> None:
     violation = search_by_script(EXHIBITS[name])
     assert violation is not None, f"the script does not show {name}: the simulator misses this bug"
     assert not PYTHON_VALUE.search(violation.facts), "the facts are the last caption of the bug, so they need words"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", EXHIBITS)
+def test_no_caption_of_a_bug_shows_a_record(name: str) -> None:
+    captions = [json.loads(line).get("text", "") for line in trace_of_bug(name).splitlines()]
+    assert [caption for caption in captions if re.search(r"\w\(\)|\w=|<\w+\.", caption)] == []
 
 
 def test_snapshot_that_is_not_loaded_leaves_wrong_data_instead_of_a_stuck_server() -> None:

@@ -12,7 +12,6 @@ from random import Random
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.entry import EntryKind
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency, NodeRequest
 from tfraft.core.state import RaftState, Role
 from tfraft.record import record
@@ -25,8 +24,8 @@ from tfraft.testing.simulator.seeds import check_history
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
+from tfraft.testing.simulator.wording import request_in_words
 from tfraft.testing.simulator.world import World
-from tfraft.trace.entries import describe_entry
 
 TIMEOUT_S: Final = 1.0
 """The minimum election timeout."""
@@ -265,7 +264,7 @@ class ScriptedCluster:
     def request(self, server: ServerId, request: NodeRequest) -> ScriptedRequest:
         """Send a request to a server. The answer arrives while time passes."""
         request_sent = ScriptedRequest()
-        self._record(f"{server} receives a request: {_request_text(request)}")
+        self._record(f"{server} receives {request_in_words(request)}")
 
         def on_answer(answer: Answer) -> None:
             request_sent.answer = answer
@@ -308,11 +307,3 @@ class ScriptedCluster:
 
         sender.send(server, operation.request(), on_answer)
         return request_sent
-
-
-def _request_text(request: NodeRequest) -> str:
-    """A request for the story, with the words of a command instead of its bytes."""
-    if not isinstance(request, ClientRequest):
-        return str(request)
-    words = describe_entry(EntryKind.COMMAND, request.command)
-    return f"{words} (client_id={request.client_id}, sequence_num={request.sequence_num})"

@@ -1,4 +1,4 @@
-"""Values in words, because learners read the facts of a violation as the caption of a picture."""
+"""Values in words, because learners read the steps of a script and the facts of a violation as captions."""
 
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import Configuration
@@ -6,10 +6,12 @@ from tfraft.core.entry import EntryKind
 from tfraft.core.messages import Message
 from tfraft.core.requests import (
     AddServer,
+    ChangeServers,
     ClientQuery,
     ClientRequest,
     Consistency,
     NodeRequest,
+    RegisterClient,
     RemoveServer,
     TransferLeadership,
     UpdateServer,
@@ -28,13 +30,17 @@ def request_in_words(request: NodeRequest) -> str:
             kind = "" if request.consistency is Consistency.LINEARIZABLE else f"{request.consistency.name.lower()} "
             return f"the {kind}read “{describe_entry(EntryKind.COMMAND, request.query)}”"
         case TransferLeadership():
-            return f"the transfer of the leadership to {request.target or 'any server'}"
+            return f"the request to transfer the leadership to {request.target or 'any server'}"
         case AddServer():
-            return f"the request to add {request.new_server}"
+            return f"the request to add {request.new_server}{' as a learner' if request.learner else ''}"
         case RemoveServer():
-            return f"the request to remove {request.old_server}"
+            return f"the request to remove {request.old_server}{' by force' if request.force else ''}"
         case UpdateServer():
             return f"the request to move {request.server} to {request.address}"
+        case ChangeServers():
+            return f"the request to change the voters to {' '.join(server for server, _ in request.voters)}"
+        case RegisterClient():
+            return "the request to open a session"
         case _:
             return f"a {type(request).__name__} request"
 
