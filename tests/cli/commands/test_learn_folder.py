@@ -63,7 +63,12 @@ def test_step_whose_file_has_changed_is_not_ticked(passed_file, capsys):
     edit(passed_file, "wrong")
     learn(capsys, "hint", "election")  # It writes the progress again.
     shown = learn(capsys)
-    assert ("✓" in shown, "election.py has changed since it passed." in shown) == (False, True)
+    assert ("✓" in shown, "changed since it passed." in shown) == (False, True)
+
+
+def test_file_that_is_newer_than_a_pass_without_a_hash_is_not_called_changed(passed_file, capsys):
+    edit(passed_file, "")
+    assert "has changed" not in learn(capsys)
 
 
 def test_step_is_ticked_again_when_the_change_is_undone(passed_file, capsys):

@@ -19,6 +19,9 @@ from tfraft.course.syllabus import (
     AnyStep,
 )
 
+_UNKNOWN = "unknown"
+"""In place of a hash that an earlier release has not stored."""
+
 
 def _file() -> Path:
     return state_dir(os.environ) / "learn.json"
@@ -44,7 +47,7 @@ def _fingerprint_at(file: object, stored_at: float) -> dict[str, str]:
     with suppress(OSError):
         if os.path.getmtime(str(file)) <= stored_at:
             return fingerprint_of([Path(str(file))])
-    return {str(file): "unknown"}
+    return {str(file): _UNKNOWN}
 
 
 def fingerprint_of(files: Iterable[Path]) -> dict[str, str]:
@@ -78,6 +81,11 @@ def progress(folder: Path) -> dict[str, dict[str, Any]]:
 def is_finished(known: dict[str, Any]) -> bool:
     """Whether a step with these values of `progress` has passed, and still has the code that passed."""
     return known.get("finished") is True and is_unchanged(known["code"])
+
+
+def change_since_pass(known: dict[str, Any]) -> str:
+    """What is known of the code of a step that has passed, but is not finished. A newer file may only be a copy."""
+    return "may have changed" if _UNKNOWN in known.get("code", {}).values() else "has changed"
 
 
 def _is_of(folder: Path, step: str, known: dict[str, Any]) -> bool:
