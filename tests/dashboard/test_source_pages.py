@@ -68,6 +68,14 @@ def test_linked_function_is_marked(site, site_folder, engine):
 
 
 @of_the_built_site
+def test_lines_of_a_source_page_fit_a_desktop(site):
+    async def story(page):
+        assert await page.locator("pre").evaluate("(code) => code.scrollWidth - code.clientWidth") == 0
+
+    visit("chromium", site, "code/src/tfraft/core/replication.py.html", story, "source-width")
+
+
+@of_the_built_site
 @pytest.mark.parametrize("engine", ["chromium", "firefox"])
 def test_tables_of_the_tour_fit_the_page_and_leave_room_for_their_rules(site, engine):
     measure = """() => [...document.querySelectorAll(".table-wrapper:has(th:nth-child(3))")].map(
