@@ -107,6 +107,18 @@ def test_version_that_passed_outlasts_many_similar_ones(site):
     run(story(), LIMIT_S)
 
 
+def test_each_version_is_named_by_its_own_change(site):
+    async def story():
+        async with first_tab(site) as page:
+            for code in (SOLUTION, f"{SOLUTION}# second", f"{SOLUTION}# third", "# other"):
+                await write(page, code)
+                await editor(page).blur()
+            await click(page, "Versions")
+            await expect(page.get_by_role("option")).to_contain_text(["# third", "# second"])
+
+    run(story(), LIMIT_S)
+
+
 def test_code_of_a_link_that_passes_finishes_no_step(site):
     async def story():
         async with first_tab(site, f"learn/#step=election&code={packed(SOLUTION)}", has_python=True) as page:
