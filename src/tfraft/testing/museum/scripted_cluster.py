@@ -12,7 +12,7 @@ from random import Random
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency, NodeRequest
+from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, Consistency, NodeRequest
 from tfraft.core.state import RaftState, Role
 from tfraft.record import record
 from tfraft.testing.simulator.clients.operations import ClientOperation, read_of, write_of
