@@ -7,6 +7,7 @@ from collections.abc import MutableSequence, MutableSet
 from itertools import count
 
 import pytest
+from pydantic import BaseModel, field_validator
 
 from tests.objects.holder import Holder
 from tests.support.bank import Bank
@@ -148,3 +149,22 @@ def test_the_last_entry_of_a_large_field_is_found_after_earlier_calls_on_the_sam
     pop, add = ("EVALMETHOD", "Bank", "pop", "{}"), ("HSET", "tf-raft:object:Bank:accounts", "new", 1)
     reply = leader.apply(encoded(*transaction([], [encoded(*words) for words in (pop, add, pop, pop)])))
     assert reply.split(b'"')[1::2] == [b"999", b"new", b"998"]
+
+
+def test_a_query_validates_each_record_once():
+    validated = []
+
+    class Booking(BaseModel):
+        room: int
+
+        @field_validator("room")
+        @classmethod
+        def note(cls, room):
+            validated.append(room)
+            return room
+
+    one = Holder({"x": dict[str, Booking]})
+    one.assign(x={"a": Booking(room=1), "b": Booking(room=2)})
+    validated.clear()
+    assert one.look(lambda self: sum(booking.room for booking in self.x.values())) == 3
+    assert sorted(validated) == [1, 2]
