@@ -18,7 +18,7 @@ from statistics import mean
 
 from bench.tables import show
 from tfraft import MemoryCluster, TcpCluster
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.node.reporting.status import NodeStatus
 
 VALUE_BYTES = 100

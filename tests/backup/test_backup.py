@@ -19,7 +19,8 @@ from tfraft.adapters.state.backup_file import Backup, BackupReader, file_bytes
 from tfraft.adapters.state.backup_places import BackupPlace, LocalFile, LocalSink, place_of
 from tfraft.adapters.state.memory import MemoryDisk
 from tfraft.backup.backup import take_backup
-from tfraft.backup.backup_stream import followers_first, stream_backup
+from tfraft.backup.backup_stream import followers_first
+from tfraft.backup.of_cluster import stream_backup
 from tfraft.backup.restore import Restored, check, restore
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.config import IN_PROCESS

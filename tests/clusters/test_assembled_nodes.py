@@ -14,7 +14,7 @@ from tfraft import (
     aconnect,
     peer_factory,
 )
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 
 pytestmark = pytest.mark.ci
 

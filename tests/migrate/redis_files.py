@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.redis_servers import FAR_MS, fill, real_redis
 from tests.support.server_processes import eventually
-from tfraft.migrate.redis_endpoint import in_resp
+from tfraft.migrate.parts import in_resp
 
 RENEWED = [
     "SELECT 0",

@@ -15,7 +15,7 @@ from tests.support.people import cheap, password_of, users_file
 from tests.support.recorder import DEADLINE_S, run
 from tests.support.server_processes import CALM, Site
 from tfraft.adapters.network.access.credentials import Credentials
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.cli.commands.user import edit_users
 from tfraft.errors import Unavailable
 from tfraft.security.login import Login

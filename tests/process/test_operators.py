@@ -14,7 +14,7 @@ from tests.support.people import cheap, password_of, users_file
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import Site, eventually
 from tfraft.adapters.network.access.credentials import Credentials
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.dashboard.metrics import by_name, exposition
 
 pytestmark = pytest.mark.process

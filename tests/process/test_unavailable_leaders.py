@@ -15,7 +15,7 @@ from tests.process.accounts import accounts, acknowledged, detail_of, failed, fa
 from tests.support.cluster_lab import leader_after, run
 from tests.support.programs import require
 from tests.support.recorder import eventually
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.network.grpc.server import connect
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.clusters.local.processes import TcpCluster

@@ -17,7 +17,7 @@ from tests.support.recorder import DEADLINE_S
 from tests.support.servers import server
 from tests.support.systems import TAKES_SECONDS, needs_unix
 from tfraft.adapters.network.access import trust_watch
-from tfraft.adapters.network.sockets import listen
+from tfraft.adapters.network.listening import listen
 from tfraft.adapters.state.worker import BoundedCall
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.setup import wrong_setup

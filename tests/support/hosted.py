@@ -7,7 +7,7 @@ from typing import Self
 from unittest.mock import patch
 
 from tests.support.cluster_lab import until
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.state.memory import MemoryDisk, MemorySnapshotStore, MemoryStateManager
 from tfraft.clusters.local.ports import HOST
 from tfraft.core.config import RaftConfig

@@ -16,7 +16,7 @@ from typing import Any, Self
 from uuid import uuid4
 
 from tests.support.recorder import DEADLINE_S
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.verb import Context

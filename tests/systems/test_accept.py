@@ -12,7 +12,7 @@ from tests.support.recorder import eventually
 from tfraft.adapters.network.access import tls_listener
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
-from tfraft.adapters.network.sockets import listen
+from tfraft.adapters.network.listening import listen
 from tfraft.system.connections import ListeningSocket
 
 

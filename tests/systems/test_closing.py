@@ -6,7 +6,7 @@ import anyio
 import pytest
 
 from tests.support.recorder import run, run_virtually
-from tfraft.adapters.network.sockets import listen
+from tfraft.adapters.network.listening import listen
 from tfraft.system.closing import CANCELLED_WAIT_S, uninterruptible
 
 

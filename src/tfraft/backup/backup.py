@@ -17,14 +17,14 @@ from functools import partial
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.backups import PART_TIMEOUT_S
-from tfraft.adapters.network.grpc.admin import AdminClient
-from tfraft.adapters.network.grpc.server import Identification, identify
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.state.backup_file import Backup
 from tfraft.adapters.state.backup_places import BackupPlace, BackupSink
 from tfraft.adapters.state.worker import Worker
 from tfraft.backup.backup_stream import backup_bytes, followers_first, read_description
 from tfraft.errors import RoleMissing, Unavailable
-from tfraft.server.health.survey import FIRST_CONTACT_TIMEOUT_S, Survey
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.server.health.survey import Survey
 from tfraft.system.threads import fulfil
 
 
@@ -47,10 +47,9 @@ async def take_backup(
         survey.require_one_cluster()
         failures = [] if cluster.statuses else [survey.failure_reason]
         for server_id in followers_first(cluster):
-            address = cluster.addresses[server_id]
+            admin = survey.admin(cluster.addresses[server_id])
             try:
-                identification = await identify(address, FIRST_CONTACT_TIMEOUT_S, credentials)
-                return await _backup_of(identification, survey.admin(address), place, patience_s)
+                return await _backup_of(cluster.statuses[server_id], admin, place, patience_s)
             except RoleMissing:  # The user lacks the permission, so trying other servers is pointless.
                 raise
             except Unavailable as error:
@@ -60,11 +59,9 @@ async def take_backup(
     raise Unavailable(f"there is no backup: {'; '.join(failures)}")
 
 
-async def _backup_of(
-    identification: Identification, admin: AdminClient, place: BackupPlace, part_timeout_s: float
-) -> Backup:
+async def _backup_of(status: NodeStatus, admin: AdminClient, place: BackupPlace, part_timeout_s: float) -> Backup:
     async with aclosing(admin.backup(part_timeout_s)) as parts:
-        backup = await read_description(parts, identification.cluster_id, identification.server_id)
+        backup = await read_description(parts, status.cluster_id, status.server_id)
         await _store(backup_bytes(backup, parts), place)
         return backup
 

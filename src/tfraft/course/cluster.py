@@ -14,7 +14,7 @@ from random import Random
 from types import TracebackType
 from typing import Any, Final, Self
 
-from tfraft.adapters.network.links import link_faults
+from tfraft.adapters.network.link_faults import link_faults
 from tfraft.client.sending.receipt import Receipt
 from tfraft.client.waiting import timeout_of
 from tfraft.clusters.cluster import Cluster, ClusterInfo, Member, NodeState
@@ -31,9 +31,8 @@ from tfraft.course.world import VALUE_ERRORS, Sent, describe_value_error
 from tfraft.errors import OutcomeUnknown, Refused, SettingError, Unavailable
 from tfraft.node.reporting.status import Event, EventKind, LogEntry, NodeStatus, PeerStatus
 from tfraft.store import codec, replies
-from tfraft.trace.step import Network, Step
+from tfraft.trace.step import Network, OnStep, Step
 from tfraft.trace.step_observers import StepObservers
-from tfraft.trace.traced_raft import OnStep
 
 TICK_S: Final = 0.02
 TRAVEL_S: Final = 0.02

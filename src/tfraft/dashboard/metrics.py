@@ -21,8 +21,7 @@ from prometheus_client.registry import Collector
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.state import Role
-from tfraft.node.reporting.counters import Sample
-from tfraft.node.reporting.status import NodeStatus, ObjectCondition
+from tfraft.node.reporting.status import NodeStatus, ObjectCondition, Sample
 from tfraft.store import COMMANDS
 
 PREFIX: Final = "tfraft_"

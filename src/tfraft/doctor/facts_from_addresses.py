@@ -7,7 +7,7 @@ from types import TracebackType
 from typing import Final, Self
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.doctor.facts import Facts, ForeignServer
 from tfraft.doctor.facts_from_cluster import StatusReply, request_status
 from tfraft.doctor.facts_from_redis_ports import try_redis_ports

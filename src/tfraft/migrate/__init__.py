@@ -9,5 +9,5 @@ An import reads all of its source before it changes the cluster. The writes from
 (`staging.py`). The files of a Redis are loaded by a temporary server (`temporary_redis.py`). A file of commands is
 checked to its end (`command_file.py`).
 
-`directions.py` has the steps of an import and of an export, and is the place to start reading.
+`directions.py` and `file_export.py` have the steps of an import and of an export, and are the place to start reading.
 """

@@ -1,7 +1,6 @@
 """A tf-raft cluster as the target of an import. Each command is executed exactly once."""
 
 import asyncio
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
@@ -12,9 +11,8 @@ from tfraft.client.conversion import result_in, value_of
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError, MoveFailed, OutcomeUnknown, Refused, TfRaftError, Unavailable
 from tfraft.migrate.endpoint import Endpoint, KeyCount, Replies
-from tfraft.migrate.log_time import LogTimeAhead
+from tfraft.migrate.log_time import log_time_ahead
 from tfraft.migrate.parts import Words
-from tfraft.node.clock import WARN_AHEAD_S
 from tfraft.server.health.cluster_status import members_of
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_COMMAND_BYTES, check_limits
@@ -33,11 +31,7 @@ class ClusterEndpoint(Endpoint):
         self.cluster = cluster
         self.loop = loop
         self.timeout_s = timeout_s
-        self.ahead: LogTimeAhead | None = None
-        """Set if log time is ahead of the clock."""
-        status = cluster.latest_status
-        if status is not None and status.log_time_ahead_s >= WARN_AHEAD_S:
-            self.ahead = LogTimeAhead(1000 * time.time(), 1000 * (status.clock_s + status.log_time_ahead_s))
+        self.ahead = log_time_ahead(cluster.latest_status)
 
     def has_server(self, info: Mapping[str, str]) -> bool:
         """Whether the server that sent these fields of INFO belongs to this cluster, under any address."""

@@ -9,8 +9,7 @@ from tfraft.errors import CommandError, DataError
 from tfraft.migrate.endpoint import Endpoint
 from tfraft.migrate.export_marks import MarkChecker
 from tfraft.migrate.local_files import InputFile
-from tfraft.migrate.parts import Words
-from tfraft.migrate.redis_endpoint import in_resp
+from tfraft.migrate.parts import Words, in_resp
 from tfraft.migrate.transfer import BATCH_BYTES, BATCH_COMMANDS, Batch, MoveObserver, exchange
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.protocol.framing import split_inline

@@ -1,73 +1,28 @@
-"""The steps of an import and of an export. The target is changed only after both sides have been checked."""
+"""The steps of an import, and of an export to a Redis. The target changes only after both sides are checked."""
 
-import zlib
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import replace
-from functools import partial
-from itertools import chain
-from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import Final
 
-from tfraft.adapters.network.access.credentials import Credentials
-from tfraft.adapters.state.backup_places import BackupSink, LocalFile
-from tfraft.backup.backup import take_backup
-from tfraft.errors import CommandError, DataError, MoveFailed, SettingError, StorageFailed, Unavailable
+from tfraft.errors import CommandError, DataError, MoveFailed, SettingError, Unavailable
 from tfraft.migrate import local_files, redis_files
 from tfraft.migrate.cluster_endpoint import ClusterEndpoint, connected_cluster
 from tfraft.migrate.command_file import CommandFile
 from tfraft.migrate.endpoint import Endpoint
-from tfraft.migrate.export_marks import START_MARK, end_mark
-from tfraft.migrate.parts import KeyPart
+from tfraft.migrate.moves import Moved, MoveSettings, is_url, snapshot_of
 from tfraft.migrate.redis_cluster import RedisClusterEndpoint
-from tfraft.migrate.redis_endpoint import RedisEndpoint, RedisSide, in_resp, is_url, parse_redis_url
+from tfraft.migrate.redis_endpoint import RedisEndpoint, RedisSide, parse_redis_url
 from tfraft.migrate.redis_source import RedisSource
 from tfraft.migrate.same_data import has_same_data
-from tfraft.migrate.snapshot_source import parts_in_backup
 from tfraft.migrate.staging import StagedParts
 from tfraft.migrate.temporary_redis import serve_files
-from tfraft.migrate.transfer import Batch, DataTransfer, ExistingData, MoveObserver, batches_of, data_in, flush
-from tfraft.record import record
+from tfraft.migrate.transfer import DataTransfer, ExistingData, MoveObserver, data_in, flush
 
-_GZIP_BITS: Final = 16 + zlib.MAX_WBITS
-"""This value of `wbits` makes zlib write the gzip format."""
 _MAY_LAG: Final = (
     "the source is a replica, and cannot know of writes that are still on their way: check that INFO shows the same "
     "master_repl_offset there and on its master"
 )
-
-
-@record
-class MoveSettings:
-    """The settings of an import or export: how to reach the cluster, and how to treat the other side.
-
-    `existing` says what happens to data that the target already has. `redis_options` are arguments for a connection of
-    redis-py; options in the URL take precedence. `redis_server` is the program that reads the files of a Redis."""
-
-    addresses: Sequence[str]
-    credentials: Credentials
-    timeout_s: float
-    existing: ExistingData
-    redis_options: Mapping[str, Any]
-    redis_server: str | None = None
-
-
-@record
-class Moved:
-    """The result of an import from `place`, or of an export to it. `place` is the name of a file or a server.
-
-    For an imported file of commands, only `commands` is counted, and not `keys` or `libraries`."""
-
-    place: str
-    keys: int = 0
-    libraries: int = 0
-    commands: int | None = None
-    is_verified: bool = False
-    source_has_changed: bool = False
-    may_be_cut: bool = False
-    """Whether the source has no end mark, so that a cut between two commands cannot be noticed."""
-    warnings: Sequence[str] = ()
 
 
 def import_data(source: str, settings: MoveSettings, observer: MoveObserver) -> Moved:
@@ -175,33 +130,10 @@ def _change_counts(server: RedisSide) -> list[str]:
     return [node.info(b"persistence").get("rdb_changes_since_last_save", "0") for node in server.servers]
 
 
-def export_data(target: str, settings: MoveSettings, observer: MoveObserver) -> Moved:
-    """Copy one state of the cluster to a Redis, a Redis Cluster or a file of commands."""
-    if is_url(target):
-        with _redis_and_cluster(target, settings) as (server, cluster):
-            return _export_to_redis(cluster, server, settings, observer)
-    place = file_at(target)
-    path = Path(place.name)
-    if path.suffix.lower() == ".rdb":
-        raise SettingError("an export is a file of commands: for an RDB file, export to a Redis, and let it SAVE")
-    if path.is_dir():
-        raise SettingError(f"{path} is a directory; an export is a file, such as {path / 'data.resp'}")
-    is_used = not place.is_standard_output and path.is_file() and path.stat().st_size > 0
-    if is_used and settings.existing is ExistingData.REFUSE:
-        raise DataError(f"{path} already exists; nothing was changed   (--replace)")
-    with (
-        _creating(place) as sink,
-        _cluster(settings) as cluster,
-        _snapshot(cluster, settings, observer) as (read_parts, total),
-    ):
-        parts = read_parts()
-        if path.suffix.lower() == ".gz":
-            packer = zlib.compressobj(wbits=_GZIP_BITS)
-            keys, libraries = _write_commands(parts, lambda text: sink.write(packer.compress(text)), total, observer)
-            sink.write(packer.flush())
-        else:
-            keys, libraries = _write_commands(parts, sink.write, total, observer)
-    return Moved("standard output" if target == "-" else target, keys, libraries)
+def export_to_url(url: str, settings: MoveSettings, observer: MoveObserver) -> Moved:
+    """Copy one state of the cluster to a Redis or a Redis Cluster."""
+    with _redis_and_cluster(url, settings) as (server, cluster):
+        return _export_to_redis(cluster, server, settings, observer)
 
 
 def _export_to_redis(
@@ -211,7 +143,8 @@ def _export_to_redis(
     _check_target(server, settings)
     if isinstance(server, RedisClusterEndpoint):
         _check_databases(cluster, server)
-    with _snapshot(cluster, settings, observer) as (read_parts, total):
+    with snapshot_of(cluster.loop, cluster.ahead, settings, observer) as read_parts:
+        total = cluster.key_count().keys
         server.connect()  # A Redis with a `timeout` has closed the idle connection.
         # A source with only function libraries may replace a target that has no keys either.
         if not total and (not data_in(cluster) or server.key_count().keys):
@@ -248,69 +181,6 @@ def _check_databases(cluster: Endpoint, server: RedisClusterEndpoint) -> None:
             f"{server.name} has no database for some keys ({', '.join(lacking)}): MOVE them to database 0 or delete "
             "them, or export to a single Redis, or to Valkey 9 with enough cluster-databases"
         )
-
-
-def file_at(target: str) -> LocalFile:
-    """The file of an export; `-` is standard output."""
-    return LocalFile(Path("/dev/stdout" if target == "-" else target))
-
-
-@contextmanager
-def _creating(place: LocalFile) -> Iterator[BackupSink]:
-    """Write a file that appears only when it is complete. An exception in the block discards it."""
-    try:
-        sink = place.create()
-        try:
-            yield sink
-            sink.commit()
-        except BaseException:
-            sink.abort()
-            raise
-    except StorageFailed as error:
-        raise MoveFailed(str(error).replace("the backup", "the export", 1)) from error
-
-
-def _write_commands(
-    parts: Iterable[KeyPart], write: Callable[[bytes], object], total: int, observer: MoveObserver
-) -> tuple[int, int]:
-    """Write the parts in RESP, between the marks. Returns the numbers of keys and of function libraries."""
-    selected = 0
-    keys = 0
-    libraries = 0
-    checksum = 0
-    write(in_resp(START_MARK))
-    # An empty last batch selects database 0, so that other commands can be appended to the file.
-    last_batch: Batch[list[KeyPart]] = (0, [], [])
-    for database, commands, batch_parts in chain(batches_of(parts, lambda part: part.writes), [last_batch]):
-        if database != selected:
-            commands = [[b"SELECT", b"%d" % database], *commands]
-            selected = database
-        text = b"".join(map(in_resp, commands))
-        write(text)
-        checksum = zlib.crc32(text, checksum)
-        for part in batch_parts:
-            if part.database is None:
-                libraries += 1
-            elif part.is_last:
-                keys += len(part.keys)
-        observer.progress("keys copied", keys, total)
-    write(in_resp(end_mark(checksum)))
-    return keys, libraries
-
-
-@contextmanager
-def _snapshot(
-    cluster: ClusterEndpoint, settings: MoveSettings, observer: MoveObserver
-) -> Iterator[tuple[Callable[[], Iterator[KeyPart]], int]]:
-    """Take a backup into a temporary file. Yields a function that reads it, and the approximate number of keys.
-
-    The backup is not streamed to the target, since a slow target would hold up the server that sends it."""
-    observer.progress("waiting for a snapshot of the cluster", 0, None)
-    with TemporaryDirectory(prefix="tf-raft-") as directory:
-        backup = LocalFile(Path(directory, "backup"))
-        cluster.loop.run(lambda: take_backup(settings.addresses, backup, settings.timeout_s, settings.credentials))
-        to_wall = int if cluster.ahead is None else cluster.ahead.to_wall
-        yield partial(parts_in_backup, backup, to_wall), cluster.key_count().keys
 
 
 def _check_target(target: Endpoint, settings: MoveSettings) -> None:

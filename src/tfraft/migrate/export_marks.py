@@ -12,8 +12,7 @@ import zlib
 from typing import Final
 
 from tfraft.errors import DataError
-from tfraft.migrate.parts import Words
-from tfraft.migrate.redis_endpoint import in_resp
+from tfraft.migrate.parts import Words, in_resp
 from tfraft.terminal.escapes import quoted
 
 _PREFIX: Final = b"tf-raft export: "

@@ -8,7 +8,8 @@ import time
 from typing import Any
 
 from tfraft.migrate.parts import Words
-from tfraft.node.clock import RATE_AHEAD
+from tfraft.node.clock import RATE_AHEAD, WARN_AHEAD_S
+from tfraft.node.reporting.status import NodeStatus
 from tfraft.record import record
 from tfraft.store.dates import with_duration
 
@@ -40,3 +41,10 @@ class LogTimeAhead:
         if isinstance(reply, list):
             return [self.convert_reply(words, item) for item in reply]
         return self.to_wall(reply) if isinstance(reply, int) and reply > 0 else reply
+
+
+def log_time_ahead(status: NodeStatus | None) -> LogTimeAhead | None:
+    """The conversion for the cluster of this server; None if its log time is not ahead."""
+    if status is None or status.log_time_ahead_s < WARN_AHEAD_S:
+        return None
+    return LogTimeAhead(1000 * time.time(), 1000 * (status.clock_s + status.log_time_ahead_s))

@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from itertools import chain, groupby
 from typing import Any, Final, NamedTuple
 
+import hiredis
+
 from tfraft.errors import CommandError
 from tfraft.record import record
 from tfraft.store.types.chunked_value import divide
@@ -350,3 +352,8 @@ class KeyDivider:
 def fields_option(names: list[bytes]) -> Words:
     """The option FIELDS, with which the commands for the deadlines of fields end."""
     return [b"FIELDS", b"%d" % len(names), *names]
+
+
+def in_resp(words: Words) -> bytes:
+    """A command as clients send it."""
+    return hiredis.pack_command(tuple(words))  # type: ignore[arg-type, no-any-return]

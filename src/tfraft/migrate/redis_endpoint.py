@@ -1,6 +1,5 @@
 """A Redis or Valkey as a source or a target. To the other modules, all versions since 6.2 look like 7.0."""
 
-import os
 import re
 import ssl
 import time
@@ -10,24 +9,16 @@ from contextlib import contextmanager, suppress
 from typing import Any, Final
 from urllib.parse import unquote_to_bytes
 
-import hiredis
 import redis
 from redis import exceptions
 
 from tfraft.errors import CommandError, DataError, MoveFailed, SettingError, Unavailable
 from tfraft.migrate.endpoint import Endpoint, KeyCount, Replies, is_stopping
-from tfraft.migrate.parts import Words
+from tfraft.migrate.parts import Words, in_resp
 from tfraft.migrate.transfer import MoveObserver
 
 _SCHEMES: Final = {"redis": "redis", "rediss": "rediss", "valkey": "redis", "valkeys": "rediss", "unix": "unix"}
 _FORM: Final = "redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss://… for TLS"
-_LIKE_AN_ADDRESS: Final = re.compile(
-    r"://"  # Any URL.
-    r"|^(?:redis|valkey)s?[:/]/|^rediss?:"  # A URL with a typing error.
-    r"|:.*@"  # A password before a host.
-    r"|^[\w.-]+:[0-9]{4,5}(?:/[0-9]*)?$",  # HOST:PORT, perhaps with a database.
-    re.IGNORECASE,
-)
 _KEYSPACE_LINE: Final = re.compile(r"db([0-9]+):keys=([1-9][0-9]*),expires=([0-9]+)")
 _CODES: Final[dict[type, str]] = {
     exceptions.OutOfMemoryError: "OOM ",
@@ -49,11 +40,6 @@ _QUIET_S: Final = 0.5
 _USE_THE_MASTER: Final = (
     "import from the master, or run REPLICAOF NO ONE on the replica if its data are all that is left"
 )
-
-
-def is_url(text: str) -> bool:
-    """Whether `text` is meant as the address of a server, and not as a file. It may then contain a password."""
-    return _LIKE_AN_ADDRESS.search(text) is not None and not os.path.lexists(text)
 
 
 def parse_redis_url(url: str) -> tuple[str, dict[str, Any]]:
@@ -328,11 +314,6 @@ def _log_in_after_an_answer(connection: Any) -> None:
 def _is_replica(info: dict[str, str]) -> bool:
     """The followers of tf-raft do not count: they accept writes, and never return outdated data."""
     return info.get("role") in ("slave", "replica") and "raft_leader_addr" not in info
-
-
-def in_resp(words: Words) -> bytes:
-    """A command as clients send it."""
-    return hiredis.pack_command(tuple(words))  # type: ignore[arg-type, no-any-return]
 
 
 def _text_of(error: Exception) -> str:

@@ -11,7 +11,8 @@ from tfraft.core.effects import Envelope
 from tfraft.core.messages import AppendEntries, InstallSnapshot, Message, Reply, address_in, sender_of
 from tfraft.core.state import RaftState
 from tfraft.node.peer_connections import PeerConnections
-from tfraft.node.reporting.counters import HasMetrics, Sample
+from tfraft.node.reporting.counters import HasMetrics
+from tfraft.node.reporting.status import Sample
 from tfraft.node.snapshotting.snapshots import send_piece
 from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore, notify_when_gone
 

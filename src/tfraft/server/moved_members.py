@@ -24,7 +24,8 @@ from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, NodeRequest
 from tfraft.core.state import RaftState, Role
 from tfraft.errors import Unavailable
-from tfraft.node.reporting.counters import HasMetrics, Sample
+from tfraft.node.reporting.counters import HasMetrics
+from tfraft.node.reporting.status import Sample
 from tfraft.ports import PeerConnection, PeerFactory, notify_when_gone, partial_reads_of
 
 logger = logging.getLogger(__name__)

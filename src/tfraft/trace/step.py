@@ -4,6 +4,7 @@ A trace records what happens in a cluster. Each of its steps is one event, such 
 docs/reference/trace-format.md describes the fields.
 """
 
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, Literal
 
@@ -129,6 +130,9 @@ class Step(msgspec.Struct, omit_defaults=True):
     index: int = 0
     term: int = 0
     """These two identify an entry that this command has made."""
+
+
+OnStep = Callable[[Step], None]
 
 
 def line_of(value: Header | Step) -> bytes:

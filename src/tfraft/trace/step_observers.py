@@ -2,8 +2,7 @@
 
 from collections.abc import Callable
 
-from tfraft.trace.step import Step
-from tfraft.trace.traced_raft import OnStep
+from tfraft.trace.step import OnStep, Step
 
 
 class StepObservers:

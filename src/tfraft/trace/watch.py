@@ -9,8 +9,8 @@ from typing import Protocol
 
 from tfraft.core.raft import Raft
 from tfraft.trace.rate_limit import LIVE_STEPS_PER_S, StepRateLimit
-from tfraft.trace.step import Step
-from tfraft.trace.traced_raft import OnStep, TracedRaft
+from tfraft.trace.step import OnStep, Step
+from tfraft.trace.traced_raft import TracedRaft
 
 
 class HasRaft(Protocol):

@@ -5,7 +5,8 @@ from contextlib import asynccontextmanager
 
 from tests.adapters.network.grpc_lab import OK, serving
 from tests.support.recorder import Recorder
-from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
+from tfraft.adapters.network.grpc.admin import AdminServer
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.core.base import Snapshot
 from tfraft.core.raft import Raft

@@ -9,7 +9,8 @@ from tests.adapters.network.test_roles import WRITE, credentials_of, guarded_ser
 from tests.support.people import cheap, users_file
 from tests.support.recorder import DEADLINE_S, Recorder
 from tfraft.adapters.network.access import access_watch
-from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
+from tfraft.adapters.network.grpc.admin import AdminServer
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.network.grpc.server import connect as connect_grpc
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp import server as tcp

@@ -15,7 +15,8 @@ from tests.support.systems import not_under_wine, takes_long
 from tfraft import __version__
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import admin as admin_module
-from tfraft.adapters.network.grpc.admin import MAX_EVENTS, AdminClient, AdminServer
+from tfraft.adapters.network.grpc.admin import AdminServer
+from tfraft.adapters.network.grpc.admin_client import MAX_EVENTS, AdminClient
 from tfraft.adapters.network.grpc.server import GrpcServer, connect
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.raft_pb2_grpc import AdminStub

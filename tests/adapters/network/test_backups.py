@@ -9,7 +9,8 @@ import pytest
 from tests.adapters.network.admin_lab import Node, administered
 from tests.support.recorder import Recorder, eventually
 from tfraft.adapters.checksum import crc32c
-from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
+from tfraft.adapters.network.grpc.admin import AdminServer
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.adapters.network.links import Links
 from tfraft.core.base import Base, Snapshot

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from tests.resp.resp_lab import on_both_loops
 from tests.support.systems import needs_linux
 from tfraft.adapters.network.access.tls_listener import listen_at_all_addresses
-from tfraft.adapters.network.sockets import listen
+from tfraft.adapters.network.listening import listen
 
 pytestmark = needs_linux("more than 128 waiting connections")
 

@@ -12,7 +12,7 @@ import pytest
 
 import tfraft
 from tests.support.systems import not_under_wine
-from tfraft.adapters.network.links import LinkFaults, link_faults
+from tfraft.adapters.network.link_faults import LinkFaults, link_faults
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
 from tfraft.adapters.state.store_codec import STORE_CODEC
 from tfraft.clusters.faults import FAULTS, LastingFault

@@ -7,7 +7,7 @@ import pytest
 from tests.support.cluster_lab import make, others
 from tests.support.recorder import eventually
 from tfraft import GrpcCluster, OutcomeUnknown, Unavailable
-from tfraft.clusters import health
+from tfraft.clusters.directing import quorum_of
 
 
 @pytest.mark.virtual_time
@@ -36,7 +36,7 @@ async def test_learners_are_no_voters_if_no_node_runs():
         await cluster.add("n4", learner=True)
         for member in cluster.members:
             await cluster.kill_node(member.server_id)
-        assert (await health.quorum_of(cluster)).voters == ("n1", "n2", "n3")
+        assert (await quorum_of(cluster)).voters == ("n1", "n2", "n3")
 
 
 @pytest.mark.process

@@ -6,7 +6,7 @@ from tests.support.cluster_lab import until
 from tests.support.hosted import Hosted
 from tests.support.recorder import eventually
 from tests.support.systems import TAKES_SECONDS
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.requests import AddServer, AnswerStatus, Consistency, TransferLeadership

@@ -1,7 +1,8 @@
 """Events of a node are delivered exactly once, even if the connection is lost in between."""
 
 from tests.support.recorder import Recorder, eventually
-from tfraft.adapters.network.grpc.admin import AdminClient, AdminServer
+from tfraft.adapters.network.grpc.admin import AdminServer
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.adapters.network.links import Links
 from tfraft.clusters.local.ports import HOST

@@ -7,7 +7,7 @@ from typing import Final
 from tfraft.adapters.network.wire import messages as wire
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntries, InstallSnapshot, Message
-from tfraft.node.reporting.counters import Sample
+from tfraft.node.reporting.status import Sample
 
 MAX_WAITING_MESSAGES: Final = 4_096
 MAX_WAITING_BYTES: Final = 64 * 1024 * 1024

@@ -11,6 +11,7 @@ read from a stream that does not support seeking.
 """
 
 from collections.abc import Iterable, Iterator
+from datetime import UTC, datetime
 from typing import Final, NoReturn
 
 import msgspec
@@ -173,3 +174,12 @@ class _Fields(msgspec.Struct, forbid_unknown_fields=True):
     def to_backup(self) -> Backup:
         snapshot = Snapshot(self.base.to_base(), self.size_bytes, self.checksum)
         return Backup(self.cluster_id, self.server_id, self.created_ms, self.version, snapshot)
+
+
+def as_time(time_ms: int) -> str:
+    """Milliseconds since 1970 as RFC 3339, or as a number if they are outside of the calendar."""
+    try:
+        at = datetime.fromtimestamp(time_ms / 1000, UTC)
+    except (ValueError, OverflowError, OSError):
+        return f"{time_ms} ms"
+    return at.isoformat(timespec="milliseconds").replace("+00:00", "Z")

@@ -4,7 +4,8 @@ from collections.abc import Iterable
 
 from tfraft.core.base import Base
 from tfraft.core.effects import Save, Saved
-from tfraft.node.reporting.counters import HasMetrics, Sample
+from tfraft.node.reporting.counters import HasMetrics
+from tfraft.node.reporting.status import Sample
 from tfraft.node.short_log import rewrites_log
 from tfraft.ports import OnSaved, Repairable, StateManager
 

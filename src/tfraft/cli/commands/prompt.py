@@ -5,14 +5,14 @@ from collections.abc import Sequence
 
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.options import LOCAL_SERVER, AsJson, Connect, Timeout, Yes, checked_timeout, with_credential_options
+from tfraft.cli.options import AsJson, Connect, Timeout, Yes, checked_timeout, with_credential_options
 from tfraft.cli.prompt import banner
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session_runner import SessionSettings, run_session
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.remote.cluster import RemoteCluster
-from tfraft.server.config.addresses import addresses_in
+from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
 from tfraft.system import loops
 from tfraft.system.console import is_terminal
 from tfraft.terminal.escapes import escaped

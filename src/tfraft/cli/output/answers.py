@@ -6,11 +6,13 @@ It is implemented for terminals (`terminal.py`), for pipes (`plain.py`), and for
 from collections.abc import Sequence
 from dataclasses import replace
 from enum import StrEnum
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from tfraft.errors import OutcomeUnknown, Refused, Unavailable
 from tfraft.record import record
-from tfraft.store.replies import Reply
+
+if TYPE_CHECKING:
+    from tfraft.store.replies import Reply
 
 
 class FailureOutcome(StrEnum):
@@ -73,7 +75,7 @@ class Table:
 class Output(Protocol):
     """Receives the answer to one line in parts, and shows it. Each answer finishes with `end`."""
 
-    def reply(self, reply: Reply, took_s: float) -> None:
+    def reply(self, reply: "Reply", took_s: float) -> None:
         """The reply of the store, and the time that it took."""
 
     def say(self, sentence: str) -> None:

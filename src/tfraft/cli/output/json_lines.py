@@ -12,17 +12,21 @@ New keys may be added; these will not change.
 
 import json
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tfraft.cli.output.answers import Failure, Table
-from tfraft.store.plain import reply_as_json
-from tfraft.store.replies import Reply
+
+if TYPE_CHECKING:
+    from tfraft.store.replies import Reply
+
 
 Document = dict[str, Any]
 
 
-def document_of(reply: Reply) -> Document:
+def document_of(reply: "Reply") -> Document:
     """The object for `reply`."""
+    from tfraft.store.plain import reply_as_json  # Only here: STATUS does not need the store.
+
     value, is_base64 = reply_as_json(reply)
     return {"ok": True, "value_base64" if is_base64 else "value": value}
 
@@ -35,7 +39,7 @@ class JsonOutput:
         self._document: Document = {}
         self._sentences: list[str] = []
 
-    def reply(self, reply: Reply, took_s: float) -> None:
+    def reply(self, reply: "Reply", took_s: float) -> None:
         self._document = document_of(reply)
 
     def say(self, sentence: str) -> None:

@@ -5,12 +5,15 @@ import shutil
 import sys
 from collections.abc import Callable
 from textwrap import wrap
+from typing import TYPE_CHECKING
 
 from tfraft.cli.output.answers import Cell, Failure, Table
-from tfraft.clusters.reply_text import typed
-from tfraft.store.replies import Reply
 from tfraft.terminal.escapes import escaped
 from tfraft.terminal.style import Style
+
+if TYPE_CHECKING:
+    from tfraft.store.replies import Reply
+
 
 # The column of remarks on an answer, so that they are aligned.
 _REMARK_COLUMN = 48
@@ -23,7 +26,9 @@ class TerminalOutput:
         self._write = write
         self._style = style
 
-    def reply(self, reply: Reply, took_s: float) -> None:
+    def reply(self, reply: "Reply", took_s: float) -> None:
+        from tfraft.clusters.reply_text import typed  # Only here: STATUS does not need the store.
+
         text = typed(reply)
         if len(text) < _REMARK_COLUMN and "\n" not in text:
             text = text.ljust(_REMARK_COLUMN) + self._style("dim", f"{took_s * 1000:.1f} ms")

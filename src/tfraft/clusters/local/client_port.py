@@ -12,7 +12,7 @@ from functools import cached_property
 from secrets import token_hex
 from typing import TYPE_CHECKING, Final, Self
 
-from tfraft.adapters.network.sockets import listen
+from tfraft.adapters.network.listening import listen
 from tfraft.adapters.network.wire.identity import Identity, LeaderInfo
 from tfraft.client.retry import NO_ANSWER, answered_anywhere, is_read
 from tfraft.clusters.cluster import NodeState

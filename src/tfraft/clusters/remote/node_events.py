@@ -6,11 +6,11 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Final
 
-from tfraft.adapters.network.grpc.admin import MAX_EVENTS, AdminClient
+from tfraft.adapters.network.grpc.admin_client import MAX_EVENTS, AdminClient
 from tfraft.backoff import Backoff
 from tfraft.errors import Unavailable
 from tfraft.node.reporting.status import Event
-from tfraft.trace.traced_raft import OnStep
+from tfraft.trace.step import OnStep
 
 FIRST_PAUSE_S: Final = 0.1
 """The first pause before reconnecting; it doubles up to a second."""

@@ -6,16 +6,10 @@ from typing import NoReturn
 from tfraft.clusters.faults import FAULTS, Fault, lasting_fault
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.trace.step import Network
 
 
 class UnsupportedOperations:
     """The part of a `Cluster` that controls processes and the network, for nodes that we have not started."""
-
-    @property
-    def network(self) -> Network:
-        """No faults: none can be injected from here."""
-        return Network()
 
     async def stop_node(self, server_id: ServerId) -> None:
         _refuse(FAULTS["stop"], server_id)

@@ -19,7 +19,7 @@ from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import Event
 from tfraft.system.closing import uninterruptible
 from tfraft.system.threads import in_thread
-from tfraft.trace.traced_raft import OnStep
+from tfraft.trace.step import OnStep
 from tfraft.trace.watch import watch
 
 

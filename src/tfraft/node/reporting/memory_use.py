@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from tfraft.node.reporting.counters import Sample
+from tfraft.node.reporting.status import Sample
 from tfraft.system.memory import memory_sizes, program_symbols
 from tfraft.system.platforms import HAS_PROCESSES
 

@@ -10,8 +10,7 @@ from tfraft.core.requests import ClientQuery
 from tfraft.node.admission.rule import Admission, PlainAdmission
 from tfraft.node.applying import DurationLog, ReadHolder
 from tfraft.node.parts import NodeParts
-from tfraft.node.reporting.counters import Sample
-from tfraft.node.reporting.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus, Sample
 from tfraft.ports import OnAnswer
 
 

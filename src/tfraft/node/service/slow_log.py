@@ -9,7 +9,7 @@ from typing import Final
 
 from tfraft.errors import CommandError
 from tfraft.node.applying import DurationLog
-from tfraft.node.reporting.counters import Sample
+from tfraft.node.reporting.status import Sample
 from tfraft.record import record
 from tfraft.store import codec, registry
 from tfraft.store.command import AS_TWIN

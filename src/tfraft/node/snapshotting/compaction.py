@@ -12,10 +12,9 @@ from tfraft.core.effects import Committed, Effects
 from tfraft.core.log import Log
 from tfraft.core.raft import Raft
 from tfraft.errors import CorruptSnapshot, TfRaftError
-from tfraft.node.reporting.counters import Sample
 from tfraft.node.reporting.event_reporter import EventReporter
 from tfraft.node.reporting.memory_use import return_free_memory
-from tfraft.node.reporting.status import EventKind, ServerReports, SetupProblem
+from tfraft.node.reporting.status import EventKind, Sample, ServerReports, SetupProblem
 from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshotting.pacing import LogPace
 from tfraft.node.snapshotting.snapshot_watch import SnapshotWatch, WatchedWriter

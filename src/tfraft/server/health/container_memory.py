@@ -10,8 +10,7 @@ server as lost."""
 from collections.abc import Iterator
 from typing import Final
 
-from tfraft.node.reporting.counters import Sample
-from tfraft.node.reporting.status import SetupProblem
+from tfraft.node.reporting.status import Sample, SetupProblem
 from tfraft.record import record
 
 _MIB: Final = 1 << 20

@@ -14,8 +14,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import Outvoted
 from tfraft.node.node import RaftNode
 from tfraft.node.opening import set_aside
-from tfraft.node.reporting.counters import Sample
-from tfraft.node.reporting.status import NodeStatus
+from tfraft.node.reporting.status import NodeStatus, Sample
 from tfraft.ports import Repairable, SnapshotStore, StateManager
 from tfraft.server.health.divergence import find_divergence
 from tfraft.server.health.survey import Survey

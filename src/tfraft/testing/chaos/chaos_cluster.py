@@ -13,7 +13,7 @@ from types import TracebackType
 from typing import Final, Self
 from uuid import uuid4
 
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.configuration import ServerId

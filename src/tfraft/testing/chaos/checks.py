@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.store.sessions import Sessions

@@ -15,8 +15,8 @@ import grpc
 from grpc import StatusCode
 
 from tfraft.adapters.network import keep_after_fork, use_grpc
+from tfraft.adapters.network.absence import NOT_YOUR_PORT
 from tfraft.adapters.network.access.credentials import Credentials
-from tfraft.adapters.network.access.guard import NOT_YOUR_PORT
 from tfraft.security.tls import Pem
 
 _TRIAL_TIMEOUT_S: Final = 2.0

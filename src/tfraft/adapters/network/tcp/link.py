@@ -31,7 +31,7 @@ from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.adapters.network.wrong_port import OtherProtocol
-from tfraft.core.busy import LIMIT_S
+from tfraft.core.config import BUSY_LIMIT_S
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
 from tfraft.security.login import Login
@@ -41,9 +41,9 @@ UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)
 """The answer to a request that may or may not have been executed."""
 CHECK_EVERY_S: Final = KEEPALIVE_IDLE_S
 PING_AT_CHECK: Final = 5
-_CLOSE_AT_CHECK: Final = PING_AT_CHECK + 2 + int(LIMIT_S / CHECK_EVERY_S)
+_CLOSE_AT_CHECK: Final = PING_AT_CHECK + 2 + int(BUSY_LIMIT_S / CHECK_EVERY_S)
 """After this many checks without received data, the link is closed. The time after the ping allows for a server that is
-busy with one command for `LIMIT_S`. Checks are counted instead of seconds, since this process may be suspended."""
+busy with one command for `BUSY_LIMIT_S`. Checks are counted instead of seconds, since this process may be suspended."""
 _PING: Final = frame(FrameKind.REQUEST, write_identify(2**64 - 1))
 """A request for the server's identification. Every release answers that, and no other request has this number."""
 _BACKLOG_BYTES: Final = 16 * 1024

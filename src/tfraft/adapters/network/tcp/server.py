@@ -25,10 +25,10 @@ from tfraft.adapters.network.base_server import BaseServer
 from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.grpc.admin import AdminServer
+from tfraft.adapters.network.listening import Listener, listen
 from tfraft.adapters.network.outbox import MAX_WAITING_BYTES, MAX_WAITING_MESSAGES
 from tfraft.adapters.network.reply_budget import ReplyBudget
 from tfraft.adapters.network.request_budget import RequestBudget
-from tfraft.adapters.network.sockets import Listener, listen
 from tfraft.adapters.network.tcp.announcements import Announcements
 from tfraft.adapters.network.tcp.embedded_grpc import EmbeddedGrpcServer
 from tfraft.adapters.network.tcp.peer import TcpPeerConnection

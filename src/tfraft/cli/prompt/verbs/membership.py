@@ -3,8 +3,8 @@
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs import election_progress
 from tfraft.cli.prompt.verbs.nodes import node_named, resolve_leader
-from tfraft.clusters import health
 from tfraft.clusters.answer_check import raise_unless_ok
+from tfraft.clusters.directing import quorum_of
 from tfraft.clusters.health import Quorum
 from tfraft.core.requests import TransferLeadership, UpdateServer
 from tfraft.errors import CommandError
@@ -19,7 +19,7 @@ async def add(context: Context, args: list[str]) -> None:
         raise CommandError("ADD needs one node, and LEARNER if it should not vote: ADD n4 LEARNER")
     server_id, answer = await context.cluster.add(names[0] if names else None, context.timeout_s, learner=learner)
     raise_unless_ok(answer, f"{escaped(server_id)} was not added")
-    quorum = await health.quorum_of(context.cluster)
+    quorum = await quorum_of(context.cluster)
     if answer.reason:  # There was nothing to do.
         context.output.say(f"{escaped(answer.reason)}. {_voters(quorum)}")
     elif learner:
@@ -42,7 +42,7 @@ async def change(context: Context, args: list[str]) -> None:
         voters.append(name.lower() if differs_in_case else name)
     answer = await context.cluster.change(list(dict.fromkeys(voters)), context.timeout_s)
     raise_unless_ok(answer, "the voters were not changed")
-    quorum = await health.quorum_of(context.cluster)
+    quorum = await quorum_of(context.cluster)
     now = "is now the only voter" if len(quorum.voters) == 1 else "are now the voters"
     outcome = escaped(answer.reason) or f"{' '.join(quorum.voters)} {now}, by joint consensus (§4.3)"
     context.output.say(f"{outcome}. {_voters(quorum)}")
@@ -66,7 +66,7 @@ async def remove(context: Context, args: list[str]) -> None:
         since_s = election_progress.now_s()
         answer = await context.cluster.remove(node.server_id, context.timeout_s)
         raise_unless_ok(answer, f"{node.server_id} was not removed")
-        quorum = await health.quorum_of(context.cluster)
+        quorum = await quorum_of(context.cluster)
         context.output.say(f"{node.server_id} removed (§4.2.2). {_voters(quorum)}")
         if leader is not None and leader[0] == node.server_id and quorum.holds:
             await election_progress.show_until_leader(context, events, since_s, term)

@@ -1,13 +1,13 @@
 """STATUS: shows a row for each node, and the health of the cluster in one sentence."""
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
-from tfraft.cli.output.answers import Table, TableRow
-from tfraft.cli.prompt.verb import Context
+from tfraft.cli.output.answers import Output, Table, TableRow
 from tfraft.clusters import health
-from tfraft.clusters.cluster import Cluster, Member, NodeState
+from tfraft.clusters.cluster import Member, MemberStatuses, NodeState
 from tfraft.clusters.health import SILENT_S, ClusterHealth
 from tfraft.node.reporting.status import NodeStatus, PeerStatus
 from tfraft.server.config.addresses import OFF, host_of, is_loopback, port_of
@@ -21,26 +21,37 @@ from tfraft.server.health.cluster_status import (
 from tfraft.server.health.object_problems import describe_object
 from tfraft.server.health.setup_problems import servers_by_problem
 
+if TYPE_CHECKING:
+    from tfraft.cli.prompt.verb import Context
+
+
 _COLUMNS = ("node", "role", "term", "log", "commit", "applied", "match", "health")
 _CHANGES_WITHIN_S = 600.0
 _NOTICED_WITHIN_S = 1.5
 """With the default timeouts, a leader has noticed a failure after this time, and its followers a lost quorum."""
 
 
-async def status(context: Context, args: list[str]) -> None:
+async def status(context: "Context", args: list[str]) -> None:
+    """Show the status, with the leader changes that this session has seen."""
+    await show_status(context.cluster, context.output, context.watcher.leader_changes)
+
+
+async def show_status(
+    cluster: MemberStatuses, output: Output, leader_changes: Callable[[float], int | None] = lambda since_s: None
+) -> ClusterHealth:
     """Query all nodes and show their status. The summary is the last line, where scripts expect it."""
-    cluster_health, goal_index = await _after_entries_in_flight(context.cluster)
+    cluster_health, goal_index = await _after_entries_in_flight(cluster)
     table = _table(cluster_health, goal_index)
-    context.output.table(table if context.cluster.info.shows_logs else _without_logs(table))
+    output.table(table if cluster.info.shows_logs else _without_logs(table))
     for problem in cluster_health.object_problems:
         if problem.status.reason:
-            context.output.say(f"{' '.join(problem.servers)}: {problem.status.reason}")
+            output.say(f"{' '.join(problem.servers)}: {problem.status.reason}")
     for setup_problem, servers in servers_by_problem(cluster_health.setup_problems).items():
-        context.output.say(f"{' '.join(servers)}: {setup_problem.why}")
+        output.say(f"{' '.join(servers)}: {setup_problem.why}")
     quorum = health.quorum_in(cluster_health)
     text = health.describe_health(cluster_health, quorum)
     if quorum.holds:
-        changes = context.watcher.leader_changes(time.time() - _CHANGES_WITHIN_S)
+        changes = leader_changes(time.time() - _CHANGES_WITHIN_S)
         if changes is not None:
             counted = "1 leader change" if changes == 1 else f"{changes} leader changes"
             text += f" · {counted} in the last 10 min"
@@ -48,10 +59,11 @@ async def status(context: Context, args: list[str]) -> None:
     version = cluster_version_of(answers)
     if version and any(status.version for status in answers):
         text += f" · cluster version {version}"
-    context.output.say(text)
+    output.say(text)
+    return cluster_health
 
 
-async def _after_entries_in_flight(cluster: Cluster) -> tuple[ClusterHealth, int]:
+async def _after_entries_in_flight(cluster: MemberStatuses) -> tuple[ClusterHealth, int]:
     """The health of the cluster, and the leader's last index when this function was called.
 
     While clients write, every follower lacks the newest entries most of the time. So a follower counts as behind only

@@ -1,0 +1,75 @@
+"""The command `status`. Scripts call it often, so it loads neither the prompt, nor the client, nor the store."""
+
+import asyncio
+from typing import Final
+
+from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import AsJson, Connect, Timeout, checked_timeout, with_credential_options
+from tfraft.cli.output.answers import Failure, FailureOutcome
+from tfraft.cli.output.one_command import command_output
+from tfraft.cli.prompt.verbs.status import show_status
+from tfraft.cli.signals import run_until_signal
+from tfraft.clusters import health
+from tfraft.clusters.remote.members import RemoteMembers
+from tfraft.node.reporting.status import ObjectCondition
+from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
+from tfraft.system import loops
+from tfraft.terminal.escapes import escaped
+from tfraft.terminal.streams import print_to_stderr
+
+EPILOG = """
+\b
+Example:
+  tf-raft status --connect 10.0.0.1:7001
+
+\b
+Exit codes:
+  0 success    2 wrong arguments    3 no server answers
+  4 the command failed
+  5 there is no leader, or a new cluster waits for founders
+  7 a migration has failed, or a class does not fit its data
+  75 a migration is pending or running
+"""
+_GRACE_S: Final = 20.0
+"""Is added to the timeout, as at the prompt: a status takes several requests."""
+
+
+@with_credential_options
+def command(
+    credentials: Credentials, connect: Connect = LOCAL_SERVER, as_json: AsJson = False, timeout_s: Timeout = 10.0
+) -> int:
+    """If the addresses lead to several clusters, it shows one of them, and ends with 5."""
+    cluster = RemoteMembers(addresses_in(connect), credentials)
+    limit_s = checked_timeout(timeout_s) + _GRACE_S
+    return loops.run(run_until_signal(lambda _: _show(cluster, limit_s, as_json=as_json)))
+
+
+async def _show(cluster: RemoteMembers, limit_s: float, *, as_json: bool) -> ExitCode:
+    try:
+        await cluster.find()
+        if ambiguity := cluster.survey.ambiguity:
+            print_to_stderr(escaped(f"warning: {ambiguity}"))
+        with command_output(as_json=as_json) as output:
+            try:
+                found = await asyncio.wait_for(show_status(cluster, output), limit_s)
+                code = ExitCode.UNHEALTHY if ambiguity else _exit_code_of_status(found)
+            except TimeoutError:
+                output.fail(Failure(FailureOutcome.REFUSED, f"no answer in {limit_s:g} s; nothing was changed"))
+                code = ExitCode.COMMAND_FAILED
+            output.end()
+        return code
+    finally:
+        await cluster.survey.close()
+
+
+def _exit_code_of_status(cluster_health: health.ClusterHealth) -> ExitCode:
+    """The exit code of `tf-raft status`. A deploy script should stop at DATA_REFUSED, and wait at other failures."""
+    problems = cluster_health.object_problems
+    if not all(problem.is_temporary for problem in problems):
+        return ExitCode.DATA_REFUSED
+    is_unusable = any(found.problem.kind in ("two-clusters", "founding") for found in cluster_health.setup_problems)
+    if is_unusable or not (cluster_health.leader and health.quorum_in(cluster_health).holds):
+        return ExitCode.UNHEALTHY
+    is_migrating = any(problem.status.condition != ObjectCondition.UNKNOWN for problem in problems)
+    return ExitCode.TRY_AGAIN if is_migrating else ExitCode.OK
