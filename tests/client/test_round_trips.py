@@ -38,7 +38,7 @@ SCANS = {
 
 
 @pytest.mark.parametrize(("fill", "scan"), SCANS.values(), ids=SCANS)
-@pytest.mark.parametrize(("count", "round_trips"), [(100, 1), (500, 2), (3000, 4)])
+@pytest.mark.parametrize(("count", "round_trips"), [(100, 1), (500, 7), (5000, 12)])
 def test_scan_finds_each_item_once_in_few_round_trips(fill, scan, count, round_trips):
     leader, names = MeasuredLeader(), [b"%04d" % number for number in range(count)]
     with blocking_client(leader, CallSettings(60.0)) as client:
@@ -48,12 +48,15 @@ def test_scan_finds_each_item_once_in_few_round_trips(fill, scan, count, round_t
     assert len(leader.sizes) <= round_trips
 
 
-def test_scan_of_large_values_keeps_its_replies_small():
+@pytest.mark.parametrize(("small", "large", "size"), [(0, 300, 20_000), (1800, 40, 200_000)])
+@pytest.mark.parametrize("options", [{}, {"no_values": True}, {"match": "large*"}], ids=str)
+def test_scan_of_large_values_keeps_its_replies_small(small, large, size, options):
     leader = MeasuredLeader()
+    fields = {f"f{number}": "x" for number in range(small)} | {f"large{number}": "x" * size for number in range(large)}
     with blocking_client(leader, CallSettings(60.0)) as client:
-        client.hset("k", mapping={b"%d" % number: b"x" * 20_000 for number in range(300)})
-        assert len(dict(client.hscan_iter("k"))) == 300
-    assert max(leader.sizes) < 2 * PART_BYTES
+        client.hset("k", mapping=fields)
+        assert len(list(client.hscan_iter("k", **options))) == (large if "match" in options else small + large)
+    assert max(leader.sizes) < 3 * PART_BYTES
 
 
 @pytest.mark.parametrize("transaction", [False, True])

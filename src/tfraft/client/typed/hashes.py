@@ -13,7 +13,7 @@ from tfraft.client.typed.return_types import (
     as_flag,
     as_float,
     as_int,
-    as_names_page,
+    as_page,
     as_row,
     as_value,
     as_values,
@@ -138,5 +138,6 @@ class HashCommands(Generic[String]):
     ) -> Request[Any]:
         """Some of the fields, and the cursor for the next call, which is 0 at the end. With `no_values`, only the
         names."""
-        read = as_names_page if no_values else as_dict_page
-        return Request(["HSCAN", key, cursor, *search(match, count)], read)
+        if no_values:
+            return Request(["HSCAN", key, cursor, *search(match, count), "NOVALUES"], as_page)
+        return Request(["HSCAN", key, cursor, *search(match, count)], as_dict_page)

@@ -102,12 +102,6 @@ def as_dict_page(value: Any) -> tuple[int, dict[Any, Any]]:
     return int(as_bytes(cursor)), as_dict(values)
 
 
-def as_names_page(value: Any) -> tuple[int, list[Any]]:
-    """A cursor, which is 0 at the end, and the names of fields."""
-    cursor, found = as_dict_page(value)
-    return cursor, list(found)
-
-
 def as_row(value: Any) -> list[Any]:
     """A map or a list of pairs, as an alternating list."""
     pairs = value.items() if isinstance(value, dict) else value
