@@ -9,6 +9,7 @@ from decimal import Decimal
 from enum import Enum
 from typing import Annotated, Any, ClassVar
 from uuid import uuid4
+from zoneinfo import ZoneInfo
 
 import msgspec
 import pytest
@@ -258,3 +259,39 @@ def test_equal_keys_are_one_entry(annotation, key, equal):
     change(lambda self: self.x.update({key: 1}))
     change(lambda self: self.x.update({equal: 2}))
     assert look(lambda self: self.x.copy()) == {key: 2}
+
+
+@dataclass
+class Booked:
+    seat: int = 1
+
+
+@dataclass
+class Cancelled:
+    seat: int = 1
+
+
+@dataclass
+class Ticket:
+    state: Booked | Cancelled = field(default_factory=Booked)
+    price: float | None = None
+    rows: list[list[int]] = field(default_factory=lambda: [[1], []])
+    start: datetime = datetime(2030, 1, 1, tzinfo=UTC)
+
+
+CHANGES_WITH_THE_SAME_JSON = {
+    "class": lambda ticket: setattr(ticket, "state", Cancelled()),
+    "class in place": lambda ticket: setattr(ticket.state, "__class__", Cancelled),
+    "infinity": lambda ticket: setattr(ticket, "price", float("inf")),
+    "tuple": lambda ticket: ticket.rows.__setitem__(0, (1,)),
+    "zone": lambda ticket: setattr(ticket, "start", ticket.start.astimezone(ZoneInfo("Europe/London"))),
+    "attribute": lambda ticket: setattr(ticket, "note", 1),
+}
+
+
+@pytest.mark.parametrize("work", CHANGES_WITH_THE_SAME_JSON.values(), ids=CHANGES_WITH_THE_SAME_JSON)
+def test_a_query_that_changes_a_record_but_not_its_json_is_refused(work):
+    change, look = holder(dict[str, Ticket])
+    change(lambda self: self.x.update(a=Ticket()))
+    with pytest.raises((CommandError, TypeMismatch)):
+        look(lambda self: work(self.x["a"]))
