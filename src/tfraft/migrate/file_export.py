@@ -53,6 +53,7 @@ async def _latest_status(settings: MoveSettings) -> NodeStatus | None:
     cluster = RemoteMembers(settings.addresses, settings.credentials)
     try:
         await cluster.find()
+        cluster.survey.require_one_cluster()
         return cluster.latest_status
     finally:
         await cluster.survey.close()

@@ -7,14 +7,17 @@ from functools import partial
 import pytest
 
 from tests.client.lab import ADD, NEW, NOT_LEADER, Leader
+from tests.support.cluster_lab import until
 from tests.support.recorder import DEADLINE_S
 from tfraft import GrpcServer, TcpServer
+from tfraft.adapters.network import client_connection
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.client_connection import ClientConnection
 from tfraft.adapters.network.connector import Connector
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.requests import AnswerStatus, ClientQuery
 from tfraft.store import codec
+from tfraft.system.sockets import hold_port
 
 
 class NoLeader(Leader):
@@ -61,3 +64,25 @@ async def test_server_that_is_down_is_not_taken_for_one_with_grpc(monkeypatch):
         answer = await connection.request(ClientQuery(b""), DEADLINE_S)
         await connection.close()
     assert answer.status is AnswerStatus.NOT_LEADER
+
+
+async def test_tcp_is_tried_again_after_a_server_has_ended_such_a_connection(monkeypatch):
+    monkeypatch.setattr(client_connection, "GRPC_FOR_S", 0.0)
+    held, port = hold_port("127.0.0.1")
+    first = GrpcServer(port=port)
+    await first.start(Leader())
+    connection = ClientConnection("n1", first.address, lambda: None, NO_CREDENTIALS)
+    await connection.request(ClientQuery(b""), DEADLINE_S)
+    assert connection.failure is not None
+    await first.stop()
+    second = TcpServer(port=port)
+    await second.start(Leader())
+
+    async def uses_tcp():
+        await connection.request(ClientQuery(b""), DEADLINE_S)
+        return connection.failure is None
+
+    await until(uses_tcp)
+    await connection.close()
+    await second.stop()
+    held.close()
