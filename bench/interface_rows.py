@@ -139,6 +139,10 @@ def blocking_client(systems: Systems) -> Iterator[Row]:
         tuned = Side(lambda: list(systems.client.scan_iter(count=1000)), systems.ours, "with count=1000")
         ours = Side(lambda: list(systems.client.scan_iter()), systems.ours)
         yield Row(f"Python: scan_iter of {count:,} keys", ours, tuned, runs)
+        systems.client.hset("h", mapping={f"field:{number}": SMALL for number in range(count)})
+        tuned = Side(lambda: list(systems.client.hscan_iter("h", count=1000)), systems.ours, "with count=1000")
+        ours = Side(lambda: list(systems.client.hscan_iter("h")), systems.ours)
+        yield Row(f"Python: hscan_iter of {count:,} fields", ours, tuned, runs)
 
 
 def async_client(systems: Systems) -> Iterator[Row]:

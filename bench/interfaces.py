@@ -1,7 +1,7 @@
 """Times the main features through each interface: `python -m bench.interfaces [WORD …]`.
 
-Each row does the same work with tf-raft and with a peer, in turns, on a small or a large input. It compares the CPU time
-of all processes that take part, and the worst ratio comes first. With words, only the rows that contain one of them run.
+Each row does the same work with tf-raft and a peer, in turns, on a small or a large input. It compares the CPU time
+of all processes, and the worst ratio comes first. With words, only the rows that contain one of them run.
 Needs Linux, etcd, etcdctl, redis-server, redis-cli and redis-benchmark.
 """
 
@@ -50,9 +50,8 @@ def main(words: list[str]) -> None:
     with TemporaryDirectory() as directory, ExitStack() as stack:
         systems = Systems(Path(directory), stack)
         for feature in FEATURES:
-            for row in feature(systems):
-                if not words or any(word in row.name for word in words):
-                    results.append((row, *measure(row)))
+            chosen = (row for row in feature(systems) if not words or any(word in row.name for word in words))
+            results += [(row, *measure(row)) for row in chosen]
     results.sort(key=lambda result: result[2] / result[1])
     cells = [
         [row.name, f"{ours_s * 1000:,.3f}", row.peer.name, f"{peer_s * 1000:,.3f}", f"{ours_s / peer_s:.1f}"]
