@@ -138,6 +138,28 @@ def test_read_only_user_sees_the_cluster_without_buttons_for_changes(
 
 
 @pytest.mark.slow
+def test_user_who_may_write_but_gets_no_events_sees_the_reply(tmp_path, monkeypatch):
+    cheap(monkeypatch)
+
+    async def story():
+        cluster = MemoryCluster(1, config=CALM)
+        stage = OwnCluster(cluster, "tf-raft", [])
+        monkeypatch.setattr(stage, "guard", Guard(users=users(tmp_path)))
+        login = {"username": "will", "password": password_of("will")}
+        async with (
+            ClusterPageServer(stage, "127.0.0.1:0") as panel,
+            cluster,
+            browsing(panel.url, "writer", login=login) as page,
+        ):
+            await expect(leader_in(page)).to_be_visible()
+            await page.get_by_label("Command").fill("INCR k")
+            await page.keyboard.press("Enter")
+            await expect(page.locator(".requests")).to_contain_text("(integer) 1")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@pytest.mark.slow
 def test_uncommitted_write_of_an_isolated_leader_is_lost_in_the_experiment() -> None:
     async def story() -> None:
         cluster = MemoryCluster(3, config=CALM, slow_motion=True)

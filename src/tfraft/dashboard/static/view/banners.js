@@ -38,8 +38,8 @@ export class PaceBanner {
   }
 
   /** @param {Scene} scene */
-  show({ status, present }) {
-    const pace = status && present ? status.pace : 1;
+  show({ status, present, hasEnded }) {
+    const pace = status && present && !hasEnded ? status.pace : 1;
     change(this.#place, "hidden", pace === 1);
     write(this.#words, `Time is slowed to ${formatNumber(pace)}× for all nodes, so a command may time out.`);
   }

@@ -6,6 +6,7 @@
  * @property {number | null} age  Seconds since the last response; null without a server.
  * @property {number | null} rate  Commands per second.
  * @property {boolean} isDisconnected  Whether the events are missing, even if the status arrives.
+ * @property {boolean} hasEvents  Whether they are coming. Some roles never get them.
  * @property {boolean} hasEnded  Whether the server says that this fork no longer exists.
  */
 

@@ -24,7 +24,8 @@
  * @property {boolean} hasServer  Whether the page belongs to a running cluster, even if it shows something else.
  * @property {boolean} present  Whether this is the current state of a live cluster.
  * @property {boolean} isLocked  Whether the user cannot change the cluster now.
- * @property {boolean} [isDisconnected]  Whether the events of a live cluster have stopped coming.
+ * @property {boolean} [hasEvents]  Whether the events of a live cluster are coming. Some roles never get them.
+ * @property {boolean} [hasEnded]  Whether the cluster was a fork that no longer exists.
  * @property {Refusal[]} [refusals]  Only for commands of this page: a trace has no replies.
  * @property {Selection | null} selection
  * @property {(selection: Selection | null) => void} select
