@@ -8,6 +8,7 @@ import pytest
 
 from tests.course.final.nodes import needs_node
 from tfraft.cli.app import run
+from tfraft.cli.commands.learn_actions import check
 from tfraft.cli.commands.learn_actions.progress import fingerprint_of, remember
 from tfraft.cli.commands.learn_actions.student_code import code_of
 from tfraft.cli.state_files import state_dir
@@ -85,6 +86,30 @@ def test_list_names_the_file_that_has_passed_if_the_default_one_has_not(capsys):
     path.touch()
     remember(STEPS["election"], Path(), finished=True, file=str(path), code=fingerprint_of([path]))
     assert "What has passed is other.py, not election.py." in learn(capsys)
+
+
+def test_list_names_a_file_of_the_same_name_in_another_folder(capsys):
+    learn(capsys, "new", "election")
+    path = Path("ref", "election.py").absolute()
+    path.parent.mkdir()
+    path.touch()
+    remember(STEPS["election"], Path(), finished=True, file=str(path), code=fingerprint_of([path]))
+    assert f"What has passed is {Path('ref', 'election.py')}, not election.py." in learn(capsys)
+
+
+def test_pass_of_a_file_in_another_folder_does_not_replace_the_own_one(passed_file, capsys):
+    other = Path("ref", "election.py")
+    other.parent.mkdir()
+    other.touch()
+    code = code_of("check", STEPS["election"], str(other), None, None)
+    check._remember_verdict(STEPS["election"], code, fingerprint_of([other]), has_passed=True)
+    other.unlink()
+    assert "✓ election" in learn(capsys)
+
+
+def test_pass_of_a_program_with_unknown_files_says_so(capsys):
+    remember(NODE, Path(), finished=True, file="", code={})
+    assert "Its files are unknown" in learn(capsys)
 
 
 def test_node_that_is_begun_again_has_no_milestone(capsys):

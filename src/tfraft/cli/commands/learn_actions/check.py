@@ -9,7 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tfraft.cli.commands.learn_actions.debug import check_scene, debug, list_scenes, next_commands, with_moves
-from tfraft.cli.commands.learn_actions.progress import fingerprint_of, is_unchanged, progress, remember
+from tfraft.cli.commands.learn_actions.progress import fingerprint_of, is_finished, is_unchanged, progress, remember
 from tfraft.cli.commands.learn_actions.results import failure_lines, result_value, scene_lines
 from tfraft.cli.commands.learn_actions.student_code import StudentCode, code_of
 from tfraft.cli.exit_codes import ExitCode
@@ -142,10 +142,14 @@ def _remember_verdict(step: AnyStep, code: StudentCode, checked: dict[str, str],
     """Store a pass. Withdraw one if the same code has failed, as with other seeds, unless in the optional scenes."""
     file = "" if "--command" in code.arguments else str(code.path.absolute())
     for folder in (Path(), code.path.parent):
+        known = progress(folder).get(step.name, {})
         if has_passed:
-            remember(step, folder, finished=True, file=file, code=checked, milestone=None)
+            # A file of another folder, such as a friend's, does not replace the pass of this folder's own file.
+            is_own = Path(known.get("file") or "").parent == folder.absolute()
+            is_foreign = bool(file) and Path(file).parent != folder.absolute()
+            if not (is_foreign and is_own and is_finished(known)):
+                remember(step, folder, finished=True, file=file, code=checked, milestone=None)
         elif step is not NODE_WITH_SNAPSHOTS:
-            known = progress(folder).get(step.name, {})
             is_same_code = known.get("file", "") == file and known.get("code", {}).items() <= checked.items()
             if known.get("finished") and is_same_code:
                 remember(step, folder, finished=False)
