@@ -39,6 +39,17 @@ async def compacted(cluster: AnyCluster, server_id: str) -> None:
 
 
 @BOTH_KINDS
+async def test_requested_snapshot_empties_the_log_but_a_backup_does_not(kind):
+    async with make(kind) as cluster:
+        await write(cluster, 0, 5)
+        node, _ = leader_of(cluster)
+        assert [part async for part in cluster.backup(node)]
+        after_backup = (await cluster.status(node)).first_index
+        snapshot = await cluster.take_snapshot(node)
+        assert (after_backup, (await cluster.status(node)).first_index) == (1, snapshot.base.index + 1)
+
+
+@BOTH_KINDS
 async def test_node_that_lags_far_behind_receives_a_snapshot_and_the_entries_after_it(kind: str) -> None:
     """§5.1: the leader has discarded the older entries."""
     events: list[Event] = []

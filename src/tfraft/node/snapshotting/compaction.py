@@ -132,21 +132,18 @@ class Compaction:
         if not self._stopped:
             self.taker.applied(committed)
 
-    def take_now(self, on_taken: OnSnapshot, *, empties_log: bool = False) -> None:
-        """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none.
+    def take_now(self, on_taken: OnSnapshot) -> None:
+        """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none."""
+        self.taker.take_now(on_taken)
 
-        With `empties_log`, the entries that `keep_entries` would leave for slow followers are removed, too."""
-
-        def empty_log(outcome: Snapshot | TfRaftError) -> None:
-            if isinstance(outcome, Snapshot) and not self._stopped:
-                state = self._raft.state
-                config = state.config
-                state.config = replace(config, keep_entries=0)
-                self._trim(outcome)
-                state.config = config
-            on_taken(outcome)
-
-        self.taker.take_now(empty_log if empties_log else on_taken)
+    def empty_log(self) -> None:
+        """Remove all entries that the latest snapshot contains, also those that are kept for slow followers."""
+        state = self._raft.state
+        if state.snapshots.latest is not None and not self._stopped:
+            config = state.config
+            state.config = replace(config, keep_entries=0)
+            self._trim(state.snapshots.latest)
+            state.config = config
 
     def read(self, snapshot: Snapshot) -> Iterator[bytes]:
         """The bytes of `snapshot`, which must be the latest one. Blocks. Raises `CorruptSnapshot`."""
