@@ -27,7 +27,7 @@ asyncio.run(ask())
 """
 ADMIN = """
 import asyncio, sys
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 async def ask():
     admin = AdminClient(sys.argv[1])
     print((await admin.status(10.0)).server_id)

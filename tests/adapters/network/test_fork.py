@@ -23,7 +23,7 @@ PROGRAM = """
 import asyncio, os, time
 from tfraft.system.own_process import claim_process
 claim_process()
-from tfraft.adapters.network.grpc.admin import AdminClient
+from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.errors import Unavailable
 
 async def main():
