@@ -12,6 +12,8 @@ from tests.dashboard.test_site import of_the_built_site
 from tests.dashboard.test_tab import LIMIT_S
 from tests.support.project import ROOT
 
+pytestmark = pytest.mark.process
+
 LINK_IN_MARKDOWN = re.compile(r"\[`([^`]+)`\]\(\.\./([\w/]+\.py)\)")
 LINK_IN_HTML = re.compile(r'<a [^>]*href="\.\./code/([^"#]+)\.html#(line-\d+)">(.*?)</a>')
 
