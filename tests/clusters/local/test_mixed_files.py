@@ -1,6 +1,7 @@
 """The files of a local cluster must agree at a start, and each refusal names a step that works there."""
 
 import shutil
+from functools import partial
 
 import pytest
 
@@ -17,6 +18,12 @@ from tfraft.node.settings import NodeSettings
 pytestmark = TAKES_SECONDS
 
 
+async def all_have_saved(cluster):
+    """Tests replace the files of a node. That would lose a write which only one other node has."""
+    statuses = [await cluster.status(member.server_id) for member in cluster.members]
+    return len({status.last_index for status in statuses}) == 1 and not any(status.has_unsaved for status in statuses)
+
+
 def count_up(directory, times=1, state=None):
     async def has_snapshot():
         return any(directory.glob("n1.*.snapshot")) or any(directory.glob("n1/*.snapshot"))
@@ -28,6 +35,7 @@ def count_up(directory, times=1, state=None):
                 await cluster.execute([b"INCR", b"n"])
             if times > 20:
                 await until(has_snapshot)
+                await until(partial(all_have_saved, cluster))
             return int(await cluster.get("n"))
 
     return run(story())
