@@ -9,7 +9,6 @@ import tfraft
 from tests.support.cluster_lab import leader_after, leader_of, make, others, run
 from tfraft import Consistency, SettingError
 from tfraft.client.settings import CallSettings
-from tfraft.client.watch_position import WatchPosition
 from tfraft.node.settings import NodeSettings
 from tfraft.store import watching
 
@@ -159,11 +158,6 @@ def test_binary_value_does_not_end_a_watch_that_decodes():
 def test_invalid_arguments_are_refused(arguments):
     with pytest.raises(SettingError):
         tfraft.AsyncClient(None, CallSettings(), close=print).watch(**arguments)
-
-
-def test_server_without_watches_is_named_as_the_cause():
-    with pytest.raises(tfraft.Refused, match="needs a newer version"):
-        WatchPosition(b"*", None, initial=False).read(b"-ERR unknown command 'TF.CHANGES'\r\n")
 
 
 @pytest.mark.process

@@ -2,9 +2,11 @@
 
 from dataclasses import replace
 
+import pytest
+
 from tests.support.node_lab import Lab
 from tfraft.doctor.facts import Facts
-from tfraft.doctor.versions import held_back, too_old
+from tfraft.doctor.versions import held_back, old_cluster_version, too_old
 from tfraft.server.health.cluster_status import ClusterStatus
 
 
@@ -31,10 +33,13 @@ def test_released_server_is_not_too_old_before():
     assert found(too_old, node("n1", 2, member_versions={"n2": 2}), released("n2")) == []
 
 
-def test_server_of_the_first_release_is_too_old_for_data_of_the_second():
-    why = "It runs tf-raft 0.1.0 (1), and the cluster has version 2. Its state may be wrong."
-    statuses = node("n1", 2, member_versions={"n2": 1}), released("n2")
-    assert found(too_old, *statuses) == [("n2 is too old for this cluster.", why)]
+@pytest.mark.parametrize(("version", "count"), [(0, 1), (6, 1), (7, 0)])
+def test_cluster_version_that_allows_no_writes_is_reported(version, count):
+    assert len(found(old_cluster_version, node("n1", version, commit_index=5), released("n2"))) == count
+
+
+def test_cluster_that_is_being_founded_has_no_old_version():
+    assert found(old_cluster_version, node("n1", 0, commit_index=0)) == []
 
 
 def test_server_that_holds_the_cluster_back_is_named():

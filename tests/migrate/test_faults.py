@@ -106,15 +106,3 @@ def test_an_import_stops_when_the_cluster_is_full(site, source, capfd):
     assert move("import", source.url) == 4
     assert "error: the cluster refuses writes: " in move.err
     assert "maxmemory" in move.err
-
-
-def test_a_cluster_that_is_held_at_version_3_gets_the_keys_but_no_functions(site, source, capfd):
-    if not source.has("FUNCTION"):
-        pytest.skip("functions need Redis 7.0")
-    source.run("RPUSH jobs a")
-    source.call("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")
-    site.found("n1", "--max-cluster-version", "3")
-    eventually(lambda: site.leader("n1") == "n1", "n1 to lead")
-    move = Moving(site.address("n1"), capfd)
-    assert (move("import", source.url, "--flush"), move.out.startswith("imported 1 key from")) == (4, True)
-    assert 'not carried: function library "lib": FUNCTION LOAD needs a newer version' in move.err

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.node.test_cluster_version import OldCluster
 from tests.support.node_lab import Lab, heartbeat
 from tfraft.core.messages import AppendEntriesReply, Busy
 from tfraft.core.requests import ClientRequest
@@ -13,8 +14,8 @@ from tfraft.node.settings import NodeSettings
 class Watched:
     """A leader whose processor time the test controls."""
 
-    def __init__(self, **settings):
-        self.lab = Lab(settings=NodeSettings(**settings))
+    def __init__(self, kind=Lab, **settings):
+        self.lab = kind(settings=NodeSettings(**settings))
         self.lab.lead()
         self.used_s = 0.0
         self.watch = self.lab.node.busy
@@ -72,7 +73,7 @@ def test_notices_end_when_a_busy_node_starts_to_wait():
 
 
 def test_no_notice_is_sent_while_older_servers_may_be_members():
-    assert Watched(max_cluster_version=2).block(1.0) is None
+    assert Watched(OldCluster).block(1.0) is None
 
 
 def test_stopped_node_sends_no_notice():
@@ -109,7 +110,7 @@ def test_follower_starts_no_election_while_a_message_of_its_leader_arrives():
 
 
 def test_follower_asks_only_its_leader_to_wait_while_a_message_arrives(monkeypatch):
-    monkeypatch.setattr("tfraft.node.busy.BUSY_NOTICES_SINCE", 0)
+    monkeypatch.setattr("tfraft.node.busy.OLDEST_LIVE_VERSION", 0)
     lab = Lab()
     lab.receive(heartbeat())
     lab.saved()
@@ -149,7 +150,7 @@ def test_leader_gives_a_large_save_time_for_its_size(monkeypatch, steps, role):
 
 @pytest.mark.parametrize("syncs", [1, 0])
 def test_follower_asks_its_leader_to_wait_for_a_long_save_only_while_its_syncs_finish(monkeypatch, syncs):
-    monkeypatch.setattr("tfraft.node.busy.BUSY_NOTICES_SINCE", 0)
+    monkeypatch.setattr("tfraft.node.busy.OLDEST_LIVE_VERSION", 0)
     lab = Lab()
     lab.disk.syncs = 7
     lab.receive(heartbeat())

@@ -9,7 +9,6 @@ from tests.resp.resp_lab import Client, request, requests
 from tests.resp.test_tracking import ALL_KEYS, invalid
 from tests.support.cluster_lab import caught_up, leader_of, make, others, until
 from tests.support.systems import TAKES_SECONDS
-from tfraft.node.settings import NodeSettings
 from tfraft.resp.notifications import normal_classes
 from tfraft.resp.pubsub import push
 from tfraft.store.replies import bulk
@@ -220,17 +219,6 @@ async def test_follower_that_catches_up_by_a_snapshot_invalidates_all_keys_and_t
         await until(has_loaded_it)
         assert await one.messages(client) in (ALL_KEYS, 2 * ALL_KEYS)  # It may also have lost the leader.
         assert (await client.replies_to(GET_CLASSES)).endswith(bulk(b"xE"))
-
-
-@pytest.mark.lua
-async def test_below_cluster_version_4_scripts_track_their_declared_keys_and_config_set_says_why_it_fails():
-    async with scene(settings=NodeSettings(max_cluster_version=3)) as one:
-        client = await one.client("CLIENT TRACKING ON NOLOOP")
-        assert await client.replies_to(request("EVAL_RO", READ_K, "1", "k")) == b"_\r\n"
-        assert await one.messages(client, "SET k 1") == invalid("k")
-        assert await client.replies_to(request("CONFIG", "SET", "notify-keyspace-events", "")) == b"+OK\r\n"
-        error = await client.replies_to(requests("CONFIG SET notify-keyspace-events Ex"))
-        assert b"needs a newer version on all servers (cluster version 4)" in error
 
 
 # --- Notifications ---

@@ -11,16 +11,15 @@ import tfraft
 from tests.resp.resp_lab import Client, request
 from tests.support.cluster_lab import caught_up, make
 from tests.support.server_processes import CALM, Site
-from tfraft.node.settings import NodeSettings
+from tests.upgrade.releases import last_release_before
 
 ADD = "return redis.call('INCR', 'n')"
 LIBRARY = "#!lua name=one\nredis.register_function('one', function() return 1 end)"
 
 
-@pytest.mark.parametrize("version", [2, 0], ids=["scripts in the log", "newest"])
 @pytest.mark.parametrize("words", [("EVAL", ADD, "0"), ("EVAL_RO", "return 1", "0"), ("SCRIPT", "LOAD", ADD)])
-async def test_script_gets_the_remedy_at_every_node_and_the_cluster_continues(without_lua, version, words):
-    async with make("memory", settings=NodeSettings(max_cluster_version=version), redis_port=0) as cluster:
+async def test_script_gets_the_remedy_at_every_node_and_the_cluster_continues(without_lua, words):
+    async with make("memory", redis_port=0) as cluster:
         for member in cluster.members:
             client = Client(*await asyncio.open_connection(*member.redis.split(":")))
             assert b"pip install lupa" in await client.replies_to(request(*words))
@@ -31,7 +30,7 @@ async def test_script_gets_the_remedy_at_every_node_and_the_cluster_continues(wi
 @pytest.mark.lua
 async def test_repeated_script_gets_its_stored_reply_from_a_leader_without_lua(monkeypatch):
     """A refusal would say that the script was not executed. The leader may have the reply from a snapshot."""
-    async with make("memory", settings=NodeSettings(max_cluster_version=2), redis_port=0) as cluster:
+    async with make("memory", redis_port=0) as cluster:
         client = Client(*await asyncio.open_connection(*cluster.members[0].redis.split(":")))
         await client.replies_to(request("SESSION", "OPEN"))
         script = request("SESSION", "RUN", "1", "EVAL", ADD, "0")
@@ -71,8 +70,9 @@ def test_client_and_follower_without_lua_use_the_scripts_of_a_leader_that_has_it
 
 @pytest.mark.process
 @pytest.mark.lua
-def test_server_with_a_script_in_its_log_stops_until_it_has_lua_again(site, hiding):
-    server = site.found("n1", "--max-cluster-version=2")
+def test_server_with_a_script_in_its_log_stops_until_it_has_lua_again(site, hiding, tmp_path_factory):
+    old = last_release_before(3).source(tmp_path_factory)
+    server = site.serve("n1", "--founders", site.address("n1"), source=old)
     server.wait_until_it_leads()
     with tfraft.connect(site.address("n1")) as client:
         client.execute("EVAL", ADD, 0)

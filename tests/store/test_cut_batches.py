@@ -5,15 +5,13 @@ import pytest
 from tfraft.store import Store, codec
 from tfraft.store.commands import transactions
 from tfraft.store.envelope import CommandEnvelope, Registration
-from tfraft.store.session import OutcomeKind
+from tfraft.store.session import CUT_REPLY, MAX_STORED_BYTES, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.transactions import (
     CUT,
-    count_before_split,
     is_tagged_command,
     join_commands,
     may_split_before,
-    replies_after_split,
     replies_in,
     split_batch,
 )
@@ -21,7 +19,8 @@ from tfraft.store.transactions import (
 INCR = codec.encode([b"INCR", b"n"])
 MARK = codec.encode([b"TF.CLIENT", b"name"])
 CUT_RESPONSE = Store().apply(join_commands([CUT]))
-IN_ANY_VERSION = pytest.mark.parametrize("version", [6, 7])
+PADDED = join_commands([INCR, codec.encode([b"TF.REFUSE", bytes(MAX_STORED_BYTES)])])
+"""A cut in a log of cluster version 6: its response fills the session."""
 
 
 def sessions_after(command, version=7, machine=None):
@@ -37,36 +36,25 @@ def executes_next(sessions, lowest_unanswered=1):
     return outcome.kind is OutcomeKind.DONE
 
 
-@pytest.mark.parametrize(("version", "count"), [(6, 0), (6, 2), (7, 0), (7, 2), (7, 3)])
-def test_as_many_parts_are_executed_as_the_replies_say(version, count):
+@pytest.mark.parametrize("count", [0, 2, 3])
+def test_as_many_parts_are_executed_as_the_replies_say(count):
     store = Store()
-    replies = replies_in(store.apply(split_batch([INCR] * 3, count, version)))
-    assert (count_before_split(replies, 3), store.apply(INCR)) == (count, b":%d\r\n" % (count + 1))
+    replies = replies_in(store.apply(split_batch([INCR] * 3, count)))
+    assert (replies[count:], store.apply(INCR)) == ([CUT_REPLY], b":%d\r\n" % (count + 1))
 
 
-def test_a_whole_batch_has_no_cut():
-    assert count_before_split(replies_in(Store().apply(join_commands([INCR] * 2))), 2) is None
-
-
-@IN_ANY_VERSION
-def test_replies_after_a_cut_are_those_that_the_store_gives(version):
-    replies = replies_in(Store().apply(split_batch([INCR] * 5, 2, version)))
-    assert replies[2:] == replies_after_split(3, version)
-
-
-@IN_ANY_VERSION
-def test_the_cut_is_known_even_if_replies_are_left_out(monkeypatch, version):
+def test_the_cut_is_known_even_if_replies_are_left_out(monkeypatch):
     monkeypatch.setattr(transactions, "MAX_EACH_BYTES", 1)
-    assert count_before_split(replies_in(Store().apply(split_batch([INCR] * 3, 1, version))), 3) == 1
+    assert replies_in(Store().apply(split_batch([INCR] * 3, 1)))[1:] == [CUT_REPLY]
 
 
 def test_a_cut_takes_a_few_bytes():
-    assert len(split_batch([INCR] * 1000, 1, 7)) - len(join_commands([INCR])) == 11
+    assert len(split_batch([INCR] * 1000, 1)) - len(join_commands([INCR])) == 11
 
 
-@IN_ANY_VERSION
-def test_a_session_refuses_later_writes_until_the_cut_is_acknowledged(version):
-    sessions = sessions_after(split_batch([INCR] * 2, 1, version), version)
+@pytest.mark.parametrize(("version", "command"), [(6, PADDED), (7, split_batch([INCR] * 2, 1))], ids=["6", "7"])
+def test_a_session_refuses_later_writes_until_the_cut_is_acknowledged(version, command):
+    sessions = sessions_after(command, version)
     assert [executes_next(sessions, lowest_unanswered) for lowest_unanswered in (1, 2)] == [False, True]
 
 

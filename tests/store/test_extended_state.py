@@ -159,10 +159,6 @@ def test_the_memory_of_a_large_hash_is_freed_in_steps():
     assert [len(list(steps)) > 1 for steps in freed] == [True]
 
 
-def test_only_a_state_with_something_new_is_extended():
-    assert (Store().is_extended, extended(1)[0].is_extended) == (False, True)
-
-
 def test_the_memory_of_a_list_is_estimated():
     store, _ = extended(10)
     assert store.query(encode([b"MEMORY", b"USAGE", b"list"])).startswith(b":")

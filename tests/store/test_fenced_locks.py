@@ -121,4 +121,4 @@ def test_invalid_time_to_live_changes_nothing(store, duration):
 
 def test_full_server_accepts_renewals_and_releases_but_no_new_contenders():
     lines = b"TF.RENEW lock a 100", b"HDEL lock a", b"TF.ACQUIRE lock a 100 v"
-    assert [adds_data(codec.encode(line.split()), 4) for line in lines] == [False, False, True]
+    assert [adds_data(codec.encode(line.split())) for line in lines] == [False, False, True]

@@ -23,7 +23,7 @@ def encoded(line):
     ],
 )
 def test_command_that_adds_data_is_recognized(line):
-    assert adds_data(encoded(line), 3)
+    assert adds_data(encoded(line))
 
 
 @pytest.mark.parametrize(
@@ -36,6 +36,7 @@ def test_command_that_adds_data_is_recognized(line):
         "XAUTOCLAIM stream group consumer 0 0",
         "BITFIELD bits GET u8 0",
         "SCRIPT LOAD return",
+        "EVAL return 0",
         "TF.NULLARRAY LPOP list 5",
         "TF.IN 12 TF.ZPOPMIN zset 2",
         "TF.WAIT BLPOP list 0 ticket",
@@ -46,25 +47,20 @@ def test_command_that_adds_data_is_recognized(line):
     ],
 )
 def test_other_commands_pass(line):
-    assert not adds_data(encoded(line), 3)
+    assert not adds_data(encoded(line))
 
 
 @pytest.mark.parametrize("line", ["RPOPLPUSH a b", "LMOVE a b LEFT LEFT", "BRPOPLPUSH a b 0", "BLMOVE a b LEFT LEFT 0"])
 def test_workers_may_move_a_job_to_another_list(line):
-    assert not adds_data(encoded(line), 3)
+    assert not adds_data(encoded(line))
 
 
 @pytest.mark.parametrize("command", [b"", b"garbage"])
 def test_bytes_that_are_no_command_pass(command):
-    assert not adds_data(command, 3)
+    assert not adds_data(command)
 
 
 @pytest.mark.parametrize(("second", "expected"), [("GET a", False), ("INCR b", True)])
 def test_transaction_adds_data_if_one_of_its_commands_does(second, expected):
     command = codec.encode(transaction([(b"a", 1)], [encoded("DEL a"), encoded(second)]))
-    assert adds_data(command, 3) is adds_data(join_commands([command]), 3) is expected
-
-
-@pytest.mark.parametrize(("version", "expected"), [(2, True), (3, False)])
-def test_script_passes_only_if_the_leader_can_check_its_commands(version, expected):
-    assert adds_data(encoded("EVAL return 0"), version) is expected
+    assert adds_data(command) is adds_data(join_commands([command])) is expected

@@ -349,13 +349,6 @@ def test_lrem_removes_only_as_many_equal_unconfirmed_items_as_its_count(run, blo
     assert ask("LLEN l") == 2
 
 
-def test_a_command_that_began_to_wait_in_version_2_leaves_the_old_queues(store, run, block):
-    run(f"TF.WAIT BLPOP l 0 {A1}")
-    assert A1.encode() in store.waiting
-    block("BLPOP l 0", A1)
-    assert A1.encode() not in store.waiting
-
-
 def test_an_item_does_not_replace_a_value_of_another_type(run, block, ask):
     run("RPUSH l a")
     block("BLPOP l 0", A1)

@@ -1,4 +1,4 @@
-"""Commands that wait for items, and the queues that decide whose turn it is before cluster version 3."""
+"""Commands that wait for items, and the TF.WAIT in which logs of cluster version 2 have them."""
 
 import pytest
 
@@ -8,16 +8,7 @@ from tfraft.store.commands.waiting import parse_timeout
 from tfraft.store.registry import COMMANDS
 from tfraft.store.state.waiters import LATER
 
-A1, A2, B1 = "server-a1", "server-a2", "server-b1"
-"""Tickets of two servers."""
-
-
-@pytest.fixture
-def notified(store):
-    """The tickets of notified clients, one list for each event."""
-    notified = []
-    store.wait_listener.on_woken = lambda tickets: notified.append(tickets and [ticket.decode() for ticket in tickets])
-    return notified
+A1 = "server-a1"
 
 
 def wait(run, keys, *tickets):
@@ -98,12 +89,10 @@ def test_a_blocking_command_returns_nil_if_there_are_no_items(run, command):
         ("BZMPOP x 1 z UP", replies.SYNTAX_ERROR),
     ],
 )
-def test_invalid_arguments_are_refused_and_clients_do_not_wait(run, notified, command, error):
+def test_invalid_arguments_are_refused(run, command, error):
     run("SET s text")
     assert run(command) == error
     assert run(f"TF.WAIT {command} {A1}") == error
-    run("RPUSH l a")
-    assert notified == []
 
 
 @pytest.mark.parametrize(
@@ -135,136 +124,11 @@ def test_a_client_waits_for_the_keys_from_which_it_pops(command, wait_for):
     assert COMMANDS[words[0]].wait(words) == wait_for
 
 
-def test_clients_are_notified_in_the_order_in_which_they_began_to_wait(run, notified):
-    wait(run, "l", B1, A1, A2)
-    run("RPUSH l a")
-    run("RPUSH l b")
-    assert notified == [[B1], [A1]]
-
-
-def test_a_notified_client_may_pop_a_different_item(run, notified):
-    wait(run, "l", A1, B1)
-    run("RPUSH l a")
-    run("LPOP l")
-    run("RPUSH l b")
-    assert notified == [[A1]]
-
-
-def test_a_client_that_has_found_no_item_is_notified_again(run, notified):
-    wait(run, "l", A1, B1)
-    for _ in range(2):
-        run("RPUSH l a")
-        run("LPOP l")
-        wait(run, "l", A1)
-    assert notified == [[A1], [A1]]
-
-
-def test_a_client_that_did_not_respond_in_time_is_notified_of_the_next_item(store, run, notified):
-    wait(run, "l", A1)
-    for _ in range(2):
-        run("RPUSH l a")
-        run("LPOP l")
-        store.waiting.skip([A1.encode()])
-    assert notified == [[A1], [A1]]
-
-
-def test_a_client_that_has_found_no_item_keeps_its_position(run, notified):
-    wait(run, "l", A1, B1, A1)
-    run("RPUSH l a")
-    assert notified == [[A1]]
-
-
-def test_a_served_client_is_not_notified_again(run, notified):
-    wait(run, "l", A1, B1)
-    run("RPUSH l a")
-    assert run(f"TF.WAIT BLPOP l 0 {A1}") == b"*2\r\n$1\r\nl\r\n$1\r\na\r\n"
-    run("RPUSH l b")
-    assert notified == [[A1], [B1]]
-
-
-def test_the_next_client_is_notified_when_the_first_one_is_served_from_another_key(run, notified):
-    wait(run, "l m", A1)
-    wait(run, "m", B1)
-    run("RPUSH l a")
-    run("RPUSH m b")
-    run(f"TF.WAIT BLPOP l m 0 {A1}")
-    assert notified == [[A1], [A1], [B1]]
-
-
-def test_the_next_client_is_notified_when_the_first_one_leaves(run, notified):
-    wait(run, "l", A1, B1)
-    run("RPUSH l a")
-    assert run(f"TF.LEAVE {A1} unknown") == replies.OK
-    assert notified == [[A1], [B1]]
-    run(f"TF.LEAVE {B1}")
-    run("RPUSH l b")
-    assert notified == [[A1], [B1]]
-
-
-def test_a_key_that_is_given_twice_is_awaited_once(run, notified):
-    wait(run, "l l", A1)
-    run(f"TF.LEAVE {A1}")
-    run("RPUSH l a")
-    assert notified == []
-
-
-@pytest.mark.parametrize("command", ["RENAME other l", "COPY other l", "LMOVE other l LEFT LEFT", "LPUSH l a b"])
-def test_every_command_that_creates_a_list_notifies_clients(run, notified, command):
-    wait(run, "l", A1)
-    run("RPUSH other a b")
-    run(command)
-    assert notified == [[A1]]
-
-
 @pytest.fixture
 def stream(run):
     """Stream x with an entry that group g has read."""
     run("XADD x 1 a 1")
     run("XGROUP CREATE x g $")
-
-
-READ = "TF.WAIT XREAD BLOCK 0 STREAMS x y 1 0"
-READ_IN_GROUP = "TF.WAIT XREADGROUP GROUP g c BLOCK 0 STREAMS x >"
-
-
-def test_a_new_entry_notifies_all_clients_that_wait_for_the_stream(run, notified, stream):
-    for ticket in (A1, B1):
-        assert run(f"{READ} {ticket}") == replies.NIL
-    run("XADD x 2 a 1")
-    run("XADD x 3 a 1")
-    assert notified == [[A1, B1]]
-
-
-def test_a_new_entry_notifies_one_client_of_a_group(run, notified, stream):
-    for ticket in (A1, B1):
-        run(f"{READ_IN_GROUP} {ticket}")
-    run("XADD x 2 a 1")
-    run("XADD x 3 a 1")
-    run(f"{READ_IN_GROUP} {A1}")
-    run("XADD x 4 a 1")
-    assert notified == [[A1], [B1]]
-
-
-def test_a_client_that_leaves_a_stream_notifies_no_other_client(run, notified, stream):
-    for ticket in (A1, B1):
-        run(f"{READ} {ticket}")
-    run(f"TF.LEAVE {A1}")
-    assert notified == []
-
-
-@pytest.mark.parametrize("command", ["XGROUP DESTROY x g", "DEL x", "RENAME x y", "SET x a", "FLUSHALL"])
-def test_clients_of_a_group_are_notified_when_it_is_removed(run, notified, stream, command):
-    run(f"{READ_IN_GROUP} {A1}")
-    run(command)
-    assert notified in ([[A1]], [None])
-
-
-def test_a_server_is_not_skipped_if_its_client_has_read_the_stream(store, run, notified, stream):
-    run(f"{READ_IN_GROUP} {A1}")
-    run(f"{READ} {A2}")
-    store.waiting.skip([A1.encode(), A2.encode()])
-    run("XADD x 2 a 1")
-    assert notified == [[A2], [A1]]
 
 
 @pytest.mark.parametrize("command", ["XREAD", "TF.XREAD"])
@@ -273,51 +137,20 @@ def test_the_last_ids_are_those_of_the_first_attempt(run, stream, command):
     assert codec.decode(reply.removeprefix(LATER))[-3:] == [b"1-0", b"0-0", b"5"]
 
 
-def test_without_block_a_client_of_a_stream_does_not_wait(run, notified, stream):
+def test_without_block_a_client_of_a_stream_gets_nil(run, stream):
     assert run(f"TF.WAIT XREADGROUP GROUP g c STREAMS x > {A1}") == replies.NIL
-    run("XADD x 2 a 1")
-    assert notified == []
 
 
-def test_a_value_of_another_type_notifies_no_clients(run, notified):
+def test_a_restored_state_wakes_all_clients(store):
+    woken = []
+    store.wait_listener.on_woken = woken.append
+    store.restore(list(store.snapshot()))
+    assert woken == [None]
+
+
+def test_a_push_does_not_serve_the_client_of_an_old_entry(run):
     wait(run, "l", A1)
-    run("SET l text")
-    run("SET other text")
-    run("RENAME other l")
-    run("HSET hash a b")
-    run("DEL l")
-    run("ZADD l 1 a")
-    assert notified == []
-
-
-def test_all_clients_of_a_server_that_does_not_respond_are_skipped(store, run, notified):
-    wait(run, "l", A1, A2, B1)
-    run("RPUSH l a")
-    store.waiting.skip([A1.encode()])
-    assert notified == [[A1], [B1]]
-
-
-def test_clients_without_an_available_item_are_not_skipped(store, run, notified):
-    wait(run, "l", A1, B1)
-    run("RPUSH l a")
-    run("LPOP l")
-    store.waiting.skip([A1.encode(), b"unknown"])
-    run("RPUSH l b")
-    assert notified == [[A1], [A1]]
-
-
-def test_a_restored_state_notifies_all_clients(store, run, notified):
-    wait(run, "l", A1)
-    pieces = list(store.snapshot())
-    store.restore(pieces)
-    assert notified == [None]
-    run("RPUSH l a")
-    assert notified == [None]
-
-
-def test_a_push_succeeds_without_an_observer_of_waiting_clients(run):
-    wait(run, "l", A1)
-    assert run("RPUSH l a") == b":1\r\n"
+    assert [run("RPUSH l a"), run("LLEN l")] == [b":1\r\n"] * 2
 
 
 def test_waiting_clients_are_not_part_of_the_state(store, run):
@@ -331,10 +164,8 @@ def test_an_invalid_blocking_command_returns_its_error(store):
     assert store.apply(codec.encode([b"TF.WAIT", b"BLMOVE", b"l", b"0", b"ticket"])).startswith(b"-ERR wrong number")
 
 
-def test_a_command_that_cannot_block_leaves_no_ticket(run, notified):
+def test_a_command_that_cannot_block_returns_its_reply(run):
     assert run(f"TF.WAIT LPOP l 2 {A1}") == replies.NIL
-    run("RPUSH l a")
-    assert notified == []
 
 
 @pytest.mark.lua

@@ -12,7 +12,7 @@ import pytest
 import redis
 
 from tests.support.server_processes import Site, eventually
-from tests.upgrade.releases import last_release_before
+from tests.upgrade.releases import WITH_WRITES
 from tests.upgrade.test_rolling_upgrade import NEWEST, SERVERS, Cluster
 from tfraft import OutcomeUnknown, Overloaded, Refused, ResultUnknown, Unavailable, aconnect
 
@@ -95,7 +95,7 @@ def outcome_of_reply(reply):
 @pytest.mark.parametrize("steps", [FEW_STEPS, pytest.param(TOO_MANY_STEPS, marks=pytest.mark.campaign)])
 def test_clients_are_told_the_true_outcomes_of_their_writes(tmp_path, tmp_path_factory, steps):
     with Site(tmp_path) as site, ThreadPoolExecutor(1 + len(SERVERS)) as threads:
-        cluster = Cluster(site, last_release_before(7).source(tmp_path_factory))
+        cluster = Cluster(site, WITH_WRITES[0].source(tmp_path_factory))
         load = Load(cluster, steps)
         clients = [threads.submit(load.send_pipelines, server) for server in SERVERS]
         clients.append(threads.submit(asyncio.run, load.call_at_a_fixed_rate()))

@@ -1,4 +1,4 @@
-"""Clients that wait at real servers, while these are upgraded, stopped and killed."""
+"""Clients that wait at real servers, while these are stopped and killed."""
 
 import signal
 from contextlib import ExitStack
@@ -7,8 +7,7 @@ import pytest
 
 from tests.support.server_processes import CALM, Site, eventually
 from tests.support.systems import skip_module_on_windows
-from tests.upgrade.releases import last_release_before
-from tests.upgrade.test_rolling_upgrade import NEWEST, Cluster
+from tests.upgrade.test_rolling_upgrade import Cluster
 
 skip_module_on_windows("earlier releases do not run there")
 
@@ -36,20 +35,6 @@ class Workers(ExitStack):
 def site(tmp_path):
     with Site(tmp_path) as site:
         yield site
-
-
-def test_client_that_waits_while_the_version_moves_is_served(site, tmp_path_factory):
-    cluster = Cluster(site, last_release_before(3).source(tmp_path_factory))
-    with Workers(cluster) as workers:
-        cluster.replace("n1", None)
-        cluster.replace("n2", None)
-        at_old, first, second = map(workers.waiting_at, ("n3", "n1", "n1"))
-        cluster.ask("n2", "RPUSH", "q", "a", "b")
-        assert {at_old.read_response()[1], first.read_response()[1]} == {b"a", b"b"}
-        cluster.replace("n3", None)
-        cluster.wait_for_version(NEWEST)
-        cluster.ask("n3", "RPUSH", "q", "c")
-        assert second.read_response() == [b"q", b"c"]
 
 
 def test_pushing_client_never_overtakes_one_that_waits_at_a_follower(site):

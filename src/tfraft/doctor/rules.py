@@ -23,7 +23,7 @@ from tfraft.doctor.objects import deploy_blocked
 from tfraft.doctor.overload import overloaded, slow_commands
 from tfraft.doctor.quorum import down, nobody_answers, too_few_voters
 from tfraft.doctor.setup import closed_redis_port, expiring_certificates, small_container, wrong_setup
-from tfraft.doctor.versions import held_back, too_old, versions
+from tfraft.doctor.versions import held_back, old_cluster_version, too_old, versions
 
 Rule = Callable[[Facts], Iterable[Diagnosis]]
 
@@ -36,6 +36,7 @@ RULES: Final[tuple[Rule, ...]] = (
     diverged,
     two_clusters,
     too_old,
+    old_cluster_version,
     damaged_data,
     down,
     hanging_disk,

@@ -10,8 +10,8 @@ from tfraft.core.configuration import ServerId
 from tfraft.doctor.diagnosis import Diagnosis, Severity
 from tfraft.doctor.facts import Facts
 from tfraft.doctor.formatting import join_names, with_verb
-from tfraft.server.health.cluster_status import cluster_version_of, describe_version, newest_version_of
-from tfraft.version import LAST_UNLOGGED_VERSION
+from tfraft.server.health.cluster_status import cluster_version_of, describe_version
+from tfraft.version import LAST_UNLOGGED_VERSION, OLDEST_LIVE_VERSION
 
 
 def too_old(facts: Facts) -> Iterator[Diagnosis]:
@@ -19,23 +19,31 @@ def too_old(facts: Facts) -> Iterator[Diagnosis]:
     statuses = facts.cluster.statuses
     version = cluster_version_of(statuses.values())
     for server, status in statuses.items():
-        newest_supported = newest_version_of(status, statuses.values()) or LAST_UNLOGGED_VERSION
+        newest_supported = status.newest_version or LAST_UNLOGGED_VERSION
         if newest_supported >= version:
             continue
-        if version > LAST_UNLOGGED_VERSION:
-            consequence = "The others refuse it."
-            remedy = f"Upgrade {server}. A cluster version cannot be lowered."
-        else:
-            consequence = "Its state may be wrong."
-            remedy = f"Remove {server}, and add a server with a newer tf-raft and a new id."
         yield Diagnosis(
             "too-old",
             Severity.CRITICAL,
             f"{server} is too old for this cluster.",
-            f"It runs tf-raft {describe_version(status, statuses.values())}, and the cluster has version "
-            f"{version}. {consequence}",
-            remedy,
+            f"It runs tf-raft {describe_version(status)}, and the cluster has version {version}. The others refuse it.",
+            f"Upgrade {server}. A cluster version cannot be lowered.",
             (server,),
+        )
+
+
+def old_cluster_version(facts: Facts) -> Iterator[Diagnosis]:
+    """The cluster version is so old that the servers of this release refuse all writes."""
+    statuses = facts.cluster.statuses
+    has_store = any(status.newest_version and status.commit_index for status in statuses.values())
+    if has_store and cluster_version_of(statuses.values()) < OLDEST_LIVE_VERSION:
+        yield Diagnosis(
+            "old-cluster-version",
+            Severity.CRITICAL,
+            f"Servers of 0.14.0 or later refuse all writes until the cluster has version {OLDEST_LIVE_VERSION}.",
+            f"{describe_versions(facts)}.",
+            "Upgrade all members, and start them without max_cluster_version. Remove those that are gone for good.",
+            tuple(statuses),
         )
 
 
@@ -78,7 +86,7 @@ def describe_versions(facts: Facts) -> str:
     statuses = facts.cluster.statuses
     by_version: dict[str, list[ServerId]] = {}
     for server, status in statuses.items():
-        by_version.setdefault(describe_version(status, statuses.values()), []).append(server)
+        by_version.setdefault(describe_version(status), []).append(server)
     if not any(by_version):
         return ""
     parts = [

@@ -59,8 +59,6 @@ class ClusterEndpoint(Endpoint):
 
         def replies() -> list[Any]:
             result = self.loop.run(lambda: asyncio.wait_for(task, None))
-            if isinstance(result, Refused) and "cluster version" in str(result):  # Other batches may be accepted.
-                return [CommandError(str(result))] * len(commands)
             if isinstance(result, Refused):
                 raise MoveFailed(f"the cluster refuses {'writes' if writes else 'reads'}: {result}")
             if isinstance(result, OutcomeUnknown):

@@ -23,7 +23,7 @@ from tfraft.core.effects import Envelope, Save
 from tfraft.core.messages import Busy
 from tfraft.core.raft import Raft
 from tfraft.ports import CountsSyncs, ScheduledCall, Scheduler, StateManager
-from tfraft.version import BUSY_NOTICES_SINCE
+from tfraft.version import OLDEST_LIVE_VERSION
 
 SAMPLE_S: Final = 0.05
 """The interval between two samples, each of which costs about 0.1 ms. The interval is halved for short election
@@ -140,7 +140,7 @@ class BusyWatch:
 
         On a busy machine, the slice may have used too little processor time for that."""
         raft = self._raft.state
-        if self._notice_at == -inf and self._cluster_version() >= BUSY_NOTICES_SINCE:
+        if self._notice_at == -inf and self._cluster_version() >= OLDEST_LIVE_VERSION:
             notice = Busy(raft.current_term, raft.server_id, self._loop.time())
             self._send([(follower, notice) for follower in raft.progress])
 
@@ -174,7 +174,7 @@ class BusyWatch:
 
     def _ask_leader_to_wait(self) -> None:
         raft = self._raft.state
-        if raft.leader_id not in (None, raft.server_id) and self._cluster_version() >= BUSY_NOTICES_SINCE:
+        if raft.leader_id not in (None, raft.server_id) and self._cluster_version() >= OLDEST_LIVE_VERSION:
             self._send([(raft.leader_id, Busy(raft.current_term, raft.server_id, self._loop.time()))])
 
     def pause_s(self) -> float:
@@ -188,5 +188,5 @@ class BusyWatch:
 
     def _sample(self) -> None:
         self.catch_up(self._loop.time())
-        self.may_notify = self._cluster_version() >= BUSY_NOTICES_SINCE
+        self.may_notify = self._cluster_version() >= OLDEST_LIVE_VERSION
         self._timer = self._loop.call_at(self._sampled_at + self._interval_s, self._sample)

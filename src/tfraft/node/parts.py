@@ -6,6 +6,7 @@ from tfraft.core.raft import Raft
 from tfraft.core.requests import ClientRequest, NodeRequest
 from tfraft.node.busy import BusyWatch
 from tfraft.node.clock import LogClock
+from tfraft.node.lag import Lag
 from tfraft.node.peers import Peers
 from tfraft.node.refusals import Refusals
 from tfraft.node.reporting.event_reporter import EventReporter
@@ -30,6 +31,7 @@ class NodeParts:
     peers: Peers
     events: EventReporter
     busy: BusyWatch
+    lag: Lag
     pace: LogPace
     refusals: Refusals
     snapshot_taker: SnapshotTaker | None

@@ -1,7 +1,7 @@
 """Reports to the cluster how the blocking commands of a server have ended.
 
 Each command is identified by its ticket (see `blocked_clients.py`). A report confirms that the client has its reply,
-puts the items back, or just removes the waiter (see `store/commands/serving.py`).
+or removes the waiter and puts its items back (see `store/commands/serving.py`).
 
 Celery pops a job, then stores a copy, and loses the job if storing fails. So with `disconnect_on_outage`, the
 confirmation of a popped item is held back until its client waits again, or for `HOLD_S`. In the following cases the
@@ -14,7 +14,7 @@ item is put back, although the client may have processed it:
 Reports are sent in order with the other writes of the server. A write that is lost on its way holds up all later ones
 for longer than a shutdown may take. So a shutdown also sends copies of the unanswered reports, which wait for no
 other write. A report may be executed any number of times, since a ticket is never used again. A confirmation may
-overtake other writes, because the command that it confirms has been executed. If one of the other reports overtakes its
+overtake other writes, because the command that it confirms has been executed. If another report overtakes its
 command, the original report still follows that command.
 """
 
@@ -28,7 +28,7 @@ from typing import Final, NamedTuple
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.gateway.gateway import Gateway
 from tfraft.store import codec
-from tfraft.store.commands.waiting import DELIVERED, LEAVE, RETURN
+from tfraft.store.commands.waiting import DELIVERED, RETURN
 
 CONFIRM_S: Final = 0.01
 """Confirmations are collected for this long."""
@@ -118,10 +118,6 @@ class TicketReports:
     def give_back(self, ticket: bytes) -> None:
         """End a wait, and put back what was taken for it, as the client will not get it."""
         self._add(RETURN, [ticket], 0)
-
-    def leave(self, ticket: bytes) -> None:
-        """Remove a ticket from the queues of all servers."""
-        self._add(LEAVE, [ticket], 0)
 
     def stop(self) -> None:
         """Send all reports at once from now on, as the server is shutting down. Only `sending_copies` repeats them."""

@@ -5,8 +5,7 @@ from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, Rep
 from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
-from tfraft.store.registry import ALL_COMMANDS
-from tfraft.store.selection import IN, parse_database
+from tfraft.store.selection import parse_database
 
 command = ConnectionDeclarations("connection", "@connection")
 
@@ -34,28 +33,18 @@ def select(client: ClientState, args: list[bytes]) -> bytes:
     Within a transaction, it applies to the commands queued after it."""
     transaction = client.transaction
     if transaction is None:
-        client.database = _database(client, args[1])
+        client.database = parse_database(args[1])
         return replies.OK
     if len(transaction.commands) >= client.server.limits.max_queued_commands:
         transaction.is_aborted = True
         return TOO_LARGE
     try:
-        transaction.database = _database(client, args[1])
+        transaction.database = parse_database(args[1])
         reply = replies.OK
     except CommandFailed as failure:  # As in Redis, the error is part of the reply to EXEC.
         reply = failure.reply
     transaction.commands.append(QueuedCommand(answer=lambda: reply))
     return QUEUED
-
-
-def _database(client: ClientState, text: bytes) -> int:
-    number = parse_database(text)
-    upgrade = client.server.gateway.upgrade
-    if number and upgrade is not None:
-        reason = upgrade.objection("SELECT", ALL_COMMANDS[IN].since)
-        if reason:
-            raise CommandFailed(reason)
-    return number
 
 
 @command(

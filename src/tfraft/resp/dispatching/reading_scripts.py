@@ -6,7 +6,6 @@ from typing import Final
 from tfraft.resp.reply_queue import ReplySlot
 from tfraft.resp.state import ClientState
 from tfraft.store import registry
-from tfraft.version import READING_SCRIPTS_SINCE
 
 LOOK_AHEAD: Final = 16
 """How many later requests are checked for a write. Checking all would take quadratic time for a pipeline."""
@@ -16,8 +15,7 @@ def seems_to_read(client: ClientState, args: list[bytes]) -> bool:
     """Whether `args` calls a script that cannot write, judging by this server's store.
 
     That store may be outdated, so the leader checks again."""
-    gateway = client.server.gateway
-    return gateway.cluster_version >= READING_SCRIPTS_SINCE and len(args) > 1 and not gateway.store.may_write(args)
+    return len(args) > 1 and not client.server.gateway.store.may_write(args)
 
 
 def is_between_writes(client: ClientState) -> bool:

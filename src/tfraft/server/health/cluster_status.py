@@ -107,18 +107,9 @@ def cluster_version_of(statuses: Iterable[NodeStatus]) -> int:
     return max((status.cluster_version for status in statuses), default=0)
 
 
-def newest_version_of(status: NodeStatus, others: Iterable[NodeStatus]) -> int:
-    """The newest cluster version that a node supports; 0 if unknown.
-
-    tf-raft 0.1.0 does not report it, so it is then taken from the statuses of the `others`."""
-    if status.newest_version:
-        return status.newest_version
-    return max((other.member_versions.get(status.server_id, 0) for other in others), default=0)
-
-
-def describe_version(status: NodeStatus, others: Iterable[NodeStatus]) -> str:
-    """A node's release and the newest cluster version that it supports, such as "0.2.0 (3)"; empty if unknown."""
-    newest = newest_version_of(status, others)
+def describe_version(status: NodeStatus) -> str:
+    """A node's release and the newest cluster version that it supports, such as "0.5.0 (7)"; empty if unknown."""
+    newest = status.newest_version
     return f"{status.version} ({newest})" if status.version and newest else status.version
 
 

@@ -1,7 +1,7 @@
 """The internal commands for clients that wait for members of a key, as with BLPOP, and helpers for blocking commands.
 
 A command itself never waits: within a transaction or a script, its client gets the nil, as in Redis. Otherwise, the
-server sends it in a TF.BLOCK (see `serving.py`) or, before cluster version 3, in a TF.WAIT (see `compat/waiting.py`).
+server sends it in a TF.BLOCK (see `serving.py`).
 If the command refers to the current moment, as XREAD does with `$`, the reply is the byte `LATER`, followed by the
 command to send next time. The commands that end a wait work on the tickets of both TF.BLOCK and TF.WAIT.
 """
@@ -80,7 +80,6 @@ def _words(reply: replies.Reply) -> Iterator[bytes]:
 @command("TF.LEAVE ticket [ticket …]", since=2, arity=-2, flags="write", keys=None)
 def tf_leave(database: Database, args: list[bytes]) -> bytes:
     """Remove the tickets of clients that do not wait any more."""
-    database.shared.old_queues.remove(args[1:])
     dismiss(database.shared, args[1:])
     return replies.OK
 

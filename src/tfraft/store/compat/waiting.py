@@ -1,4 +1,4 @@
-"""TF.WAIT, in which servers send the commands of waiting clients before cluster version 3 (see `wait_queues.py`).
+"""TF.WAIT, in which servers sent the commands of waiting clients before cluster version 3.
 
 Old logs contain TF.WAIT and TF.DELIVERED, and must replay to the same state. Never change what they do, nor
 `CONFIRMED_WITHIN_MS`, which decides when an item is put back.
@@ -20,8 +20,6 @@ from tfraft.store.state.waiters import LATER
 
 command = Declarations("key")
 
-WAIT: Final = b"TF.WAIT"
-
 CONFIRMED_WITHIN_MS: Final = 10_000
 """Longer than a server waits for the answer to a write: after that time, the server tells the client that the outcome
 is unknown."""
@@ -31,23 +29,19 @@ is unknown."""
     "TF.WAIT command [argument …] ticket", since=2, arity=-5, flags="write", keys=None, wraps=lambda args: [args[1:-1]]
 )
 def tf_wait(database: Database, args: list[bytes]) -> bytes:
-    """Execute a command, and queue a ticket if the client has to wait."""
+    """Execute a command that may wait, and record the items that it takes."""
     words = args[1:-1]
     ticket = args[-1]
     inner = registry.resolve(words, database.shared.version)
     if isinstance(inner, bytes):
         return inner
     reply = inner.run(database, words)
-    waiting = database.shared.old_queues
     if reply not in (replies.NIL, replies.NULL_ARRAY):
-        waiting.remove([ticket])
         if is_pop(inner) and not reply.startswith(b"-"):
             _note_taken(database, ticket, words, reply)
         return reply
-    if inner.wait is None or (wait := inner.wait(words)) is None:
-        waiting.remove([ticket])
+    if inner.wait is None or inner.wait(words) is None:
         return replies.NIL
-    waiting.add(ticket, [(database, key, wait.type_name) for key in dict.fromkeys(wait.keys)])
     command_to_repeat = words if inner.repeat_as is None else inner.repeat_as(database, words)
     return replies.NIL if command_to_repeat == words else LATER + codec.encode(command_to_repeat)
 

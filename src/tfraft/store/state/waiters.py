@@ -44,7 +44,7 @@ class Waiter(NamedTuple):
     at_most_once: bool
     keys: list[bytes]
     awaited: bytes
-    """What the keys must have (see `ChunkedValue.awaited`): usually the name of a type."""
+    """What the keys must have: the name of a type, or the result of `awaited_in` for a consumer group."""
 
 
 class Waiters:

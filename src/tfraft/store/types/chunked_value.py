@@ -41,15 +41,6 @@ class ChunkedValue:
     def sizes(self) -> Iterator[int]:
         """The size of each member in bytes."""
 
-    def awaited(self) -> Iterator[bytes]:
-        """The names of what clients can wait for (see `store/state/waiters.py`)."""
-        yield self.type_name
-
-    def count_awaited(self, name: bytes) -> int | None:
-        """How many of the clients that wait for `name`, which is one of `awaited`, can be served now; None for any
-        number."""
-        return len(self)
-
     def successor(self) -> Self:
         """A copy to use in place of this value, while a snapshot still reads this value through `parts`."""
         return self.copy()

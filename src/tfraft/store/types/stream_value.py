@@ -19,8 +19,6 @@ from tfraft.store.types.untracking import untracked
 Entry = tuple[int, bytes]
 """An ID, and the fields with their values as a RESP array of strings, so that replies are created quickly."""
 
-_MAX_WOKEN: Final = 100
-"""Maximum number of clients of a group that are woken at once."""
 # The kinds of parts in a snapshot.
 _STREAM: Final = 0
 _ENTRIES: Final = 1
@@ -40,7 +38,7 @@ _decode_pending: Final = msgspec.msgpack.Decoder(list[tuple[bytes, bytes, int, i
 
 
 def awaited_in(group: bytes) -> bytes:
-    """The name of the queue in which the clients of a consumer group wait (see `ChunkedValue.awaited`)."""
+    """The name of the queue in which the clients of a consumer group wait."""
     return StreamValue.type_name + b" " + group
 
 
@@ -153,18 +151,6 @@ class StreamValue(ChunkedValue):
 
     def encoding(self) -> bytes:
         return b"stream"
-
-    def awaited(self) -> Iterator[bytes]:
-        """Clients can wait for new entries (XREAD), or for the new entries of a group (XREADGROUP)."""
-        yield self.type_name
-        yield from map(awaited_in, self.groups)
-
-    def count_awaited(self, name: bytes) -> int | None:
-        """Any number of clients get new entries. In a group, every entry goes to one client."""
-        if name == self.type_name:
-            return None
-        last_id = self.groups[name.removeprefix(awaited_in(b""))].last_id
-        return sum(1 for _ in islice(self.entries.starting_at((last_id + 1, b"")), _MAX_WOKEN))
 
     def sizes(self) -> Iterator[int]:
         return map(_entry_bytes, self.entries)

@@ -97,7 +97,7 @@ def _reached_index(status: NodeStatus, peer: PeerStatus) -> int:
 def _table(cluster_health: ClusterHealth, goal_index: int) -> Table:
     """A row for each node. There are columns for addresses and for versions only if a node has one."""
     answers = cluster_health.answers.statuses
-    versions = {server: describe_version(status, answers.values()) for server, status in answers.items()}
+    versions = {server: describe_version(status) for server, status in answers.items()}
     redis_cells = [_redis_cell(member, answers.get(member.server_id)) for member in cluster_health.members]
     addresses = {} if cluster_health.is_local or cluster_health.latest is None else members_of(cluster_health.latest)
     address_cells = [addresses.get(member.server_id) for member in cluster_health.members]

@@ -10,7 +10,6 @@ from typing import Final
 from tfraft.core.requests import ClientRequest
 from tfraft.store import codec
 from tfraft.store.transactions import BEHIND_SLOW, join_commands, may_split_before, split_batch, split_commands
-from tfraft.version import TF_CUT_SINCE, TIME_SLICES_SINCE
 
 NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", BEHIND_SLOW])
 MAX_COMBINED_CALLS: Final = 64
@@ -18,7 +17,7 @@ MAX_COMBINED_CALLS: Final = 64
 most of it again after each slice."""
 
 
-def first_parts_of(request: ClientRequest, count: int, version: int, *, is_followed: bool) -> bytes | None:
+def first_parts_of(request: ClientRequest, count: int, *, is_followed: bool) -> bytes | None:
     """A command that executes only the first `count` parts of `request`; None if that is impossible or unnecessary.
 
     `is_followed` means that later batches of its session wait. A split also returns those to their sender."""
@@ -28,9 +27,9 @@ def first_parts_of(request: ClientRequest, count: int, version: int, *, is_follo
     rest = len(parts) - count
     if not request.in_order:
         may_refuse_rest = len(parts) <= MAX_COMBINED_CALLS and not request.needs_whole_batch
-        if rest and may_refuse_rest and version >= TIME_SLICES_SINCE:
+        if rest and may_refuse_rest:
             return join_commands(parts[:count] + [NOT_EXECUTED] * rest)
         return None
-    if (rest or is_followed) and version >= TF_CUT_SINCE and may_split_before(parts, count):
-        return split_batch(parts, count, version)
+    if (rest or is_followed) and may_split_before(parts, count):
+        return split_batch(parts, count)
     return None

@@ -1,16 +1,15 @@
 """What a leader does with writes while a server lacks memory or disk space: it refuses only what adds data."""
 
 from dataclasses import replace
-from functools import partial
 from typing import Final, Literal
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.errors import Cause
 from tfraft.ports import OnAnswer
 from tfraft.record import record
-from tfraft.store import codec, replies
+from tfraft.store import codec
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
-from tfraft.store.transactions import is_tagged_command, join_commands, replies_in, split_commands
+from tfraft.store.transactions import is_tagged_command, join_commands, split_commands
 
 
 @record
@@ -30,32 +29,21 @@ class Shortage:
         """The error for Redis clients, such as `OOM command not allowed …`."""
         return (b"OOM " if self.resource == "memory" else b"BUSY ") + self.reason.encode()
 
-    def admit(self, request: ClientRequest, on_answer: OnAnswer, version: int) -> tuple[ClientRequest, OnAnswer] | None:
-        """What to propose for `request` in a cluster of this version; None if it has been answered with a refusal.
+    def admit(self, request: ClientRequest, on_answer: OnAnswer) -> ClientRequest | None:
+        """What to propose for `request`; None if it has been answered with a refusal.
 
         A TF.EACH wraps commands of different clients, its parts. The parts that add data are replaced by commands that
         fail."""
         parts = split_commands(request.command)
-        are_refused = [adds_data(part, version) for part in parts]
+        are_refused = [adds_data(part) for part in parts]
         if is_refused_as_a_whole(parts, are_refused):
             on_answer(Answer(AnswerStatus.OVERLOADED, reason=self.reason, cause=self.cause))
             return None
         if not any(are_refused):
-            return request, on_answer
-        # Version 1 has no TF.REFUSE. A command that no version has fails in the same way on all servers.
-        words = [b"TF.REFUSE" if version > 1 else b"REFUSED", self.error]
-        if version == 1:
-            on_answer = partial(self._reword, replies.unknown_command(words), on_answer)
-        refusal = codec.encode(words)
+            return request
+        refusal = codec.encode([b"TF.REFUSE", self.error])
         kept = [refusal if is_refused else part for part, is_refused in zip(parts, are_refused, strict=True)]
-        return replace(request, command=join_commands(kept)), on_answer
-
-    def _reword(self, unknown: bytes, on_answer: OnAnswer, answer: Answer) -> None:
-        """Pass on the answer to a TF.EACH, with the proper error in place of each reply `unknown`."""
-        if answer.status is AnswerStatus.OK:
-            each = [replies.error(self.error) if reply == unknown else reply for reply in replies_in(answer.response)]
-            answer = replace(answer, response=codec.encode(each))
-        on_answer(answer)
+        return replace(request, command=join_commands(kept))
 
 
 NO_MEMORY: Final = Shortage("memory", OUT_OF_MEMORY)

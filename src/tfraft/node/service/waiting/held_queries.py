@@ -15,14 +15,12 @@ from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import CommandError
 from tfraft.node.applying import Read
 from tfraft.node.parts import NodeParts
-from tfraft.node.service.cluster_version import ClusterVersion
 from tfraft.ports import OnAnswer, ScheduledCall
 from tfraft.store import codec
 from tfraft.store.arguments import to_integer
 from tfraft.store.failures import CommandFailed
 from tfraft.store.state.changes import ChangeRecords
 from tfraft.store.store import Store
-from tfraft.version import HELD_QUERIES_SINCE
 
 MAX_WAIT_MS: Final = 60_000
 
@@ -45,17 +43,14 @@ def parse_wait_s(wait_ms: bytes) -> float:
 class HeldQueries(ABC, Generic[Q]):
     """The queries of one kind on one node."""
 
-    feature: ClassVar[str]
-    """The name of these queries in the error for a cluster whose version is too old."""
     needs_leader: ClassVar[bool] = True
     """Whether they are confirmed as linearizable reads, whatever consistency the client has chosen."""
 
-    def __init__(self, node: NodeParts, store: Store, version: ClusterVersion) -> None:
+    def __init__(self, node: NodeParts, store: Store) -> None:
         self._raft = node.raft
         self._loop = node.loop
         self._refusals = node.refusals
         self._store = store
-        self._version = version
         self.held: dict[Q, ScheduledCall] = {}
         """The queries with their timers, the oldest first."""
 
@@ -91,14 +86,10 @@ class HeldQueries(ABC, Generic[Q]):
                 self._raft.query(read, self._loop.time(), request.consistency, request.max_staleness_s)
 
     def _on_confirmed(self, query: Q, answer: Answer) -> None:
-        version = self._version
         if answer.status is not AnswerStatus.OK:
             query.on_answer(answer)
         elif self._refusals.clients:
             query.on_answer(Answer(AnswerStatus.OVERLOADED, reason=self._refusals.clients))
-        elif version.allowed < HELD_QUERIES_SINCE:
-            status = AnswerStatus.NOT_LEADER if version.is_pending else AnswerStatus.REFUSED
-            query.on_answer(Answer(status, reason=version.reason(self.feature, HELD_QUERIES_SINCE)))
         else:
             self._begin(query)
 

@@ -17,7 +17,7 @@ from tfraft.store.numbers import MAX_INTEGER, parse_integer
 from tfraft.store.state.database import Database
 from tfraft.store.types.consumer_group import UNKNOWN, ConsumerGroup, Pending
 from tfraft.store.types.stream_ids import c_string, id_reply, parse_end, parse_id, parse_start, to_id, to_id_or_limit
-from tfraft.store.types.stream_value import StreamValue, awaited_in
+from tfraft.store.types.stream_value import StreamValue
 
 command = Declarations("stream")
 
@@ -161,7 +161,6 @@ def xgroup_destroy(database: Database, args: list[bytes]) -> bytes:
         return replies.integer(0)
     group = stream_for_change(database, key).groups.pop(name)
     database.free(group.dissolve())
-    database.shared.old_queues.end((database, key, awaited_in(name)))
     database.shared.waiters.signal((database.number, key))
     database.note(key, b"xgroup-destroy")
     return replies.integer(1)
