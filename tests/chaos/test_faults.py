@@ -7,11 +7,11 @@ from random import Random
 import pytest
 
 from tests.chaos.checked_runs import short_and_long
+from tfraft.terminal.progress import ProgressDisplay
 from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.faults import FAULTS, split_by_availability
 from tfraft.testing.chaos.plan import ChaosPlan, disks_for, random_options
 from tfraft.testing.chaos.run import run_chaos
-from tfraft.testing.load.progress import NoProgress
 
 uvloop = pytest.importorskip("uvloop", reason="needs Linux or macOS: Windows has no uvloop")
 
@@ -46,7 +46,7 @@ def test_replies_are_linearizable_under_each_group_of_faults(tmp_path: Path, gro
         disks=disks_for(faults),
     )
     with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-        result = runner.run(run_chaos(plan, tmp_path, NoProgress(), asyncio.Event()))
+        result = runner.run(run_chaos(plan, tmp_path, ProgressDisplay(), asyncio.Event()))
     assert [*result.broken, *linearizability_errors(result.operations)] == []
     assert result.injected_faults
     assert result.answered.total() >= 10 * seconds

@@ -223,9 +223,9 @@ def test_misspelt_field_is_reported_when_it_matters(tmp_path):
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
 def test_file_from_any_editor_gets_the_same_explanation(encoding, tmp_path):
-    code = changed("election", START, "1 / 0  # für §3.4")
+    code = changed("election", START, "1 / 0") + "# für §3.4\n"
     report = checked(tmp_path, "election", code, 0)
     expected = explained(tmp_path, "election", report)
     (tmp_path / "election.py").write_bytes(code.replace("\n", "\r\n").encode(encoding))

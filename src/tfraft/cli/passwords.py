@@ -46,7 +46,7 @@ def new_password(user: str) -> bytes:
 def _first_line(file: str, data: bytes) -> bytes:
     try:
         return as_utf8(data).split(b"\n", 1)[0].rstrip(b"\r")
-    except ValueError as error:
+    except SettingError as error:
         raise SettingError(f"{file} does not contain a password: {error}") from None
 
 
@@ -56,7 +56,7 @@ def _first_line_of_input() -> bytes:
     line = b""
     while b"\n" not in line:
         data = sys.stdin.buffer.readline()
-        line += text.feed(data)
+        line += text.feed(data, is_end=not data)
         if not data:
             break
     return line.split(b"\n", 1)[0].rstrip(b"\r")

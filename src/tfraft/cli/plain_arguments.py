@@ -18,7 +18,6 @@ WORDS: Final = frozenset(
         "auto|human|json",
         "tcp|grpc",
         "read|write|admin",
-        "[list|new|check|debug|hint|answer|run|grade|package]",
         "[list|show|run]",
         "all|none|LIST",
         "all|none|list|NAME,…",

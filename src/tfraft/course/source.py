@@ -6,15 +6,14 @@ code is missing, and no line should be marked.
 """
 
 import ast
-import json
 import warnings
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from functools import cached_property
-from importlib.util import decode_source
 from pathlib import Path
 from typing import Final
+
+from tfraft.user_text import text_of
 
 _MUTATING: Final = {"add", "append", "clear", "discard", "extend", "insert", "pop", "remove", "update"}
 """The methods that change a list, a set or a dict in place."""
@@ -24,14 +23,8 @@ _STATELESS: Final = {"NewType", "TypeVar", "auto", "field", "frozenset", "getLog
 
 
 def source_of(path: Path) -> str:
-    """The text of a Python file with LF as line ending, in whatever encoding an editor has saved it."""
-    data = path.read_bytes()
-    encoding: str = json.detect_encoding(data)
-    if encoding == "utf-8":
-        with suppress(SyntaxError, LookupError, UnicodeDecodeError):
-            return decode_source(data)
-        encoding = "cp1252"  # Older editors on Windows. Only comments and messages depend on the guess.
-    return data.decode(encoding, "replace").replace("\r\n", "\n").replace("\r", "\n")
+    """The text of a student's file. A character of another encoding is replaced: it is usually in a comment."""
+    return text_of(path.read_bytes(), "replace")
 
 
 def outline_of(path: Path) -> "Outline":

@@ -1,5 +1,6 @@
 """Opens the file of an import. Input that cannot be read twice, such as a pipe, is copied to a temporary file."""
 
+import codecs
 import gzip
 import os
 import zlib
@@ -12,7 +13,7 @@ from typing import IO, Final
 
 from tfraft.errors import DataError, MoveFailed, SettingError
 from tfraft.record import record
-from tfraft.user_text import UTF16_MARKS, Utf8Stream, has_byte_order_mark
+from tfraft.user_text import UTF16_MARKS, Utf8Stream
 
 _PIECE_BYTES: Final = 1024 * 1024
 _GZIP: Final = b"\x1f\x8b"
@@ -75,7 +76,7 @@ def open_source(path: str) -> Iterator[InputFile]:
         start = _start(file, 512)
         if start.startswith(UTF16_MARKS) and _size_of(file) % 2:
             raise DataError(f"{name} is cut off: it ends within a character of UTF-16")
-        if has_byte_order_mark(start):
+        if start.startswith((codecs.BOM_UTF8, *UTF16_MARKS)):
             file = _copy(_in_utf8(_pieces(file, name)), stack)
         for kind, (position, signature) in _PACKED.items():
             if start.startswith(signature, position) and not start.startswith((b"*", b"REDIS", b"VALKEY")):
@@ -136,8 +137,9 @@ def _unpacked(file: IO[bytes], name: str) -> Iterator[bytes]:
 
 def _in_utf8(pieces: Iterable[bytes]) -> Iterator[bytes]:
     text = Utf8Stream()
-    yield from map(text.feed, pieces)
-    yield text.feed(b"")
+    for piece in pieces:
+        yield text.feed(piece, is_end=False)
+    yield text.feed(b"", is_end=True)
 
 
 def _start(file: IO[bytes], size_bytes: int) -> bytes:

@@ -13,6 +13,7 @@ from tfraft.adapters.state.files import as_data_error, temporary_of
 from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.adapters.state.lock import LOCK_NAME
 from tfraft.errors import DataError, ForeignData
+from tfraft.user_text import text_of
 
 T = TypeVar("T")
 
@@ -36,7 +37,7 @@ def parse_fields(text: bytes, name: str, type_: type[T], newest_format: int) -> 
 
     Raises `CorruptState`, which names the line or the field, and `ForeignData` for a newer format."""
     try:
-        fields = tomllib.loads(text.decode("utf-8-sig"))
+        fields = tomllib.loads(text_of(text))
     except ValueError as error:  # UTF-8 and TOML errors.
         refuse_damaged(name, str(error))
     stored_format = fields.get("format")

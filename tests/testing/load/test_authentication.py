@@ -11,8 +11,8 @@ from tests.support.recorder import run
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.errors import CommandError, Unavailable
+from tfraft.terminal.progress import ProgressDisplay
 from tfraft.testing.load.plan import LoadPlan
-from tfraft.testing.load.progress import NoProgress
 from tfraft.testing.load.run import LoadResult, StopRequests, run_load
 from tfraft.testing.load.statistics import document_of
 
@@ -23,7 +23,7 @@ def test_benchmark_authenticates_each_connection(tmp_path: Path, monkeypatch: py
 
     async def load(port: int, credentials: Credentials) -> LoadResult:
         plan = LoadPlan((f"127.0.0.1:{port}",), clients=3, keys=9, duration_s=0.2, fill=True, credentials=credentials)
-        return await run_load(plan, NoProgress(), StopRequests())
+        return await run_load(plan, ProgressDisplay(), StopRequests())
 
     async def story() -> None:
         ca = str(tmp_path / "n1-ca.crt")

@@ -4,8 +4,8 @@ import asyncio
 
 from tests.support.cluster_lab import leader_after, leader_of, until
 from tfraft.clusters.local.memory import MemoryCluster
+from tfraft.terminal.progress import ProgressDisplay
 from tfraft.testing.load.plan import LoadPlan
-from tfraft.testing.load.progress import NoProgress
 from tfraft.testing.load.run import StopRequests, run_load
 
 
@@ -20,7 +20,7 @@ async def test_killed_leader_causes_errors_and_the_benchmark_continues() -> None
             duration_s=3600,
         )
         interrupts = StopRequests()
-        load = asyncio.create_task(run_load(plan, NoProgress(), interrupts))
+        load = asyncio.create_task(run_load(plan, ProgressDisplay(), interrupts))
         await writes_continue(cluster)
         old, term = leader_of(cluster)
         await cluster.kill_node(old)

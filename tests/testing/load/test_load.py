@@ -9,8 +9,8 @@ from tests.support.recorder import eventually
 from tests.support.systems import TAKES_SECONDS
 from tests.testing.load.fake_redis import DROP, SILENCE, FakeRedis, closed_port
 from tfraft.errors import CommandError, Unavailable
+from tfraft.terminal.progress import ProgressDisplay
 from tfraft.testing.load.plan import LoadPlan
-from tfraft.testing.load.progress import NoProgress
 from tfraft.testing.load.run import LoadResult, StopRequests, run_load
 
 pytestmark = TAKES_SECONDS
@@ -21,7 +21,7 @@ def load(plan: LoadPlan, until: Callable[[], bool] = lambda: False, *, interrupt
 
     async def story() -> LoadResult:
         interrupts = StopRequests()
-        task = asyncio.create_task(run_load(plan, NoProgress(), interrupts))
+        task = asyncio.create_task(run_load(plan, ProgressDisplay(), interrupts))
         async with asyncio.timeout(60):
             await eventually(lambda: task.done() or until())
             for _ in range(interrupting):
@@ -153,7 +153,7 @@ def test_load_lasts_for_its_duration_although_timers_run_early() -> None:
 
     async def story(plan: LoadPlan) -> LoadResult:
         asyncio.get_running_loop()._clock_resolution = 0.1
-        return await run_load(plan, NoProgress(), StopRequests())
+        return await run_load(plan, ProgressDisplay(), StopRequests())
 
     with FakeRedis() as fake:
         assert asyncio.run(story(small(fake, duration_s=0.2))).elapsed_s >= 0.2

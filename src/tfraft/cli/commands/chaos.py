@@ -20,6 +20,7 @@ from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.errors import SettingError
 from tfraft.server.config.user_paths import as_argument
+from tfraft.terminal.progress import ProgressDisplay
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.faults import FAULTS, selected_faults, split_by_availability
@@ -27,7 +28,6 @@ from tfraft.testing.chaos.plan import ChaosPlan, ChaosResult, disks_for, random_
 from tfraft.testing.chaos.report import document_of, lines_of, page_of
 from tfraft.testing.chaos.run import run_chaos
 from tfraft.testing.judge.history_files import write_history
-from tfraft.testing.load.progress import progress_on_stderr
 
 EPILOG = """
 \b
@@ -117,7 +117,7 @@ def chaos(plan: ChaosPlan, skipped: Mapping[str, str], page: Path | None, *, as_
                 signal.raise_signal(signal.SIGTERM)
             ending.set()
 
-        with progress_on_stderr() as progress, signals.interrupt_calls(interrupt):
+        with ProgressDisplay() as progress, signals.interrupt_calls(interrupt):
             results.append(await run_chaos(plan, directory, progress, ending))
         return ExitCode.INTERRUPTED if ending.is_set() else ExitCode.OK
 

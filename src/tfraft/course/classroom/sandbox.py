@@ -21,11 +21,12 @@ from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Final
 
 import msgspec
+import webencodings
 
 from tfraft.course.classroom.toolchains import Toolchain, search_path
 from tfraft.record import record
 
-_PACKAGES: Final = (Path(__file__).parents[2], Path(msgspec.__file__).parent)
+_PACKAGES: Final = (Path(__file__).parents[2], Path(msgspec.__file__).parent, Path(webencodings.__file__).parent)
 _NOBODY: Final = 65534
 """The user id and group id of `nobody`."""
 _TRIAL_TIMEOUT_S: Final = 60.0

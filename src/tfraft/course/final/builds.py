@@ -4,7 +4,6 @@ A student's folder often has more than one program: a copy such as node_old.go, 
 beside the node is compiled with it only if it declares nothing that the node has already, including `main`.
 """
 
-import json
 import re
 from collections.abc import Mapping
 from pathlib import PurePath
@@ -13,6 +12,7 @@ from typing import Final
 from tfraft.course.final.languages import GO, Language
 from tfraft.record import record
 from tfraft.system.shell import PROGRAM_SUFFIX
+from tfraft.user_text import as_utf8
 
 OUTPUT_FOLDER: Final = ".tf-raft-build"
 _QUICK_JAVA: Final = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
@@ -51,11 +51,8 @@ class SourceOutline:
 
 
 def in_utf8(data: bytes) -> bytes:
-    """A source file in UTF-8 without a byte order mark, in whatever encoding an editor has saved it."""
-    try:
-        return data.decode(json.detect_encoding(data)).encode()
-    except UnicodeError:
-        return data.decode("cp1252", "replace").encode()
+    """A source file in UTF-8 without a byte order mark. A character of another encoding is replaced."""
+    return as_utf8(data).decode(errors="replace").encode()
 
 
 def declarations_in(language: Language, data: bytes) -> SourceOutline:

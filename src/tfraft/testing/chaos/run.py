@@ -9,6 +9,7 @@ from random import Random
 from typing import Any, Final
 
 from tfraft.errors import Unavailable
+from tfraft.terminal.progress import ProgressDisplay
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
 from tfraft.testing.chaos.checks import differences
 from tfraft.testing.chaos.clients import client_of
@@ -17,7 +18,6 @@ from tfraft.testing.chaos.operations import ChaosOperation, reads_of_epoch
 from tfraft.testing.chaos.plan import RECOVERY_S, ChaosPlan, ChaosResult
 from tfraft.testing.chaos.reply_outcome import Execution, outcome_of
 from tfraft.testing.chaos.run_recorder import RunRecorder
-from tfraft.testing.load.progress import ProgressDisplay
 from tfraft.testing.load.redis_connection import RedisConnection, connect
 from tfraft.testing.load.workload import pack_request
 
@@ -40,7 +40,7 @@ async def run_chaos(
             group.create_task(nemesis.run())
             group.create_task(stop_after_duration(plan, nemesis, recorder, progress, stop_requested))
 
-    progress.begin("founding", 1)
+    progress.show("founding")
     result = await run_scenario(plan, directory, scenario)
     return replace(result, interrupted=stop_requested.is_set())
 
@@ -107,11 +107,10 @@ async def stop_after_duration(
     plan: ChaosPlan, nemesis: Nemesis, recorder: RunRecorder, progress: ProgressDisplay, stop_requested: asyncio.Event
 ) -> None:
     """Stop `nemesis` after the planned time or when `stop_requested` is set; show the progress until then."""
-    progress.begin("breaking", plan.duration_s)
     while recorder.now() < plan.duration_s and not stop_requested.is_set():
         active = " ".join(nemesis.active) or "nothing"
         done = f"{recorder.answered.total():,} operations, {len(recorder.injected_faults)} faults"
-        progress.show(recorder.now(), f"{done}, now {active}")
+        progress.show(f"breaking · {done}, now {active}", recorder.now(), plan.duration_s)
         await asyncio.sleep(PROGRESS_INTERVAL_S)
     nemesis.stop()
 

@@ -13,11 +13,11 @@ import hiredis
 
 from tfraft.errors import Unavailable
 from tfraft.record import record
+from tfraft.terminal.progress import ProgressDisplay
 from tfraft.terminal.streams import print_to_stderr
 from tfraft.testing.load.client import CONNECT_WAIT_S, Load, LoadClient
 from tfraft.testing.load.load_counts import LoadCounts, width_for
 from tfraft.testing.load.plan import LoadPlan
-from tfraft.testing.load.progress import ProgressDisplay
 from tfraft.testing.load.redis_connection import RedisConnection, check_server, connect
 from tfraft.testing.load.request_schedule import ClosedLoop, OpenLoop, RequestSchedule
 from tfraft.testing.load.workload import LoadRequests, pack_request
@@ -75,8 +75,7 @@ async def run_load(plan: LoadPlan, progress: ProgressDisplay, interrupts: StopRe
     await _check_servers(plan)
     workload = LoadRequests(plan, Random())
     if plan.fill:
-        progress.begin("filling", plan.keys)
-        await _run_until(interrupts.first, fill(plan, workload, _progress_counter(progress)))
+        await _run_until(interrupts.first, fill(plan, workload, _progress_counter(progress, "filling", plan.keys)))
     result = await _measure(plan, workload, progress, interrupts)
     if plan.keep or not workload.written:
         return replace(result, keys_left=workload.written)
@@ -111,7 +110,7 @@ async def _measure(
         handshake.insert(0, pack_request("AUTH", login.name, login.password))
     load = Load(schedule, workload, counts, plan.pipeline, handshake, plan.credentials)
     clients = [LoadClient(load, plan.addresses, number) for number in range(plan.clients)]
-    progress.begin("connecting", plan.clients)
+    progress.show("connecting", at_once=True)
     await _run_until(interrupts.first, _connect(clients))
     began_at_s = time()
     began_s = perf_counter()
@@ -169,7 +168,6 @@ async def _tick(schedule: RequestSchedule) -> None:
 
 
 async def _show(progress: ProgressDisplay, plan: LoadPlan, counts: LoadCounts) -> None:
-    progress.begin("loading", plan.duration_s)
     samples: deque[tuple[float, int]] = deque(maxlen=_UPDATES_PER_S + 1)  # The last second.
     while True:
         now_s = perf_counter()
@@ -178,7 +176,8 @@ async def _show(progress: ProgressDisplay, plan: LoadPlan, counts: LoadCounts) -
         requests = counts.requests
         errors = f" · {counts.errors.total():,} errors" if counts.errors else ""
         rate = (requests - earlier_requests) / (now_s - earlier_s) if now_s > earlier_s else 0
-        progress.show(min(now_s - counts.began_s, plan.duration_s), f"{rate:,.0f}/s · {requests:,} requests{errors}")
+        text = f"loading · {rate:,.0f}/s · {requests:,} requests{errors}"
+        progress.show(text, now_s - counts.began_s, plan.duration_s, at_once=True)
         await asyncio.sleep(1 / _UPDATES_PER_S)
 
 
@@ -199,14 +198,13 @@ async def _clean_up(
 ) -> int:
     """Remove all written keys; returns the number of keys that may be left."""
     left = workload.written
-    show_progress = _progress_counter(progress)
+    show_progress = _progress_counter(progress, "removing its keys", left)
 
     def on_progress(keys: int) -> None:
         nonlocal left
         left -= keys
         show_progress(keys)
 
-    progress.begin("removing its keys", left)
     try:
         await _run_until(interrupted, remove_keys(plan, workload, on_progress))
     except Unavailable as error:
@@ -214,14 +212,15 @@ async def _clean_up(
     return left
 
 
-def _progress_counter(progress: ProgressDisplay) -> Callable[[int], None]:
+def _progress_counter(progress: ProgressDisplay, what: str, total: int) -> Callable[[int], None]:
     """A function that adds up the numbers it receives, and shows the sum."""
     done = 0
+    progress.show(what, done, total, at_once=True)
 
     def on_progress(keys: int) -> None:
         nonlocal done
         done += keys
-        progress.show(done)
+        progress.show(what, done, total)
 
     return on_progress
 

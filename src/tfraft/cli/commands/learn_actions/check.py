@@ -14,7 +14,6 @@ from tfraft.cli.commands.learn_actions.results import failure_lines, result_valu
 from tfraft.cli.commands.learn_actions.student_code import StudentCode, code_of
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
-from tfraft.cli.output.status_line import StatusLine
 from tfraft.cli.signals import exit_once, handling_signals
 from tfraft.course.check import Report
 from tfraft.course.check_process import check_apart
@@ -36,6 +35,7 @@ from tfraft.course.tried import meaning_of_a_pass
 from tfraft.errors import SettingError
 from tfraft.record import record
 from tfraft.system.shell import quoted
+from tfraft.terminal.progress import ProgressDisplay
 
 
 @record
@@ -43,14 +43,14 @@ class CheckOptions:
     """The options of the command line that choose what is checked, and how the result is shown."""
 
     secret: str | None
-    trace: str | None
-    replay: bool
-    scene: str | None
-    verbose: bool
-    save_input: str | None
-    server: str | None
-    snapshots: bool
-    as_json: bool
+    trace: str | None = None
+    replay: bool = False
+    scene: str | None = None
+    verbose: bool = False
+    save_input: str | None = None
+    server: str | None = None
+    snapshots: bool = False
+    as_json: bool = False
     time_limit_s: int | None = None
     moves: str | None = None
     http_hosts: tuple[str, ...] = ()
@@ -61,27 +61,14 @@ class CheckOptions:
         """Whether an option shows or saves the run that has failed."""
         return self.verbose or self.replay or self.trace is not None or self.save_input is not None
 
-    def require_valid(self, what: str, step: str | None) -> None:
-        """Raises SettingError for an option that this action would ignore."""
-        if self.trace is not None and what != "check":
-            raise SettingError("--trace is only for check   (tf-raft learn check STEP --trace FILE)")
-        if self.replay and (what != "check" or self.as_json):
-            raise SettingError("--replay is only for check, without --json   (tf-raft learn check STEP --replay)")
+    def require_valid(self, step: AnyStep) -> None:
+        """Raises SettingError for an option that would be ignored."""
+        if self.replay and self.as_json:
+            raise SettingError("--replay opens a browser, so omit --json")
         if self.time_limit_s is not None and self.time_limit_s < 1:
             raise SettingError("--time-limit takes at least 1 s")
-        is_node = (step or "").lower() == NODE.name
-        if what == "debug" and (not is_node or self.as_json):
-            raise SettingError("debug is for the step node, without --json   (tf-raft learn check STEP --replay)")
-        for option, is_given, actions in (
-            ("--scene", self.scene is not None, ("check", "debug")),
-            ("--moves", self.moves is not None, ("check", "debug")),
-            ("--verbose", self.verbose, ("check",)),
-            ("--save-input", self.save_input is not None, ("check",)),
-            ("--snapshots", self.snapshots, ("check", "debug", "grade")),
-        ):
-            if is_given and not (is_node and what in actions):
-                commands = " and ".join(f"{action} node" for action in actions)
-                raise SettingError(f"{option} is only for {commands}")
+        if step.name != NODE.name and any((self.scene, self.moves, self.verbose, self.save_input, self.snapshots)):
+            raise SettingError("--scene, --moves, --verbose, --save-input and --snapshots are only for the step node")
         others = (self.scene, self.secret, self.trace, self.save_input)
         if self.moves is not None and (self.replay or any(value is not None for value in others)):
             raise SettingError("--moves has its own run, so omit --scene, --secret, --trace, --replay and --save-input")
@@ -157,7 +144,7 @@ def _remember_verdict(step: AnyStep, code: StudentCode, checked: dict[str, str],
 
 def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, options: CheckOptions) -> Report:
     """Play all scenes of the step and its random clusters, and show the progress of the search for failures."""
-    status = StatusLine()
+    status = ProgressDisplay(is_logged=True)
 
     def show(progress: str) -> None:
         if not options.as_json:

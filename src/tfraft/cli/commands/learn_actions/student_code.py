@@ -92,11 +92,8 @@ def code_of(what: str, step: AnyStep, file: str | None, command: str | None, bui
     """The code that the arguments name. The default for the step node is node.py, node.js, node.go or Node.java."""
     path = Path(file or f"{step.name}.py")
     if command is not None:
-        replaces_file = what in ("check", "debug", "run") and file is None
-        if step is not NODE or not (replaces_file or what == "grade"):
-            raise SettingError(
-                "--command takes the place of a file in check, debug and run node, and is for grade node"
-            )
+        if step is not NODE or (file is not None and what != "grade"):
+            raise SettingError("--command is only for the step node, and takes the place of its file")
         return _with_command(path, command, build)
     if build is not None:
         raise SettingError('--build needs --command   (--build "go build -o node ." --command ./node)')
