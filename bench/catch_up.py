@@ -27,7 +27,7 @@ from bench.mixed import Connect, etcd_client
 from bench.relays import Link, Relays, running_relays
 from bench.rivals import Etcd, TfRaft, free_ports, running, until
 from bench.tables import machine
-from tfraft.record import record
+from tfraft.support.record import record
 
 VALUE_BYTES = 8_000
 WRITERS = 16

@@ -13,7 +13,7 @@ from threading import Thread
 
 from playwright.sync_api import Page, sync_playwright
 
-from tests.dashboard.chromium import QUIET
+from tests.tools.dashboard.chromium import QUIET
 from website.build import SiteFiles
 
 PATIENCE_MS = 300_000

@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from time import perf_counter
 
 from bench.tables import show
-from tfraft.course.syllabus import SYLLABUS, AnyStep
+from tfraft.learn.course.syllabus import SYLLABUS, AnyStep
 
 
 def submission(step: AnyStep, number: int) -> str:

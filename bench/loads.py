@@ -14,7 +14,7 @@ from typing import Any
 from urllib.request import Request, urlopen
 
 from bench.tables import percentile
-from tfraft.record import record
+from tfraft.support.record import record
 
 KEYS = 100_000
 VALUE_BYTES = 100

@@ -13,7 +13,7 @@ from time import perf_counter, sleep
 
 from bench.loads import VALUE_BYTES, Figure, Load, protobuf_field
 from bench.tables import percentile
-from tfraft.record import record
+from tfraft.support.record import record
 
 READ_KEY = b"read"
 WRITTEN_KEY = b"written"

@@ -43,7 +43,7 @@ from tfraft import (
 )
 from tfraft.server.config.addresses import host_of, port_of
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
-from tfraft.testing.load.workload import pack_request
+from tfraft.tools.bench.workload import pack_request
 
 WORKLOADS = ("method", "script", "built-in", "narrow-link")
 BURSTS = ("bulk-load", "subscribers")

@@ -14,7 +14,7 @@ from time import perf_counter
 from bench.tables import percentile, show, summary
 from tfraft import EventKind, MemoryCluster, TcpCluster
 from tfraft.core.requests import AnswerStatus, TransferLeadership
-from tfraft.record import record
+from tfraft.support.record import record
 
 WRITERS = 8
 BETWEEN_S = 0.2

@@ -7,10 +7,7 @@ import asyncio
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tfraft import TcpCluster
-from tfraft.adapters.state.backup_places import place_of
-from tfraft.clusters.backup import take_backup
-from tfraft.clusters.restoring import restore
+from tfraft import TcpCluster, place_of, restore, take_backup
 
 
 async def main(directory: Path) -> None:

@@ -11,7 +11,7 @@ from typing import Final
 
 from markdown_it import MarkdownIt
 
-from tfraft.lessons.page import TAB
+from tfraft.learn.lessons.page import TAB
 
 TUTORIAL: Final = Path(__file__).parents[1] / "docs" / "tutorial"
 EXCERPTS: Final = TAB / "guide" / "lessons.json"

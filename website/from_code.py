@@ -89,7 +89,7 @@ def references() -> Iterator[str]:
 
 
 def lessons() -> Iterator[str]:
-    """The lessons of the tutorial. Its first page has a visible list of them already."""
+    """The lessons for a terminal. Their page has a visible list of them already."""
     yield from toctree(sorted(f"docs/tutorial/{path.stem}" for path in (ROOT / "docs" / "tutorial").glob("[0-9]*.md")))
 
 
@@ -103,6 +103,6 @@ def toctree(pages: list[str], caption: str = "") -> Iterator[str]:
 
 NAVIGATION: Final[dict[str, Callable[[], Iterator[str]]]] = {
     "website/index": tree,
-    "docs/tutorial/index": lessons,
+    "docs/lessons": lessons,
     "docs/reference/index": references,
 }

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from inspect import cleandoc
 from typing import Any
 
-from tfraft.dashboard.openapi import description
+from tfraft.tools.dashboard.openapi import description
 
 
 def http_api() -> Iterator[str]:

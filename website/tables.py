@@ -6,14 +6,14 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.cli.commands.museum import seeds_text
-from tfraft.dashboard.metrics import METRICS, PREFIX
+from tfraft.learn.museum.bug_search import load_known
+from tfraft.learn.museum.registry import CHAPTERS
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.server.config.settings import SETTINGS
 from tfraft.store.command import Command, Group
 from tfraft.store.registry import COMMANDS
-from tfraft.testing.museum.bug_search import load_known
-from tfraft.testing.museum.registry import CHAPTERS
+from tfraft.tools.dashboard.metrics import METRICS, PREFIX
 
 HEADINGS: Final[dict[Group, str]] = {
     "string": "Strings",

@@ -40,7 +40,7 @@ jobs:
       - run: make test PYTHON=python
         env:
           PIP_ONLY_BINARY: ":all:" # The install must need no compiler.
-      - run: make test PYTHON=python ARGS=tests/systems
+      - run: make test PYTHON=python ARGS=tests/whole/systems
 
   linux:
     runs-on: ubuntu-24.04
@@ -90,4 +90,4 @@ jobs:
           python-version: ${{ matrix.python }}
       # .ci/windows has the same two commands.
       - run: .\make.cmd test
-      - run: .\make.cmd test tests/systems tests/contracts -m "(process or slow or ci) and not campaign"
+      - run: .\make.cmd test tests/whole/systems tests/testing/contracts -m "(process or slow or ci) and not campaign"

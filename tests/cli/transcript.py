@@ -9,7 +9,7 @@ from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session import Result, UserSession
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.table import VERBS
-from tfraft.terminal.style import Style
+from tfraft.support.terminal.style import Style
 
 _TIMES = re.compile(r" +[0-9.]+ ms$", re.MULTILINE)
 

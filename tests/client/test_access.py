@@ -12,7 +12,7 @@ from tests.support.people import cheap, password_of, users, users_file
 from tfraft import Refused, Unavailable, aconnect
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
-from tfraft.security.rank import Rank
+from tfraft.adapters.security.rank import Rank
 from tfraft.server.access import Guards
 
 

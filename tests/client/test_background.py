@@ -17,7 +17,7 @@ from tests.support.systems import needs_linux
 from tfraft.adapters.network.lookups import look_up
 from tfraft.adapters.network.sockets import connect_socket
 from tfraft.client.background import BackgroundLoop
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 
 async def current_task():

@@ -45,7 +45,7 @@ with tfraft.{}.blocking() as cluster:
 """
 BACKUP = """
 from tfraft.adapters.state.backup_places import place_of
-from tfraft.clusters.backup import take_backup
+from tfraft import take_backup
 
 async def main():
     async with node(), await tfraft.aconnect(ADDRESS, timeout_s=WAIT) as client:

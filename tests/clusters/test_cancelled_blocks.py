@@ -17,7 +17,7 @@ from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually, run
 from tests.support.systems import needs_unix
 from tfraft import ClusterClient, Dashboard, EmbeddedNode, MemoryCluster, Recording, Store, TcpCluster, aconnect
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 pytestmark = [pytest.mark.slow, needs_unix("counts descriptors")]
 

@@ -13,7 +13,7 @@ from tfraft import Consistency, aconnect, connect
 from tfraft.clusters.local.client_port import ClientPort
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import SettingError, TfRaftError, Unavailable
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 
 @asynccontextmanager

@@ -62,8 +62,8 @@ def test_error_for_a_damaged_cluster_file_names_the_file_and_the_place(old: str,
 
 
 def test_binary_cluster_file_is_reported_as_damaged() -> None:
-    with pytest.raises(CorruptState, match=r"cluster\.toml is damaged: .*utf-8.* position 0"):
-        decode(b"\xff\xfe", "cluster.toml")
+    with pytest.raises(CorruptState, match=r"cluster\.toml is damaged: .*not in UTF-8"):
+        decode(b"\xff\xff", "cluster.toml")
 
 
 def test_cluster_file_of_a_newer_format_is_refused_whatever_else_it_contains() -> None:

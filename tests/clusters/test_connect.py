@@ -17,7 +17,7 @@ from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.blocking import Client
 from tfraft.core.requests import AddServer, Consistency, RemoveServer
 from tfraft.errors import ClientClosed, CommandError, OutcomeUnknown, SettingError, Unavailable, WatchedKeyChanged
-from tfraft.system.node_loop import NodeLoop
+from tfraft.support.system.node_loop import NodeLoop
 
 pytestmark = TAKES_SECONDS
 

@@ -13,9 +13,9 @@ from tfraft import open_cluster
 from tfraft.clusters import health
 from tfraft.clusters.local.client_port import ClientPort
 from tfraft.clusters.local.fork import Fork
-from tfraft.doctor.facts_from_cluster import facts_of
-from tfraft.doctor.rules import examine
 from tfraft.errors import Refused, SettingError, Unavailable
+from tfraft.tools.doctor.facts_from_cluster import facts_of
+from tfraft.tools.doctor.rules import examine
 
 pytestmark = TAKES_SECONDS
 

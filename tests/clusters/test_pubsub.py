@@ -2,8 +2,8 @@
 
 from contextlib import AsyncExitStack
 
-from tests.process.redis_client import redis_client
 from tests.support.cluster_lab import BOTH_KINDS, make
+from tests.whole.process.redis_client import redis_client
 
 
 @BOTH_KINDS

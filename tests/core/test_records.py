@@ -2,7 +2,7 @@
 
 from dataclasses import field, replace
 
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 @record

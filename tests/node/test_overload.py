@@ -16,10 +16,10 @@ from tfraft.client.sending.write import Write
 from tfraft.client.settings import CallSettings
 from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import ClientRequest
-from tfraft.doctor.facts import Facts
-from tfraft.doctor.rules import examine
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.store.transactions import join_commands
+from tfraft.tools.doctor.facts import Facts
+from tfraft.tools.doctor.rules import examine
 
 pytestmark = TAKES_SECONDS
 

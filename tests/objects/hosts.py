@@ -4,9 +4,6 @@ from functools import partial
 from itertools import count
 
 from tfraft import CommandError
-from tfraft.doctor.class_check import MigrationLimits, check_class
-from tfraft.doctor.object_copy import ObjectCopy
-from tfraft.doctor.object_values import describe_on_server
 from tfraft.objects.calls import RemoteBacking
 from tfraft.objects.definition import type_of
 from tfraft.objects.deploys.needs import DECLINED, Search
@@ -14,6 +11,9 @@ from tfraft.objects.runner import MethodRunner
 from tfraft.store import codec, replies
 from tfraft.store.state.database import Database
 from tfraft.store.types.values import HashValue
+from tfraft.tools.check_class.class_check import MigrationLimits, check_class
+from tfraft.tools.check_class.object_copy import ObjectCopy
+from tfraft.tools.check_class.object_values import describe_on_server
 
 LIMITS = MigrationLimits(time_s=60, effect_bytes=1_000_000)
 

@@ -12,7 +12,7 @@ from tests.objects.generated_classes import SHELVES, faulty_version, first_versi
 from tests.objects.hosts import Hosts
 from tests.support.systems import TAKES_SECONDS
 from tfraft import Refused, ResultUnknown, TypeMismatch
-from tfraft.doctor.class_check import DeployVerdict
+from tfraft.tools.check_class.class_check import DeployVerdict
 
 pytestmark = TAKES_SECONDS
 

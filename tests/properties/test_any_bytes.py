@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.fuzz.readers import READERS
+from tests.project.fuzz.readers import READERS
 from tests.support.systems import TAKES_SECONDS
 
 pytestmark = TAKES_SECONDS

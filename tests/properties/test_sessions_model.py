@@ -6,10 +6,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.support.systems import takes_long
-from tfraft.record import record
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import OutcomeKind
 from tfraft.store.sessions import Sessions
+from tfraft.support.record import record
 
 # Few clients and numbers, so that requests affect each other. Most times are early, so that some sessions remain.
 TIMES = st.integers(0, 5) | st.integers(0, 60)

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.systems import TAKES_SECONDS
-from tests.upgrade.releases import has_changed_format
+from tests.whole.upgrade.releases import has_changed_format
 from tfraft.adapters.network.wire import entries as wire_entries
 from tfraft.adapters.network.wire.entries import unpack_configuration
 from tfraft.adapters.network.wire.messages import (
@@ -370,7 +370,7 @@ def test_the_encoding_of_messages_is_stable() -> None:
         if has_changed_format(data):
             assert encode(message) != data, "remove this message from CHANGED_MESSAGES"
         else:
-            assert encode(message) == data, 'older servers cannot read this; see "Changing Raft" in CONTRIBUTING.md'
+            assert encode(message) == data, "older servers cannot read this; see docs/changing-raft.md"
 
 
 def test_a_big_endian_machine_writes_the_same_bytes(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,6 +1,7 @@
 """A request that ends without a reply is the last one of its connection.
 
-`tests/differential/test_whole_connections.py` compares the ends of waits with Redis; these are the other cases."""
+`tests/whole/differential/test_whole_connections.py` compares the ends of waits with Redis.
+These are the other cases."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""Publish and subscribe on one server. `tests/differential` compares the replies with Redis."""
+"""Publish and subscribe on one server. `tests/whole/differential` compares the replies with Redis."""
 
 import asyncio
 

@@ -8,9 +8,9 @@ import pytest
 
 from tests.scenarios.stories import STORIES, contents, explanations, trace_of
 from tests.support.project import SOURCE
-from tfraft.lessons.page import lessons_page
+from tfraft.learn.lessons.page import lessons_page
 
-FOLDER = SOURCE / "dashboard" / "static" / "stories"
+FOLDER = SOURCE / "tools" / "dashboard" / "static" / "stories"
 ADVICE = "update the stories: make test ARGS='tests/scenarios --rewrite'"
 
 

@@ -15,21 +15,21 @@ from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import connector
 from tfraft.adapters.network.tcp.starting import StartingServer
+from tfraft.adapters.security.authority import Authority
+from tfraft.adapters.security.login import Login
+from tfraft.adapters.security.tls import Tls
 from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.clusters.cluster import NodeState
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.configuration import Configuration
-from tfraft.doctor.facts_from_addresses import FactCollector
-from tfraft.doctor.facts_from_cluster import facts_of
-from tfraft.doctor.quorum import working_voters
-from tfraft.doctor.rules import examine
-from tfraft.security.authority import Authority
-from tfraft.security.login import Login
-from tfraft.security.tls import Tls
 from tfraft.server.access import NO_GUARDS
 from tfraft.server.node_host import HostSettings, start_hosted_node
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
+from tfraft.tools.doctor.facts_from_addresses import FactCollector
+from tfraft.tools.doctor.facts_from_cluster import facts_of
+from tfraft.tools.doctor.quorum import working_voters
+from tfraft.tools.doctor.rules import examine
 
 pytestmark = pytest.mark.ci
 

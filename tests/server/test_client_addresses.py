@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from tfraft.doctor.facts import Facts
-from tfraft.doctor.setup import closed_redis_port, wrong_setup
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.server.health.cluster_status import ClusterStatus
+from tfraft.tools.doctor.facts import Facts
+from tfraft.tools.doctor.setup import closed_redis_port, wrong_setup
 
 VOTERS = {"n1": "10.0.0.1:7001", "n2": "10.0.0.2:7001", "n3": "10.0.0.3:7001"}
 ALL = "10.0.0.1,10.0.0.2,10.0.0.3"

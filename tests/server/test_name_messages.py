@@ -23,7 +23,7 @@ from tfraft.server.link_checks import check_links, warn_of_local_names
 from tfraft.server.node_host import HostSettings
 from tfraft.server.serve import open_directory, run_server
 from tfraft.server.shutdown import Lifetime
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 pytestmark = TAKES_SECONDS
 

@@ -6,12 +6,12 @@ import pytest
 
 from tests.clusters.stored import FOUNDING, LOG, stored
 from tests.support.systems import needs_unix
-from tfraft.backup.recover import Recovery
 from tfraft.cli.commands.user import edit_users
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
 from tfraft.server.certificate_files import CertificateFiles
 from tfraft.server.server_directory import ServerDirectory
+from tfraft.tools.backup.recover import Recovery
 
 as_root = pytest.mark.skipif(not hasattr(os, "geteuid") or os.geteuid() != 0, reason="only root gives files away")
 SERVER = 61_234

@@ -5,10 +5,10 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from tests.support.cluster_lab import make, run
-from tfraft.doctor.facts_from_cluster import facts_of
-from tfraft.doctor.quorum import down
 from tfraft.server import replay_pauses
 from tfraft.server.replay_pauses import ReplayPauses
+from tfraft.tools.doctor.facts_from_cluster import facts_of
+from tfraft.tools.doctor.quorum import down
 
 
 def test_other_work_gets_many_iterations_of_the_loop_after_a_slow_turn(monkeypatch):

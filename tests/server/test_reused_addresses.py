@@ -24,7 +24,7 @@ from tfraft.server.config.transports import Transport
 from tfraft.server.health import survey
 from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.store import codec
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 pytestmark = [*TAKES_SECONDS, needs_linux("127.0.0.2")]
 

@@ -18,11 +18,9 @@ from tests.support.servers import server
 from tests.support.systems import TAKES_SECONDS, needs_unix
 from tfraft.adapters.network.access import trust_watch
 from tfraft.adapters.network.listening import listen
+from tfraft.adapters.security.rank import Rank
 from tfraft.adapters.state.worker import BoundedCall
-from tfraft.doctor.facts import Facts
-from tfraft.doctor.setup import wrong_setup
 from tfraft.node.reporting.status import NodeStatus
-from tfraft.security.rank import Rank
 from tfraft.server.access import Guards
 from tfraft.server.config.setting_sources import read_settings
 from tfraft.server.config.settings import ServeSettings
@@ -32,6 +30,8 @@ from tfraft.server.health.setup_checks import SHARED_REDIS_SETTINGS, SHARED_SETT
 from tfraft.server.moved_members import MovedMembers
 from tfraft.server.node_storage import StateKind, state_file
 from tfraft.server.server_directory import ServerDirectory
+from tfraft.tools.doctor.facts import Facts
+from tfraft.tools.doctor.setup import wrong_setup
 
 pytestmark = TAKES_SECONDS
 

@@ -18,8 +18,6 @@ from tfraft.adapters.state.wal.manager import WalStateManager
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
-from tfraft.doctor.facts_from_addresses import FactCollector
-from tfraft.doctor.rules import examine
 from tfraft.errors import Outvoted
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.node.settings import NodeSettings
@@ -32,6 +30,8 @@ from tfraft.server.health.state_check import (
 )
 from tfraft.server.node_storage import StateKind, create_storage
 from tfraft.store import codec
+from tfraft.tools.doctor.facts_from_addresses import FactCollector
+from tfraft.tools.doctor.rules import examine
 
 
 def statuses(**fingerprints: dict[int, str]) -> dict[str, NodeStatus]:

@@ -6,10 +6,10 @@ from threading import Barrier
 import pytest
 
 from tests.support.people import cheap, users_file
+from tfraft.adapters.security.passwords import hash_password
+from tfraft.adapters.security.rank import Rank
+from tfraft.adapters.security.users import User, read_users
 from tfraft.cli.commands.user import edit_users
-from tfraft.security.passwords import hash_password
-from tfraft.security.rank import Rank
-from tfraft.security.users import User, read_users
 
 NAMES = [f"user{number}" for number in range(8)]
 

@@ -11,7 +11,7 @@ import tfraft
 from tests.resp.resp_lab import Client, request
 from tests.support.cluster_lab import caught_up, make
 from tests.support.server_processes import CALM, Site
-from tests.upgrade.releases import last_release_before
+from tests.whole.upgrade.releases import last_release_before
 
 ADD = "return redis.call('INCR', 'n')"
 LIBRARY = "#!lua name=one\nredis.register_function('one', function() return 1 end)"

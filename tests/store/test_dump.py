@@ -1,4 +1,4 @@
-"""DUMP and RESTORE. `tests/differential/test_dump.py` copies values from and to a Redis."""
+"""DUMP and RESTORE. `tests/whole/differential/test_dump.py` copies values from and to a Redis."""
 
 from random import Random
 from struct import pack

@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 from functools import cache
 from pathlib import Path
 
-from tfraft.security.authority import Authority, KeyPair
-from tfraft.security.tls import Tls
+from tfraft.adapters.security.authority import Authority, KeyPair
+from tfraft.adapters.security.tls import Tls
 
 HERE = ("localhost", "127.0.0.1", "::1")
 DAYS = 365

@@ -1,14 +1,21 @@
-"""Follows the instructions of CONTRIBUTING.md in a copy of the package, or of the whole project."""
+"""Follows the instructions of the manual for contributors in a copy of the package, or of the whole project."""
 
+import os
 import re
+import runpy
 import shutil
+import sys
+from pathlib import Path
 from textwrap import dedent
+from unittest.mock import patch
 
 from tests.support.project import ROOT, SOURCE, from_root, project_files
 
 
-def section(heading, page="CONTRIBUTING.md"):
+def section(heading, page="docs/reference/recipes.md"):
     """The text below `heading`, up to the next heading of its level."""
+    if heading == "Changing Raft":
+        return (ROOT / "docs" / "changing-raft.md").read_text()
     return (ROOT / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
@@ -45,3 +52,15 @@ def copied_project(directory):
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(path, copy)
     return directory
+
+
+def lend_environment(project):
+    """Give a copy of the project the virtual environment of the tests, so that make installs nothing."""
+    venv = project / ".venv"
+    venv.mkdir()
+    for path in Path(sys.prefix).glob("[!.]*"):
+        (venv / path.name).symlink_to(path)
+    with patch.dict(os.environ, MAKE_VENV=".venv", MAKE_CONSTRAINTS="constraints.txt"):
+        stamp = runpy.run_path(str(project / "make.py"))["stamp"]()
+    for level in ("runtime", "test", "dev"):
+        (venv / f".{level}-ready").write_bytes(stamp)

@@ -19,7 +19,7 @@ from tfraft.node.service.equipment import Equipment
 from tfraft.node.settings import NodeSettings
 from tfraft.server.access import NO_GUARDS, Guards
 from tfraft.server.node_host import HostSettings, start_hosted_node
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 CLUSTER = "c" * 32
 CALM = RaftConfig(election_timeout_s=1.0, heartbeat_interval_s=0.03)

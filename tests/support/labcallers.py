@@ -14,7 +14,7 @@ from tfraft.core.requests import (
     RemoveServer,
     TransferLeadership,
 )
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 @record

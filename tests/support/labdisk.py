@@ -8,7 +8,7 @@ from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Envelope, Piece, Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.raft import Raft
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 @record

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from selectors import DefaultSelector
 from time import monotonic
 
-from tfraft.system.clocks import exact_s
+from tfraft.support.system.clocks import exact_s
 
 TURN_S = 0.0001
 """Lets timers expire in a loop that never waits."""

@@ -3,7 +3,7 @@
 import os
 import time
 
-from tfraft.system.files import lock
+from tfraft.support.system.files import lock
 
 LIMIT_S = 600
 PAUSE_S = 0.05

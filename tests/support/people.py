@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from tfraft.security import passwords
-from tfraft.security.passwords import hash_password
-from tfraft.security.rank import Rank
-from tfraft.security.users import User, Users, write_users
+from tfraft.adapters.security import passwords
+from tfraft.adapters.security.passwords import hash_password
+from tfraft.adapters.security.rank import Rank
+from tfraft.adapters.security.users import User, Users, write_users
 
 ROLES = {"rita": Rank.READ, "will": Rank.WRITE, "ada": Rank.ADMIN}
 

@@ -14,7 +14,7 @@ import redis
 from tests.support.programs import do_without
 from tests.support.project import ROOT
 from tests.support.server_processes import eventually
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 FAR_MS = 4_102_444_800_000
 

@@ -28,7 +28,7 @@ from tfraft.errors import TfRaftError
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.server.health.survey import Survey
 from tfraft.server.server_directory import SERVER_FILE, ServerDirectory, decode
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 CALM = "--election-timeout-s=10"
 """For tests in which the leader must stay the same. With the default, a pause of half a second causes an election."""

@@ -7,25 +7,24 @@ import pytest
 SUBJECTS = {
     "the rules of the dissertation": ("paper",),
     "the Raft core, its histories, and random inputs": ("core", "safety", "scenarios", "properties", "trace"),
-    "the key-value store and its commands": ("store", "differential"),
-    "networks and storage": ("adapters", "contracts"),
-    "nodes, servers and clusters": ("node", "server", "clusters", "security", "backup", "doctor", "upgrade"),
-    "Python and Redis clients, and replicated objects": ("client", "resp", "migrate", "objects", "embedded"),
-    "the simulator, the course and the dashboard": ("testing", "course", "dashboard"),
-    "from end to end: tf-raft start, with a killed leader": ("systems/test_start.py",),
-    "the command line and its prompt": ("cli", "terminal", "e2e"),
+    "the key-value store and its commands": ("store", "whole/differential"),
+    "networks and storage": ("adapters", "testing/contracts"),
+    "nodes, servers and clusters": ("node", "server", "clusters", "whole/upgrade"),
+    "Python and Redis clients, and replicated objects": ("client", "resp", "objects", "embedded"),
+    "the simulator, the course and the tools for operators": ("testing", "learn", "tools"),
+    "from end to end: tf-raft start, with a killed leader": ("whole/systems/test_start.py",),
+    "the command line and its prompt": ("cli", "whole/e2e"),
 }
 """The paths in `tests/` for each subject."""
-REST = "the manual, the tools, and the rest"
+REST = "the manual, the examples, and the rest"
 OUTCOMES = ("failed", "error", "skipped", "xfailed")
 TESTS_PER_DOT = 50
 
 
 def subject_of(test):
     path = test.partition("::")[0].removeprefix("tests/")
-    folder = path.partition("/")[0]
     for subject, paths in SUBJECTS.items():
-        if path in paths or folder in paths:
+        if any(f"{path}/".startswith(f"{start}/") for start in paths):
             return subject
     return REST
 

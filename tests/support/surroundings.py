@@ -2,7 +2,7 @@
 
 import os
 
-from tfraft.system.capacity import ROOT_VARIABLE
+from tfraft.support.system.capacity import ROOT_VARIABLE
 
 TERMINAL = ("COLUMNS", "LINES", "COLORTERM", "NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE", "PY_COLORS", "PYTHON_COLORS")
 SETTINGS = ("TFRAFT_", "OTEL_", "PROMPT_TOOLKIT_", "REDISCLI_", "NOTIFY_SOCKET", "WATCHDOG_", "STARTED_BY_MAKE")

@@ -48,9 +48,9 @@ def skip_module_on_windows(why):
 
 
 def environ_of(system, environ=os.environ):
-    """The environment for a process on "macOS". Linux imitates it: see `tests/systems/`."""
+    """The environment for a process on "macOS". Linux imitates it: see `tests/whole/systems/`."""
     if system == SYSTEM:
         return dict(environ)
     if SYSTEM != "Linux":
         pytest.skip(f"needs Linux or {system}")
-    return {**environ, "PYTHONPATH": str(ROOT / "tests" / "systems" / system.lower())}
+    return {**environ, "PYTHONPATH": str(ROOT / "tests" / "whole" / "systems" / system.lower())}

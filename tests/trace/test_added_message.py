@@ -8,7 +8,7 @@ import pytest
 # Tables are derived from `Message` on import, so this needs a process of its own.
 PROGRAM = """
 from tfraft.core import messages
-from tfraft.record import record
+from tfraft.support.record import record
 
 @record
 class Ping:

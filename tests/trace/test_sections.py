@@ -5,14 +5,14 @@ import re
 import pytest
 
 from tests.support.project import SOURCE
-from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.trace.sections import SECTIONS, TERMS, citation, sections_in, sections_of
 
 CITED = re.compile(r'"§([0-9.]+)(?: / §([0-9.]+))?"')
 
 
 def test_each_cited_section_has_an_explanation() -> None:
-    files = [*SOURCE.glob("trace/*.py"), *SOURCE.glob("node/**/*.py"), *SOURCE.glob("dashboard/static/text/*.js")]
+    files = [*SOURCE.glob("trace/*.py"), *SOURCE.glob("node/**/*.py"), *SOURCE.glob("tools/dashboard/static/text/*.js")]
     files = [file for file in files if file.name not in ("sections.py", "dissertation.js")]  # They cite the paper, too.
     cited = {number for file in files for pair in CITED.findall(file.read_text(encoding="utf-8")) for number in pair}
     assert cited - {""} <= SECTIONS.keys()

@@ -14,17 +14,17 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from tfraft.course.carry import continued_by
-from tfraft.course.final.symptoms import Milestone
-from tfraft.course.guidance import hints_for
-from tfraft.course.syllabus import SYLLABUS, AnyStep, milestones_of, seeds_of
+from tfraft.learn.course.carry import continued_by
+from tfraft.learn.course.final.symptoms import Milestone
+from tfraft.learn.course.guidance import hints_for
+from tfraft.learn.course.syllabus import SYLLABUS, AnyStep, milestones_of, seeds_of
 from website.course.task import task_and_code
 from website.frame import framed, replaced
 from website.licences import bundle_notices
 
 HERE: Final = Path(__file__).parent
 PAGE: Final = HERE / "page"
-STATIC: Final = HERE.parents[1] / "src" / "tfraft" / "dashboard" / "static"
+STATIC: Final = HERE.parents[1] / "src" / "tfraft" / "tools" / "dashboard" / "static"
 
 
 def build(site: Path, *, with_answers: bool = True) -> list[str]:

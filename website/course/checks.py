@@ -11,11 +11,11 @@ from typing import Any
 
 import msgspec
 
-from tfraft.course.carry import carry_code_over
-from tfraft.course.check import Report, explanation
-from tfraft.course.guidance import guidance_for, without_later_faults
-from tfraft.course.syllabus import AnyStep, check_step, seeds_of, step_named
-from tfraft.course.tried import meaning_of_a_pass
+from tfraft.learn.course.carry import carry_code_over
+from tfraft.learn.course.guidance import guidance_for, without_later_faults
+from tfraft.learn.course.steps.check import Report, explanation
+from tfraft.learn.course.syllabus import AnyStep, check_step, seeds_of, step_named
+from tfraft.learn.course.tried import meaning_of_a_pass
 
 Send = Callable[..., None]
 """Sends a message to the page: its kind, and values that JavaScript has, too."""

@@ -1,6 +1,6 @@
 """Builds the gallery: `python -m website.museum.build FOLDER`, beside the folder `live`, which plays the bugs.
 
-Topics, texts and pictures all come from the declarations in `tfraft.testing.museum`, so a new bug needs nothing here.
+Topics, texts and pictures all come from the declarations in `tfraft.learn.museum`, so a new bug needs nothing here.
 """
 
 import json
@@ -14,10 +14,10 @@ from typing import Any, Final
 
 from markdown_it import MarkdownIt
 
-from tfraft.lessons.runs import trace_of_bug
-from tfraft.testing.museum.exhibit import Chapter, Exhibit
-from tfraft.testing.museum.registry import CHAPTERS, EXHIBITS
-from tfraft.testing.museum.titles import title_of
+from tfraft.learn.lessons.runs import trace_of_bug
+from tfraft.learn.museum.exhibit import Chapter, Exhibit
+from tfraft.learn.museum.registry import CHAPTERS, EXHIBITS
+from tfraft.learn.museum.titles import title_of
 from tfraft.trace.sections import citation
 from website.frame import framed
 from website.museum.first_bugs import FIRST_BUGS

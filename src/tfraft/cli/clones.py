@@ -9,7 +9,7 @@ from pathlib import Path
 
 import tfraft
 from tfraft.errors import SettingError
-from tfraft.system.shell import quoted
+from tfraft.support.system.shell import quoted
 
 
 def require_code_of_clone() -> None:

@@ -15,7 +15,7 @@ from typing import Final
 from tfraft.cli import lock_guard
 from tfraft.cli.exit_codes import CANNOT_RUN, ExitCode
 from tfraft.client.locking.leases import AsyncLease
-from tfraft.system.own_process import environment_for_others
+from tfraft.support.system.own_process import environment_for_others
 
 _PASSED_ON: Final = (SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH)
 

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 from tfraft.cli.exit_codes import CANNOT_RUN, ExitCode
 from tfraft.client.locking.leases import AsyncLease
-from tfraft.system.own_process import environment_for_others
-from tfraft.system.processes import kill_descendants, start_child
-from tfraft.system.shell import process_arguments
+from tfraft.support.system.own_process import environment_for_others
+from tfraft.support.system.processes import kill_descendants, start_child
+from tfraft.support.system.shell import process_arguments
 
 
 async def run_holding(lease: AsyncLease, program: Sequence[str], grace_s: float) -> tuple[int, str]:

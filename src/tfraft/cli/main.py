@@ -22,7 +22,7 @@ def _load(*, owns_process: bool) -> Callable[[Sequence[str] | None], int]:
     """Import the program, without garbage collection. Modules are never garbage, so collecting would only cost time."""
     if owns_process:
         gc.disable()
-        from tfraft.system.own_process import claim_process
+        from tfraft.support.system.own_process import claim_process
 
         claim_process()
     from tfraft.cli.app import run

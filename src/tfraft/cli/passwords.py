@@ -8,10 +8,10 @@ from contextlib import contextmanager
 from getpass import getpass
 from pathlib import Path
 
+from tfraft.adapters.security.secret_files import read_secret
 from tfraft.errors import SettingError
-from tfraft.security.secret_files import read_secret
-from tfraft.system.console import can_ask_for_password, is_terminal
-from tfraft.user_text import Utf8Stream, as_utf8
+from tfraft.support.system.console import can_ask_for_password, is_terminal
+from tfraft.support.user_text import Utf8Stream, as_utf8
 
 
 def password_of(user: str, file: str | None) -> bytes:

@@ -4,7 +4,7 @@ from dataclasses import field
 from enum import StrEnum
 from typing import Any
 
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 class ChangeKind(StrEnum):

@@ -44,7 +44,7 @@ from tfraft.errors import (
     TfRaftError,
     Unavailable,
 )
-from tfraft.record import record
+from tfraft.support.record import record
 
 REFUSALS: Final = (AnswerStatus.REFUSED, AnswerStatus.SESSION_EXPIRED, AnswerStatus.OVERLOADED)
 DEFINITE: Final = (AnswerStatus.OK, AnswerStatus.FAILED, *REFUSALS)

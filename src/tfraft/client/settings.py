@@ -10,7 +10,7 @@ from tfraft.client.conversion import decode_bytes
 from tfraft.client.request import Request, T
 from tfraft.core.requests import Consistency
 from tfraft.errors import SettingError
-from tfraft.record import record
+from tfraft.support.record import record
 
 MAX_ONCE_TTL_S: Final = 10**10
 """About 300 years."""

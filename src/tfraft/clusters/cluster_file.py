@@ -20,9 +20,9 @@ from tfraft.adapters.state.json import FILE_FRIENDLY
 from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.core.configuration import ServerId
 from tfraft.errors import FOR_LOCAL_CLUSTERS, CorruptState
-from tfraft.record import prepare_decoding, record
 from tfraft.server.directory_file import parse_fields, toml_table
 from tfraft.server.node_storage import StateKind
+from tfraft.support.record import prepare_decoding, record
 
 FORMAT = 1
 

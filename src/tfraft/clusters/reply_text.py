@@ -1,7 +1,7 @@
 """Replies as the prompt and the page show them: typed as in redis-cli, and without control characters."""
 
 from tfraft.store.replies import ErrorReply, Reply, Simple, format_float
-from tfraft.terminal.escapes import escaped, quoted
+from tfraft.support.terminal.escapes import escaped, quoted
 
 
 def typed(reply: Reply, indent: str = "") -> str:

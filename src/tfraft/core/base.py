@@ -1,7 +1,7 @@
 """The point at which the log starts after compaction (ch. 5)."""
 
 from tfraft.core.configuration import EMPTY, Configuration
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 @record

@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import combinations, islice
 from typing import Final, TypeVar
 
-from tfraft.record import record
+from tfraft.support.record import record
 
 ServerId = str
 Voters = tuple[tuple[ServerId, str], ...]

@@ -10,7 +10,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.entry import NO_ENTRIES, Entries
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer
-from tfraft.record import record
+from tfraft.support.record import record
 
 RequestHandle = Any
 """Any value that identifies a request to its caller. Raft returns it with the result and never inspects it."""

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import IntEnum
 
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 class EntryKind(IntEnum):

@@ -31,8 +31,8 @@ def _fields_of(record: type, prefix: str = "") -> Iterator[tuple[str, type]]:
             shown = form.__name__ if isinstance(form, type) else form
             raise TypeError(
                 f"{field} has the type {shown}, but a field of a message must be int (0 to 2**64 - 1), float, bool, "
-                'str or bytes. Use 0 or "" instead of None, and encode other values as bytes. See "Changing Raft" in '
-                "CONTRIBUTING.md."
+                'str or bytes. Use 0 or "" instead of None, and encode other values as bytes. See '
+                "docs/changing-raft.md."
             )
         if form in (Snapshot, Base):
             yield from _fields_of(form, f"{prefix}{name}.")

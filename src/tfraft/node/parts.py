@@ -14,8 +14,8 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshotting.pacing import LogPace
 from tfraft.node.snapshotting.snapshots import SnapshotTaker
 from tfraft.ports import OnAnswer, Scheduler
-from tfraft.record import record
 from tfraft.store.sessions import Sessions
+from tfraft.support.record import record
 
 
 @record

@@ -19,7 +19,7 @@ import msgspec
 
 from tfraft.objects.values.kind import EMPTY_FACTORIES
 from tfraft.objects.values.records import declared_names
-from tfraft.record import record
+from tfraft.support.record import record
 
 NO_DEFAULT: Final = object()
 

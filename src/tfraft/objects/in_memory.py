@@ -17,9 +17,9 @@ from tfraft.objects.deploys.migration import Migration, excess_of
 from tfraft.objects.deploys.needs import Need, Search
 from tfraft.objects.fields.stored_shapes import stored_schema
 from tfraft.objects.runner import MethodRunner, effects_of
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.state.database import Database
+from tfraft.support.record import record
 
 MIGRATION_TIME_FRACTION: Final = 0.5
 """The fraction of its time limit that a migration may use without a warning. A real server also has other work."""

@@ -19,7 +19,7 @@ import msgspec
 from tfraft.errors import MethodFailed
 from tfraft.objects.values.codec import encode_unchecked, pack_simple, unpack_simple
 from tfraft.objects.values.models import Invalid, Value, describe_invalid, recreate_invalid
-from tfraft.record import prepare_decoding
+from tfraft.support.record import prepare_decoding
 
 MAX_CHARACTERS: Final = 4_000
 """Maximum length of the message, and of each argument and attribute."""

@@ -6,11 +6,11 @@ import asyncio
 from collections.abc import Callable
 from typing import Final
 
+from tfraft.adapters.security.login import Login
+from tfraft.adapters.security.rank import Rank
+from tfraft.adapters.security.users import User, Users
 from tfraft.errors import Overloaded
 from tfraft.resp.reply_queue import ReplyQueue
-from tfraft.security.login import Login
-from tfraft.security.rank import Rank
-from tfraft.security.users import User, Users
 from tfraft.store.failures import CommandFailed
 
 DEFAULT_USER: Final = "default"

@@ -3,8 +3,8 @@
 from typing import Final
 
 from tfraft.node.service.slow_log import MAX_COMMANDS, THRESHOLD_US
-from tfraft.record import record
 from tfraft.store.registry import MAX_COMMAND_BYTES
+from tfraft.support.record import record
 
 MAX_ARGUMENTS: Final = 1024 * 1024
 """Maximum number of arguments in a request, as in Redis before version 7."""

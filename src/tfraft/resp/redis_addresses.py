@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.record import record
+from tfraft.support.record import record
 
 logger = logging.getLogger(__name__)
 

@@ -10,12 +10,12 @@ from typing import Final, Self
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
-from tfraft.record import record
-from tfraft.security.tls import Pem, Tls
-from tfraft.security.users import Users
+from tfraft.adapters.security.tls import Pem, Tls
+from tfraft.adapters.security.users import Users
 from tfraft.server.config.addresses import host_of
 from tfraft.server.config.settings import ServeSettings
-from tfraft.system.local_accounts import can_tell_accounts_apart
+from tfraft.support.record import record
+from tfraft.support.system.local_accounts import can_tell_accounts_apart
 
 logger = logging.getLogger(__name__)
 

@@ -22,8 +22,8 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.node.busy import BusyWatch
 from tfraft.node.node import RaftNode
 from tfraft.node.service.store_service import StoreService
-from tfraft.system import node_loop
-from tfraft.system.clocks import processor_clock
+from tfraft.support.system import node_loop
+from tfraft.support.system.clocks import processor_clock
 
 JOIN_TIMEOUT_S: Final = 2.0
 

@@ -6,15 +6,15 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+from tfraft.adapters.security.authority import Authority, KeyPair, expiry_of, hosts_in
+from tfraft.adapters.security.secret_files import read_secret
 from tfraft.adapters.state.files import Files, make_directory, reason_of, replace_file, resolve_links
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.record import record
-from tfraft.security.authority import Authority, KeyPair, expiry_of, hosts_in
-from tfraft.security.secret_files import read_secret
 from tfraft.server.config.addresses import is_ip_address
 from tfraft.server.config.settings import ID_PATTERN
-from tfraft.system.files import check_file_name
+from tfraft.support.record import record
+from tfraft.support.system.files import check_file_name
 
 AUTHORITY: Final = "ca"
 """The name of the authority's own files: ca.crt and ca.key."""

@@ -13,7 +13,7 @@ from tfraft.adapters.state.files import as_data_error, temporary_of
 from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.adapters.state.lock import LOCK_NAME
 from tfraft.errors import DataError, ForeignData
-from tfraft.user_text import text_of
+from tfraft.support.user_text import text_of
 
 T = TypeVar("T")
 

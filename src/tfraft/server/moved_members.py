@@ -18,7 +18,6 @@ from typing import Final
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.grpc.server import identify
-from tfraft.backoff import Backoff
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, NodeRequest
@@ -27,6 +26,7 @@ from tfraft.errors import Unavailable
 from tfraft.node.reporting.counters import HasMetrics
 from tfraft.node.reporting.status import Sample
 from tfraft.ports import PeerConnection, PeerFactory, notify_when_gone, partial_reads_of
+from tfraft.support.backoff import Backoff
 
 logger = logging.getLogger(__name__)
 

@@ -30,7 +30,6 @@ from tfraft.node.service.equipment import Equipment
 from tfraft.node.service.store_service import StoreService
 from tfraft.node.settings import NodeSettings
 from tfraft.ports import PeerConnection, PeerFactory, SnapshotStore, StateManager
-from tfraft.record import record
 from tfraft.resp.redis_addresses import Advertised
 from tfraft.server.access import NO_GUARDS, Guards
 from tfraft.server.builder import Adapters, build_node
@@ -41,7 +40,8 @@ from tfraft.server.moved_members import MovedMembers
 from tfraft.server.node_storage import is_durable
 from tfraft.server.redis_listener import RedisPort
 from tfraft.server.replay_pauses import ReplayPauses
-from tfraft.system.files import raise_file_limit
+from tfraft.support.record import record
+from tfraft.support.system.files import raise_file_limit
 from tfraft.trace.step import Network
 
 GC_THRESHOLDS: Final = (10_000, 50, 100)

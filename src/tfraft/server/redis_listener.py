@@ -10,7 +10,6 @@ from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
 from tfraft.node.service.store_service import StoreService
 from tfraft.ports import Handler, OnAnswer, PeerFactory, Server
-from tfraft.record import record
 from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 from tfraft.resp.gateway.pubsub_peers import answer_queries
 from tfraft.resp.limits import RespLimits
@@ -19,7 +18,8 @@ from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
 from tfraft.resp.script_commands import script_server
 from tfraft.resp.server import RespServer
 from tfraft.server.config.addresses import host_of, port_of
-from tfraft.system.freeze import Freeze, running_loop
+from tfraft.support.record import record
+from tfraft.support.system.freeze import Freeze, running_loop
 
 SLOW_PIPELINE_S: Final = 6.0
 """How long a stopping server waits for a pipeline of slow scripts. This must be less than `STOP_TIMEOUT_S`."""

@@ -29,10 +29,10 @@ from tfraft.core.entry import Entry, EntryKind
 from tfraft.core.state import RaftState, Role
 from tfraft.errors import CommandError
 from tfraft.node.node import RaftNode
-from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError
 from tfraft.store.transactions import split_commands
+from tfraft.support.record import record
 
 MAX_OPEN: Final = 100
 """The maximum number of entries traced at a time; further ones are not traced at this server."""

@@ -7,7 +7,7 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.node.node import RaftNode
-from tfraft.system.threads import in_thread
+from tfraft.support.system.threads import in_thread
 
 FLUSH_MS: Final = 2_000
 """The maximum time that shutdown waits for the last spans to be sent."""

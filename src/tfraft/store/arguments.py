@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterator
 from typing import Final, TypeVar
 
-from tfraft.record import record
 from tfraft.store.failures import BadSyntax, CommandFailed, NotAFloat, NotAnInteger, WrongType
 from tfraft.store.numbers import (
     MAX_INTEGER,
@@ -15,6 +14,7 @@ from tfraft.store.numbers import (
     parse_integer,
 )
 from tfraft.store.types.values import Value
+from tfraft.support.record import record
 
 T = TypeVar("T")
 

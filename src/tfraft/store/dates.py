@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from tfraft.errors import CommandError
-from tfraft.record import record
 from tfraft.store import codec, registry
 from tfraft.store.arguments import deadline_for
 from tfraft.store.numbers import parse_integer
 from tfraft.store.transactions import join_commands, split_commands
+from tfraft.support.record import record
 
 _UNITS: Final = {"EXPIREAT": b"EXAT", "HEXPIREAT": b"EXAT", "PEXPIREAT": b"PXAT", "HPEXPIREAT": b"PXAT"}
 """The commands whose second argument is a date, each with the option that has the same unit."""

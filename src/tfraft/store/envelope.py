@@ -13,7 +13,7 @@ from struct import Struct
 from typing import Final
 
 from tfraft.errors import TfRaftError
-from tfraft.record import record
+from tfraft.support.record import record
 
 _PLAIN: Final = 0
 _IN_SESSION: Final = 1

@@ -2,9 +2,9 @@
 
 import re
 
-from tfraft.record import record
 from tfraft.store.failures import CommandFailed
 from tfraft.store.types.values import MAX_KEY_BYTES
+from tfraft.support.record import record
 
 
 @record

@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 from zlib import crc32
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.compat import redis70
@@ -22,6 +21,7 @@ from tfraft.store.sampling import index_of
 from tfraft.store.state.database import Database
 from tfraft.store.types.member_index import PARTS, MemberIndex
 from tfraft.store.types.score_table import ScoreTable
+from tfraft.support.record import record
 
 SMALL: Final = 128
 """Up to this many members are returned at once. Redis does the same for values in a compact encoding."""

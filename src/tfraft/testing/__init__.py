@@ -1,1 +1,1 @@
-"""Tools that test Raft: the simulator, chaos and load tests, the linearizability checker, and known bugs."""
+"""Tools that test Raft: the simulator, chaos tests, the linearizability checker, and the contracts of the ports."""

@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 @record

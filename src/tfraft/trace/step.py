@@ -12,8 +12,8 @@ import msgspec
 
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.record import prepare_decoding
-from tfraft.user_text import UTF16_MARKS, text_of
+from tfraft.support.record import prepare_decoding
+from tfraft.support.user_text import UTF16_MARKS, text_of
 
 VERSION: Final = 1
 """The version of the format. Readers ignore unknown keys and actions, and reject a higher version."""

@@ -14,9 +14,9 @@ from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.adapters.network.grpc.server import connect as connect_grpc
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp import server as tcp
+from tfraft.adapters.security import users
 from tfraft.core.requests import AnswerStatus
 from tfraft.errors import Unavailable
-from tfraft.security import users
 
 
 class SilentNode(Recorder):

@@ -17,7 +17,7 @@ from tfraft.adapters.network.connector import Connector
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.core.requests import AnswerStatus, ClientQuery
 from tfraft.store import codec
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 
 class NoLeader(Leader):

@@ -21,7 +21,7 @@ def run_program(program, **variables):
 
 PROGRAM = """
 import asyncio, os, time
-from tfraft.system.own_process import claim_process
+from tfraft.support.system.own_process import claim_process
 claim_process()
 from tfraft.adapters.network.grpc.admin_client import AdminClient
 from tfraft.errors import Unavailable

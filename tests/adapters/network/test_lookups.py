@@ -118,7 +118,7 @@ def test_grpc_gets_its_addresses_from_us_in_our_own_processes(names, monkeypatch
             await peer.close()
 
     monkeypatch.setenv("GRPC_DNS_RESOLVER", "native")
-    monkeypatch.setattr("tfraft.system.own_process._added_variables", {"GRPC_DNS_RESOLVER"})
+    monkeypatch.setattr("tfraft.support.system.own_process._added_variables", {"GRPC_DNS_RESOLVER"})
     names.is_answering.set()
     run(story())
 

@@ -16,7 +16,7 @@ from tfraft.adapters.network.tcp import connection_budget
 from tfraft.adapters.network.tcp.frames import FrameKind, frame
 from tfraft.adapters.network.tcp.requests import write_answer, write_request
 from tfraft.adapters.network.tcp.server import TcpServer
-from tfraft.clusters.remote.followed_server import FollowedServer
+from tfraft.client.tcp.followed_server import FollowedServer
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
 from tfraft.errors import Cause
 from tfraft.server.config.transports import Transport, client_of, connector_of

@@ -40,7 +40,7 @@ from tfraft.adapters.network.tcp.server import TcpServer, connect
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest
 from tfraft.ports import partial_reads_of
 from tfraft.server.moved_members import MovedMembers
-from tfraft.system.files import open_descriptors
+from tfraft.support.system.files import open_descriptors
 
 pytestmark = TAKES_SECONDS
 

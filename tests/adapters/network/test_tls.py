@@ -21,9 +21,9 @@ from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.grpc import server as grpc
 from tfraft.adapters.network.grpc.refusals import refusal_reason
 from tfraft.adapters.network.tcp import server as tcp
+from tfraft.adapters.security.tls import Tls
 from tfraft.core.requests import Answer, ClientQuery
 from tfraft.ports import PeerFactory
-from tfraft.security.tls import Tls
 
 pytestmark = TAKES_SECONDS
 

@@ -14,7 +14,7 @@ from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save, Saved
 from tfraft.errors import DataError
-from tfraft.record import record
+from tfraft.support.record import record
 
 SEGMENT_BYTES = 2048
 SAVES = [

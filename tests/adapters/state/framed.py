@@ -10,7 +10,7 @@ from tfraft.adapters.state.wal.segment import (
     classify_segment_end,
     read_records,
 )
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 @record

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.course.final.nodes import ANSWER, FIGURE_8, JAVASCRIPT, edited, needs_node
+from tests.learn.course.final.nodes import ANSWER, FIGURE_8, JAVASCRIPT, edited, needs_node
 from tests.support.systems import needs_unix
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.course.syllabus import NODE
+from tfraft.learn.course.syllabus import NODE
 
 COMMIT = "            commit(me, index)"
 PRINTS = edited(NODE.answer, *FIGURE_8, COMMIT, f'            print("count\\x1b", index)\n{COMMIT}')

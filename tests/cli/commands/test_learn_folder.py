@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.course.final.nodes import needs_node
+from tests.learn.course.final.nodes import needs_node
 from tfraft.cli.app import run
 from tfraft.cli.commands.learn_actions import check
 from tfraft.cli.commands.learn_actions.progress import fingerprint_of, remember
 from tfraft.cli.commands.learn_actions.student_code import code_of
 from tfraft.cli.state_files import state_dir
-from tfraft.course.steps import STEPS
-from tfraft.course.syllabus import NODE
+from tfraft.learn.course.steps.order import STEPS
+from tfraft.learn.course.syllabus import NODE
 
 
 @pytest.fixture(autouse=True)

@@ -10,11 +10,11 @@ from urllib.request import urlopen
 import psutil
 import pytest
 
-from tests.course.final.nodes import JAVASCRIPT, needs_node
+from tests.learn.course.final.nodes import JAVASCRIPT, needs_node
 from tests.support.server_processes import eventually
 from tests.support.systems import needs_windows
 from tests.testing.simulator.test_workers import has_ended
-from tfraft.course.syllabus import SYLLABUS
+from tfraft.learn.course.syllabus import SYLLABUS
 
 pytestmark = [pytest.mark.process, pytest.mark.slow]
 

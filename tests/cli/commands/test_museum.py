@@ -7,10 +7,10 @@ import pytest
 
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.testing.museum.registry import EXHIBITS
-from tfraft.testing.museum.script import BugScript, script
-from tfraft.testing.museum.scripted_cluster import ScriptedCluster
-from tfraft.testing.museum.titles import TITLES
+from tfraft.learn.museum.registry import EXHIBITS
+from tfraft.learn.museum.script import BugScript, script
+from tfraft.learn.museum.scripted_cluster import ScriptedCluster
+from tfraft.learn.museum.titles import TITLES
 
 BUG = "any-log-is-good-enough"
 

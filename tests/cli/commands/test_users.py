@@ -13,12 +13,12 @@ import pytest
 from tests.cli.test_main import restored_logging
 from tests.support.people import cheap
 from tests.support.systems import IS_WINDOWS, needs_unix
+from tfraft.adapters.security.authority import expiry_of, hosts_in
+from tfraft.adapters.security.passwords import matches
+from tfraft.adapters.security.tls import Tls
+from tfraft.adapters.security.users import read_users
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
-from tfraft.security.authority import expiry_of, hosts_in
-from tfraft.security.passwords import matches
-from tfraft.security.tls import Tls
-from tfraft.security.users import read_users
 
 __all__ = ["restored_logging"]
 

@@ -1,6 +1,6 @@
 """Bugs of the original program that users met at the prompt, each with a regression test.
 
-Those that need processes are in tests/e2e.
+Those that need processes are in tests/whole/e2e.
 """
 
 import pytest

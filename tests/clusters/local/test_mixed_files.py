@@ -8,12 +8,12 @@ import pytest
 from tests.support.cluster_lab import until
 from tests.support.recorder import run
 from tests.support.systems import TAKES_SECONDS
-from tfraft.backup.offline_logs import logs_in, verify
 from tfraft.clusters.local.memory import MemoryCluster
-from tfraft.doctor.facts_from_cluster import facts_of
-from tfraft.doctor.rules import examine
 from tfraft.errors import CorruptState
 from tfraft.node.settings import NodeSettings
+from tfraft.tools.backup.offline_logs import logs_in, verify
+from tfraft.tools.doctor.facts_from_cluster import facts_of
+from tfraft.tools.doctor.rules import examine
 
 pytestmark = TAKES_SECONDS
 

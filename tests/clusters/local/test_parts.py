@@ -32,7 +32,7 @@ from tfraft.server.node_storage import StateKind, state_file
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.transactions import join_commands
-from tfraft.system.sockets import user_of
+from tfraft.support.system.sockets import user_of
 from tfraft.trace.step import InjectedFault, Network
 
 ALL = ("a", "b", "c", "d")

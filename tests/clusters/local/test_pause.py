@@ -15,7 +15,7 @@ from tfraft.clusters.local.processes import TcpCluster
 from tfraft.clusters.local.slow_motion import ScaledClock, ScaledLoop
 from tfraft.core.config import IN_PROCESS
 from tfraft.errors import LockNotAcquired, SettingError
-from tfraft.system.freeze import Freeze
+from tfraft.support.system.freeze import Freeze
 
 pytestmark = TAKES_SECONDS
 

@@ -9,10 +9,10 @@ from tests.support.cluster_lab import run
 from tests.support.state_runs import contents
 from tests.support.systems import needs_unix
 from tfraft import MemoryCluster
-from tfraft.backup.offline_logs import logs_in, verify
 from tfraft.clusters.cluster_file import ClusterKind
 from tfraft.clusters.local.cluster_directory import ClusterDirectory, DirectorySettings
 from tfraft.errors import DataError
+from tfraft.tools.backup.offline_logs import logs_in, verify
 
 pytestmark = needs_unix("deletes open files")
 

@@ -10,9 +10,9 @@ from tests.support.hosted import Hosted
 from tests.support.recorder import DEADLINE_S, eventually
 from tests.support.systems import TAKES_SECONDS
 from tfraft import SettingError, Unavailable, aconnect
-from tfraft.clusters.remote import connection
+from tfraft.client.tcp import connection
+from tfraft.client.tcp.followed_server import FollowedServer
 from tfraft.clusters.remote.cluster import RemoteCluster
-from tfraft.clusters.remote.followed_server import FollowedServer
 from tfraft.server.health import survey
 
 pytestmark = TAKES_SECONDS

@@ -17,8 +17,9 @@ from tfraft import Consistency, aconnect
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.tcp import requester, sessions
-from tfraft.clusters.remote import connect, connection
-from tfraft.clusters.remote.followed_server import FollowedServer
+from tfraft.client.tcp import connection
+from tfraft.client.tcp.followed_server import FollowedServer
+from tfraft.clusters.remote import connect
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AddServer, ClientQuery, RemoveServer, TransferLeadership

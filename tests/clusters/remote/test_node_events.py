@@ -8,7 +8,7 @@ from tfraft.adapters.network.links import Links
 from tfraft.clusters.local.ports import HOST
 from tfraft.clusters.remote.node_events import EventListener
 from tfraft.node.reporting.status import Event, EventKind
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 
 
 def event(number: int) -> Event:

@@ -14,9 +14,8 @@ from tfraft import Refused, Unavailable, aconnect
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS
 from tfraft.adapters.network.tcp import requester
 from tfraft.adapters.network.wire.identity import Identification, are_related, related_id
-from tfraft.clusters.remote import connection, succession
-from tfraft.clusters.remote.connect import open_connection
-from tfraft.clusters.remote.succession import (
+from tfraft.client.tcp import connection, succession
+from tfraft.client.tcp.succession import (
     REQUIRED_SILENCE_S,
     REQUIRED_SILENCE_WITH_COPY_S,
     UNREACHABLE,
@@ -24,6 +23,7 @@ from tfraft.clusters.remote.succession import (
     probe,
     replaced_among,
 )
+from tfraft.clusters.remote.connect import open_connection
 from tfraft.core.configuration import Configuration
 
 pytestmark = TAKES_SECONDS

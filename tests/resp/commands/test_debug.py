@@ -1,4 +1,4 @@
-"""DEBUG does not affect other clients. `tests/differential` compares the replies with Redis."""
+"""DEBUG does not affect other clients. `tests/whole/differential` compares the replies with Redis."""
 
 import asyncio
 

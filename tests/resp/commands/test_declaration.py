@@ -5,9 +5,9 @@ import pytest
 from tests.resp.resp_lab import lab, on_both_loops, request, requests
 from tests.support.people import cheap, password_of, users
 from tfraft.adapters.network.access.guard import Guard
+from tfraft.adapters.security.rank import Rank
 from tfraft.resp.commands import registry
 from tfraft.resp.commands.declaration import ConnectionDeclarations
-from tfraft.security.rank import Rank
 from tfraft.store.failures import CommandFailed
 
 

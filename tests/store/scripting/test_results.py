@@ -1,4 +1,4 @@
-"""What scripts return and how they are refused. `tests/differential` compares much more with a real Redis."""
+"""What scripts return and how they are refused. `tests/whole/differential` compares much more with a real Redis."""
 
 import pytest
 

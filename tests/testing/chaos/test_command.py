@@ -11,10 +11,10 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tests.process.lab import children_of, wait_until_gone
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import eventually
 from tests.support.systems import needs_unix
+from tests.whole.process.lab import children_of, wait_until_gone
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.main import main
 

@@ -8,7 +8,7 @@ import pytest
 
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.testing.simulator.checks.read_checker import ReadChecker
 from tfraft.testing.simulator.faults.backups import BackupOperator
 

@@ -14,7 +14,7 @@ from distributed import LocalCluster
 from tests.support.server_processes import eventually
 from tfraft.cli.app import run
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.learn.museum.registry import EXHIBITS
 
 pytestmark = pytest.mark.slow
 

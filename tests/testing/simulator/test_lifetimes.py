@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
+from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
-from tfraft.testing.museum.exhibit import Patch, apply_patches
 from tfraft.testing.simulator.plan import draw_plan
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.state_machine_checker import SessionExpiryModel

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.testing.simulator.plan import Workload, draw_plan, with_upgrades
 from tfraft.testing.simulator.seeds import run_plan
 from tfraft.testing.simulator.trace import Trace

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from tfraft.adapters.state.replay import Replay
-from tfraft.testing.museum.script import BugScript, quiet_plan
-from tfraft.testing.museum.scripted_cluster import ScriptedCluster
+from tfraft.learn.museum.script import BugScript, quiet_plan
+from tfraft.learn.museum.scripted_cluster import ScriptedCluster
 from tfraft.testing.simulator.machine.real_storage import DIRECTORY
 from tfraft.testing.simulator.plan import Plan, draw_plan
 from tfraft.testing.simulator.seeds import run_plan

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.testing.judge.delta_debugging import minimize
-from tfraft.testing.museum.registry import EXHIBITS
 from tfraft.testing.simulator.plan import FaultKind, PlannedFault, draw_plan, limit_faults
 from tfraft.testing.simulator.replays import read_replay, write_replay
 from tfraft.testing.simulator.seeds import run_plan

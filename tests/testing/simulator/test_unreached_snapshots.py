@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from tfraft.testing.museum.script import quiet_plan
-from tfraft.testing.museum.scripted_cluster import ScriptedCluster
-from tfraft.testing.museum.snapshots import a_crash_comes_between_snapshot_and_log
+from tfraft.learn.museum.script import quiet_plan
+from tfraft.learn.museum.scripted_cluster import ScriptedCluster
+from tfraft.learn.museum.snapshots import a_crash_comes_between_snapshot_and_log
 from tfraft.testing.simulator.trace import Trace
 
 

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.process
 
 PARENT = """
 import os, sys
-from tfraft.system.workers import worker_pool
+from tfraft.support.system.workers import worker_pool
 pool = worker_pool(1)
 print(os.getpid(), pool.submit(os.getpid).result(), flush=True)
 sys.stdin.read()

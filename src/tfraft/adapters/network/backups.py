@@ -13,7 +13,7 @@ from tfraft.adapters.network.wire.protobuf import read_snapshot, write_snapshot
 from tfraft.core.base import Snapshot
 from tfraft.errors import CorruptSnapshot, TfRaftError, Unavailable
 from tfraft.ports import OnSnapshot
-from tfraft.system.threads import in_thread
+from tfraft.support.system.threads import in_thread
 
 PART_TIMEOUT_S: Final = 60.0
 """Timeout between two parts. The node creates the snapshot before it sends the first one."""

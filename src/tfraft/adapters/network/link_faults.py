@@ -6,7 +6,7 @@ from random import Random
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntries, InstallSnapshot, Message
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.trace.step import Network
 
 

@@ -14,7 +14,7 @@ from tfraft.adapters.network.access.tls_listener import (
 )
 from tfraft.adapters.network.access.tls_transport import SHUTDOWN_TIMEOUT_S
 from tfraft.errors import AddressUnavailable, SettingError
-from tfraft.system.connections import reason_of
+from tfraft.support.system.connections import reason_of
 
 
 class Listener(Protocol):

@@ -16,7 +16,7 @@ from typing import Final, Protocol
 
 from tfraft.core.requests import Answer
 from tfraft.ports import OnAnswer
-from tfraft.record import record
+from tfraft.support.record import record
 
 LARGE_REPLY_BYTES: Final = 256 * 1024
 """Smaller replies never wait."""

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.wrong_port import probe
-from tfraft.security.tls import Tls
+from tfraft.adapters.security.tls import Tls
 
 TIMEOUT_S: Final = 2.0
 

@@ -22,7 +22,7 @@ from tfraft.adapters.state.base_json import BaseFields, Count, encode_base
 from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.errors import CorruptState, ForeignData
-from tfraft.record import prepare_decoding, record
+from tfraft.support.record import prepare_decoding, record
 
 FORMAT: Final = 1
 MAX_HEADER_BYTES: Final = 1 << 20

@@ -11,7 +11,7 @@ import msgspec
 
 from tfraft.core.base import Base
 from tfraft.core.configuration import Configuration
-from tfraft.record import prepare_decoding
+from tfraft.support.record import prepare_decoding
 
 Count = Annotated[int, msgspec.Meta(ge=0)]
 

@@ -39,7 +39,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState, ForeignData
-from tfraft.record import prepare_decoding, record
+from tfraft.support.record import prepare_decoding, record
 
 FORMAT: Final = 3
 """Format 1 had the configuration instead of the base, and did not support compacted logs. Format 2 is still written

@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from tfraft.adapters.state.lock import LOCK_NAME
-from tfraft.system.files import close_file, open_file
+from tfraft.support.system.files import close_file, open_file
 
 
 class OwnDirectory:

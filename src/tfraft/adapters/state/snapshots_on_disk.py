@@ -17,7 +17,7 @@ from tfraft.adapters.state.snapshot_file import (
     refuse,
 )
 from tfraft.core.base import Snapshot
-from tfraft.record import record
+from tfraft.support.record import record
 
 _READ_BYTES: Final = 1 << 20
 """Number of bytes read at a time."""

@@ -8,14 +8,14 @@ import typer
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.state.backup_file import Backup, as_time
 from tfraft.adapters.state.backup_places import BackupPlace, LocalFile, place_of
-from tfraft.backup.backup import take_backup
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import AsJson, Connect, Timeout, checked_timeout, with_credential_options
 from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
-from tfraft.system import loops
-from tfraft.terminal.streams import print_to_stderr
+from tfraft.support.system import loops
+from tfraft.support.terminal.streams import print_to_stderr
+from tfraft.tools.backup.backup import take_backup
 
 Place = Annotated[str, typer.Argument(metavar="FILE|URL", help="A file, or an fsspec URL such as s3://bucket/name.")]
 EPILOG = """

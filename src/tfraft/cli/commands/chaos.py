@@ -20,8 +20,8 @@ from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.errors import SettingError
 from tfraft.server.config.user_paths import as_argument
-from tfraft.terminal.progress import ProgressDisplay
-from tfraft.terminal.streams import print_to_stderr
+from tfraft.support.terminal.progress import ProgressDisplay
+from tfraft.support.terminal.streams import print_to_stderr
 from tfraft.testing.chaos.checks import linearizability_errors
 from tfraft.testing.chaos.faults import FAULTS, selected_faults, split_by_availability
 from tfraft.testing.chaos.plan import ChaosPlan, ChaosResult, disks_for, random_options

@@ -8,9 +8,9 @@ import typer
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli import moving
 from tfraft.cli.options import AsJson, Connect, Timeout, checked_timeout, with_credential_options
-from tfraft.migrate.directions import import_data
-from tfraft.migrate.moves import MoveSettings
 from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
+from tfraft.tools.import_export.directions import import_data
+from tfraft.tools.import_export.moves import MoveSettings
 
 Source = Annotated[
     str,

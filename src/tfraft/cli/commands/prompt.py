@@ -13,9 +13,9 @@ from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
-from tfraft.system import loops
-from tfraft.system.console import is_terminal
-from tfraft.terminal.escapes import escaped
+from tfraft.support.system import loops
+from tfraft.support.system.console import is_terminal
+from tfraft.support.terminal.escapes import escaped
 from tfraft.version import __version__
 
 EPILOG = """

@@ -8,11 +8,11 @@ from typing import Annotated, Final
 import typer
 
 from tfraft.adapters.network.access.credentials import Credentials
+from tfraft.adapters.security.server_domain import name_of
 from tfraft.cli.commands.serve import settings_of
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_line
 from tfraft.errors import SettingError, Unavailable
-from tfraft.security.server_domain import name_of
 from tfraft.server.config.addresses import host_of, is_everywhere, port_of
 from tfraft.server.config.settings import ServeSettings
 

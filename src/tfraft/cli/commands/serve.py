@@ -104,10 +104,10 @@ def serve(
 
     The node calls `read_again` when its settings file `config` changes. The log begins with `warnings`."""
     # Imported only here: gRPC takes long to load, and errors in settings should be reported at once.
-    from tfraft.dashboard.of_server import run_dashboard_and_trace
     from tfraft.server.health.settings_file import SettingsFile
     from tfraft.server.serve import serve as serve_until_end
-    from tfraft.system.node_loop import run
+    from tfraft.support.system.node_loop import run
+    from tfraft.tools.dashboard.of_server import run_dashboard_and_trace
 
     # A pipe, as in `--config <(…)`, can be read only once.
     file = SettingsFile(config, read_again) if config and read_again and config.is_file() else None

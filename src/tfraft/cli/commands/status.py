@@ -14,9 +14,9 @@ from tfraft.clusters import health
 from tfraft.clusters.remote.members import RemoteMembers
 from tfraft.node.reporting.status import ObjectCondition
 from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
-from tfraft.system import loops
-from tfraft.terminal.escapes import escaped
-from tfraft.terminal.streams import print_to_stderr
+from tfraft.support.system import loops
+from tfraft.support.terminal.escapes import escaped
+from tfraft.support.terminal.streams import print_to_stderr
 
 EPILOG = """
 \b

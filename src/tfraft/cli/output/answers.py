@@ -9,7 +9,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Protocol
 
 from tfraft.errors import OutcomeUnknown, Refused, Unavailable
-from tfraft.record import record
+from tfraft.support.record import record
 
 if TYPE_CHECKING:
     from tfraft.store.replies import Reply

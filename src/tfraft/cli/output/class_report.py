@@ -5,10 +5,10 @@ from dataclasses import asdict
 from os.path import commonprefix
 from typing import Any, Final
 
-from tfraft.doctor.class_check import ClassCheck, DeployVerdict, MigrationLimits
-from tfraft.doctor.value_changes import RESET
 from tfraft.objects.definition import ObjectType
 from tfraft.objects.deploys.value_parts import Part
+from tfraft.tools.check_class.class_check import ClassCheck, DeployVerdict, MigrationLimits
+from tfraft.tools.check_class.value_changes import RESET
 
 _CONCLUSIONS: Final = {
     DeployVerdict.SAFE: "{} is safe to deploy.",

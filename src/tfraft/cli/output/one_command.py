@@ -9,9 +9,9 @@ from tfraft.cli.output.answers import Failure, Output
 from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.output.plain import PlainOutput
 from tfraft.cli.output.terminal import TerminalOutput
-from tfraft.terminal.escapes import escaped
-from tfraft.terminal.streams import print_to_stderr
-from tfraft.terminal.style import Style, wants_colour
+from tfraft.support.terminal.escapes import escaped
+from tfraft.support.terminal.streams import print_to_stderr
+from tfraft.support.terminal.style import Style, wants_colour
 
 
 class CommandOutput(TerminalOutput):

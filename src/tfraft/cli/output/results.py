@@ -8,7 +8,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from tfraft.terminal.escapes import escaped
+from tfraft.support.terminal.escapes import escaped
 
 
 def print_result(value: Mapping[str, Any], sentences: Sequence[str], *, as_json: bool, ok: bool = True) -> None:

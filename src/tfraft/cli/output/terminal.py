@@ -8,8 +8,8 @@ from textwrap import wrap
 from typing import TYPE_CHECKING
 
 from tfraft.cli.output.answers import Cell, Failure, Table
-from tfraft.terminal.escapes import escaped
-from tfraft.terminal.style import Style
+from tfraft.support.terminal.escapes import escaped
+from tfraft.support.terminal.style import Style
 
 if TYPE_CHECKING:
     from tfraft.store.replies import Reply

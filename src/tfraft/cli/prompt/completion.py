@@ -15,7 +15,7 @@ from tfraft.cli.prompt.verbs.help import TOPICS
 from tfraft.cli.prompt.verbs.nodes import LEADER
 from tfraft.errors import CommandError
 from tfraft.store import COMMANDS
-from tfraft.terminal.escapes import as_word, quoted
+from tfraft.support.terminal.escapes import as_word, quoted
 
 
 class LineCompleter(Completer):

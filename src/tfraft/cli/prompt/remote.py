@@ -15,8 +15,8 @@ from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import as_word, escaped
-from tfraft.terminal.streams import print_to_stderr
+from tfraft.support.terminal.escapes import as_word, escaped
+from tfraft.support.terminal.streams import print_to_stderr
 
 
 async def run_verb(

@@ -19,7 +19,7 @@ from tfraft.core.raft import log_reaches
 from tfraft.core.state import configurations_in
 from tfraft.errors import SettingError, TfRaftError
 from tfraft.ports import OnSaved, SnapshotStore, StateManager
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.trace.step import Network
 
 T = TypeVar("T")

@@ -6,7 +6,7 @@ from typing import Final
 from tfraft.clusters.local.ports import HOST, LAST_PORT, Ports
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.system.sockets import user_of
+from tfraft.support.system.sockets import user_of
 
 FIRST_REDIS_PORT: Final = 7379
 """The default port of n1, unless it is taken; those of n2, n3 and so on follow."""

@@ -17,7 +17,7 @@ from tfraft.core.messages import Message
 from tfraft.core.requests import NodeRequest
 from tfraft.errors import SettingError, TfRaftError
 from tfraft.ports import Handler, OnAnswer, OnReply, OnSaved, Server, StateManager
-from tfraft.system.freeze import Freeze
+from tfraft.support.system.freeze import Freeze
 
 SLOWEST: Final = 0.001
 """The lowest speed of the clock. Real time is 1."""

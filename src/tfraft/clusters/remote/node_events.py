@@ -7,9 +7,9 @@ from contextlib import suppress
 from typing import Final
 
 from tfraft.adapters.network.grpc.admin_client import MAX_EVENTS, AdminClient
-from tfraft.backoff import Backoff
 from tfraft.errors import Unavailable
 from tfraft.node.reporting.status import Event
+from tfraft.support.backoff import Backoff
 from tfraft.trace.step import OnStep
 
 FIRST_PAUSE_S: Final = 0.1

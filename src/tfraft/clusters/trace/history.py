@@ -18,7 +18,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from tfraft.core.configuration import ServerId
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.trace.reported_state import MAX_ENTRIES
 from tfraft.trace.step import Changes, LogChange, Step, line_of
 

@@ -17,8 +17,8 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.trace.feed import Feed, Watchable
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import Event
-from tfraft.system.closing import uninterruptible
-from tfraft.system.threads import in_thread
+from tfraft.support.system.closing import uninterruptible
+from tfraft.support.system.threads import in_thread
 from tfraft.trace.step import OnStep
 from tfraft.trace.watch import watch
 

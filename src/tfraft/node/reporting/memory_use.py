@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import Final
 
 from tfraft.node.reporting.status import Sample
-from tfraft.system.memory import memory_sizes, program_symbols
-from tfraft.system.platforms import HAS_PROCESSES
+from tfraft.support.system.memory import memory_sizes, program_symbols
+from tfraft.support.system.platforms import HAS_PROCESSES
 
 _PROGRAM: Final = program_symbols()
 _trim: Final = getattr(_PROGRAM, "malloc_trim", None)

@@ -10,11 +10,11 @@ from typing import Final
 from tfraft.errors import CommandError
 from tfraft.node.applying import DurationLog
 from tfraft.node.reporting.status import Sample
-from tfraft.record import record
 from tfraft.store import codec, registry
 from tfraft.store.command import AS_TWIN
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError
 from tfraft.store.transactions import EACH, EXEC
+from tfraft.support.record import record
 
 THRESHOLD_US: Final = 10_000
 MAX_COMMANDS: Final = 128

@@ -20,8 +20,8 @@ from tfraft.node.snapshotting.pacing import LogPace
 from tfraft.node.snapshotting.snapshot_watch import SnapshotWatch, WatchedWriter
 from tfraft.node.snapshotting.snapshots import SnapshotReceiver, SnapshotTaker
 from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
-from tfraft.record import record
 from tfraft.store.sessions import Sessions
+from tfraft.support.record import record
 
 logger = logging.getLogger(__name__)
 

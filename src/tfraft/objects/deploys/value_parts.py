@@ -19,7 +19,7 @@ from tfraft.objects.values.codec import SEPARATOR
 from tfraft.objects.values.kind import MISSING
 from tfraft.objects.values.losses import differences
 from tfraft.objects.values.records import kind_of
-from tfraft.record import prepare_decoding
+from tfraft.support.record import prepare_decoding
 
 DESCRIBE: Final = b"$describe"
 _VARIES: Final = object()

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Final
 
 from tfraft.node.service.waiting.late_deliveries import SILENT_S
-from tfraft.system.clocks import slept_s
+from tfraft.support.system.clocks import slept_s
 
 CHECK_S: Final = 1.0
 STANDSTILL_S: Final = SILENT_S - 2 * CHECK_S

@@ -1,8 +1,8 @@
 """Simple commands that only concern the connection: PING, ECHO, SELECT, QUIT, RESET, TIME."""
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.resp.commands.declaration import ConnectionDeclarations, Order
 from tfraft.resp.state import QUEUED, TOO_LARGE, ClientState, QueuedCommand, ReplyMode
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
 from tfraft.store.selection import parse_database

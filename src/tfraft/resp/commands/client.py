@@ -1,9 +1,9 @@
 """CLIENT: reads and changes the properties of a connection."""
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.resp.commands.declaration import NOTHING, ConnectionDeclarations
 from tfraft.resp.commands.login import check_name
 from tfraft.resp.state import ClientState, ReplyMode
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
 

@@ -6,13 +6,13 @@ None of them affects other clients: DEBUG SLEEP stops the whole server in Redis,
 from collections.abc import Callable
 from typing import Final
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.core.requests import ClientQuery
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import ClusterReply, ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.commands.read_mode import parse_seconds
 from tfraft.resp.reply_queue import Then
 from tfraft.resp.state import ClientState
-from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.failures import CommandFailed
 from tfraft.store.selection import in_database

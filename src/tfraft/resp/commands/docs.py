@@ -4,17 +4,17 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from typing import Final
 
-from tfraft.record import record
+from tfraft.adapters.security.rank import Rank
 from tfraft.resp.commands.declaration import ConnectionCommand, ConnectionDeclarations
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS, find
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import check
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.command import Command
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.glob import compile_glob
 from tfraft.store.registry import COMMANDS as STORE_COMMANDS
+from tfraft.support.record import record
 
 command = ConnectionDeclarations("server", "@connection")
 

@@ -7,12 +7,12 @@ records spikes for several kinds of events. Here, the only event is `command`.
 from itertools import accumulate
 from typing import Final
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.node.reporting.counters import BOUNDS_S, Histogram
 from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.state import ClientState
 from tfraft.resp.statistics import Statistics
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 
 command = ConnectionDeclarations("server")

@@ -3,11 +3,11 @@
 Users are created with `tf-raft user`. On a server without users, these commands work as in a Redis without a password.
 """
 
+from tfraft.adapters.security.login import Login
+from tfraft.adapters.security.rank import Rank
 from tfraft.resp.authentication import DEFAULT_USER, WRONG_PASSWORD
 from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.state import ClientState, ServerState
-from tfraft.security.login import Login
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
 

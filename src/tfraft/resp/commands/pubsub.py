@@ -8,6 +8,7 @@ earlier transaction may still change the subscriptions when its answer arrives.
 from collections.abc import Callable
 from typing import Final
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.gateway.pubsub_peers import PeerReply, add_counts, answer_query, deliveries_for, merge_names
 from tfraft.resp.limits import MAX_DELIVERIES, MAX_PATTERNS, MAX_SUBSCRIBED_BYTES
@@ -15,7 +16,6 @@ from tfraft.resp.protocol.resp2 import to_resp2
 from tfraft.resp.pubsub import ALL_COMMANDS, SubscriptionKind, push
 from tfraft.resp.reply_queue import OPEN_BYTES
 from tfraft.resp.state import ClientState
-from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.command import ALL_KEYS, ONE_KEY
 from tfraft.store.glob import read_glob

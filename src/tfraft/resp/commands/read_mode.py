@@ -2,10 +2,10 @@
 
 import math
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.core.requests import Consistency
 from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.state import ClientState, ReadMode
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import CommandFailed
 

@@ -6,12 +6,12 @@ and start sooner.
 
 from collections.abc import Callable
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.core.base import Snapshot
 from tfraft.errors import TfRaftError
 from tfraft.node.snapshotting.snapshots import LastSave, SnapshotTaker
 from tfraft.resp.commands.declaration import ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.state import ClientState, ServerState
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
 

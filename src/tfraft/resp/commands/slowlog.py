@@ -1,9 +1,9 @@
 """SLOWLOG: the commands that took this server long to execute (see `node/service/slow_log.py`)."""
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.node.service.slow_log import SlowCommand
 from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.state import ClientState
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 

@@ -3,16 +3,16 @@
 from collections.abc import Sequence
 from typing import Final
 
-from tfraft.record import record
+from tfraft.adapters.security.rank import Rank
 from tfraft.resp.commands.declaration import ConnectionDeclarations
 from tfraft.resp.limits import MAX_SUBSCRIBED_BYTES
 from tfraft.resp.state import ClientState
 from tfraft.resp.tracking import OPT_IN, OPT_OUT, Tracking
-from tfraft.security.rank import Rank
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.replies import bulks
+from tfraft.support.record import record
 
 command = ConnectionDeclarations("connection", "@connection")
 

@@ -6,12 +6,12 @@ current versions when the entry is applied, so all servers get the same result.
 
 from functools import partial
 
+from tfraft.adapters.security.rank import Rank
 from tfraft.core.requests import ClientQuery, ClientRequest
 from tfraft.resp.commands.declaration import ClusterReply, ConnectionDeclarations, DelayedReply, Order, Result
 from tfraft.resp.commands.pubsub import may_publish
 from tfraft.resp.protocol.resp2 import NIL_ARRAY, end_of_reply
 from tfraft.resp.state import ClientState, QueuedTransaction
-from tfraft.security.rank import Rank
 from tfraft.store import codec, replies
 from tfraft.store.command import ALL_KEYS
 from tfraft.store.failures import CommandFailed

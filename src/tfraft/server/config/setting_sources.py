@@ -12,12 +12,12 @@ from typing import Final
 
 import msgspec
 
+from tfraft.adapters.security.secret_files import unreadable_file_error
 from tfraft.errors import SettingError
-from tfraft.security.secret_files import unreadable_file_error
 from tfraft.server.config.addresses import OFF
 from tfraft.server.config.settings import SETTINGS, ServeSettings, Setting
 from tfraft.server.config.user_paths import with_home
-from tfraft.user_text import items_in, quote, text_of, without_secrets
+from tfraft.support.user_text import items_in, quote, text_of, without_secrets
 
 CONFIG_VARIABLE: Final = "TFRAFT_CONFIG"
 MAX_FILE_BYTES: Final = 1024 * 1024

@@ -3,7 +3,7 @@
 import os
 from pathlib import Path
 
-from tfraft.system.shell import quoted
+from tfraft.support.system.shell import quoted
 
 
 def with_home(text: str) -> str:

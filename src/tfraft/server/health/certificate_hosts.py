@@ -8,9 +8,9 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
+from tfraft.adapters.security.server_domain import name_of
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus, SetupProblem
-from tfraft.security.server_domain import name_of
 from tfraft.server.config.addresses import host_of, is_ip_address, is_loopback
 from tfraft.server.health.cluster_status import members_of
 

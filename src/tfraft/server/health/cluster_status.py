@@ -5,7 +5,7 @@ from typing import Final
 
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.node.reporting.status import NodeStatus
-from tfraft.record import record
+from tfraft.support.record import record
 
 _RECENT_S: Final = 2.0
 _CONTACT_HEARTBEATS: Final = 5

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from tfraft.node.reporting.status import Sample, SetupProblem
-from tfraft.record import record
+from tfraft.support.record import record
 
 _MIB: Final = 1 << 20
 _SMALLEST_BYTES: Final = 192 * _MIB

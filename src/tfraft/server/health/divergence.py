@@ -6,7 +6,7 @@ from itertools import chain
 
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 @record

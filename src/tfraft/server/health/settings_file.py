@@ -6,15 +6,15 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
+from tfraft.adapters.security.secret_files import file_version
 from tfraft.errors import SettingError
 from tfraft.node.reporting.status import SetupProblem
-from tfraft.record import record
-from tfraft.security.secret_files import file_version
 from tfraft.server.access import Guards
 from tfraft.server.config.addresses import host_of, is_ip_address
 from tfraft.server.config.settings import SETTINGS, ServeSettings
 from tfraft.server.health.setup_checks import restart_fails
 from tfraft.server.node_storage import StateKind, state_file
+from tfraft.support.record import record
 
 _FIRST_START_SETTINGS: Final = ("join", "founders")
 """These may change without a restart, because a server with data has no need for them."""

@@ -5,12 +5,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, permutations
 from typing import Final
 
+from tfraft.adapters.security.server_domain import name_of
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus, SetupProblem
-from tfraft.record import record
-from tfraft.security.server_domain import name_of
 from tfraft.server.health.certificate_hosts import CERTIFICATE_HOSTS, hosts_of, missing_hosts
 from tfraft.server.health.client_addresses import redis_commands_seen, wrong_redis_addresses
+from tfraft.support.record import record
 
 _PART_OF_A_CHANGE: Final = frozenset({"servers-differ", "restart-needed", "host-dropped"})
 """The kinds of problems that are normal while the servers are changed in turn."""

@@ -18,7 +18,7 @@ from tfraft.node.reporting.status import NodeStatus, Sample
 from tfraft.ports import Repairable, SnapshotStore, StateManager
 from tfraft.server.health.divergence import find_divergence
 from tfraft.server.health.survey import Survey
-from tfraft.system.threads import in_thread
+from tfraft.support.system.threads import in_thread
 
 logger = logging.getLogger(__name__)
 

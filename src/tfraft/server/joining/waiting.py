@@ -10,7 +10,6 @@ from tfraft.adapters.network.absence import NOT_JOINED
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import TcpServer
-from tfraft.backoff import Backoff
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
@@ -21,6 +20,7 @@ from tfraft.server.config.addresses import host_of, port_of
 from tfraft.server.config.settings import ServeSettings
 from tfraft.server.moved_members import MovedMembers
 from tfraft.server.node_host import ReadOnlyAdmin
+from tfraft.support.backoff import Backoff
 
 logger = logging.getLogger(__name__)
 

@@ -9,7 +9,6 @@ from itertools import islice
 from operator import and_, or_, xor
 from typing import Final, Literal, get_args
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations, KeyPositions, options_since
@@ -20,6 +19,7 @@ from tfraft.store.long_string import StringValue, overwrite_range
 from tfraft.store.numbers import parse_integer
 from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_VALUE_BYTES
+from tfraft.support.record import record
 
 command = Declarations("string", categories="@bitmap")
 

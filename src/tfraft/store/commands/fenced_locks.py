@@ -11,7 +11,6 @@ when a lock ends, but only the order of the log decides whether a write comes be
 
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import Declarations
@@ -21,6 +20,7 @@ from tfraft.store.failures import CommandFailed
 from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import HashValue, Value
+from tfraft.support.record import record
 from tfraft.version import FENCED_LOCKS_SINCE
 
 command = Declarations("hash")

@@ -5,7 +5,6 @@ from functools import partial
 from itertools import islice, pairwise
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer
 from tfraft.store.command import AS_TWIN, TWO_KEYS, Declarations, is_twin
@@ -25,6 +24,7 @@ from tfraft.store.types.geohash import (
     text_of,
 )
 from tfraft.store.types.sorted_set_value import SortedSetValue
+from tfraft.support.record import record
 
 command = Declarations("geo")
 

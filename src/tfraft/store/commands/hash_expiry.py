@@ -6,7 +6,6 @@ They follow the same log time as the deadlines of keys (see `expiry.py`).
 from itertools import islice
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import TIME_OPTIONS, deadline_for, invalid_deadline, to_integer
 from tfraft.store.command import Declarations
@@ -17,6 +16,7 @@ from tfraft.store.failures import CommandFailed
 from tfraft.store.state.database import Database
 from tfraft.store.types.expiring_hash import ExpiringHashValue
 from tfraft.store.types.values import HashValue
+from tfraft.support.record import record
 
 command = Declarations("hash")
 

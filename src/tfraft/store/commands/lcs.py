@@ -9,7 +9,6 @@ integer with one bit per byte of `b`, and computes the next row with four intege
 from collections.abc import Iterator
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import TWO_KEYS, Declarations
@@ -17,6 +16,7 @@ from tfraft.store.commands.strings import string_at
 from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
 from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_VALUE_BYTES
+from tfraft.support.record import record
 
 command = Declarations("string")
 

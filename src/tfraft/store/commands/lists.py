@@ -4,7 +4,6 @@ from functools import partial
 from itertools import chain, islice
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import MultiPop, empty_if_missing, option_pairs, parse_multi_pop, to_count, to_integer
 from tfraft.store.command import (
@@ -24,6 +23,7 @@ from tfraft.store.state.database import Database
 from tfraft.store.state.deliveries import Items
 from tfraft.store.types.chunks import release
 from tfraft.store.types.list_value import ListValue
+from tfraft.support.record import record
 
 command = Declarations("list")
 

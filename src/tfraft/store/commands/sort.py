@@ -8,7 +8,6 @@ from functools import cache
 from itertools import islice, pairwise
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer
 from tfraft.store.command import Declarations, is_twin
@@ -19,6 +18,7 @@ from tfraft.store.state.database import Database
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import HashValue, SetValue, Value
+from tfraft.support.record import record
 
 command = Declarations("key", categories="@dangerous @list @set @sortedset")
 

@@ -21,7 +21,6 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any, ClassVar, Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.draft import draft_of
 from tfraft.store.failures import CommandFailed
@@ -32,6 +31,7 @@ from tfraft.store.scripting.shebang import Flags, parse_shebang
 from tfraft.store.scripting.stored import note_use, parse_call, sha_of
 from tfraft.store.state.database import Database, Shared
 from tfraft.store.state.libraries import Script
+from tfraft.support.record import record
 
 MEMORY_BYTES: Final = 128 * 1024 * 1024
 """All that a script may allocate, including garbage."""

@@ -8,13 +8,13 @@ loaded the library yet.
 import re
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import dump_format
 from tfraft.store.arguments import to_integer, wrong_subcommand
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.shebang import Flags
 from tfraft.store.scripting.stored import ScriptInvocation, checked_key_count
 from tfraft.store.state.libraries import APPEND, FLUSH, REPLACE, Libraries, Library, Script
+from tfraft.support.record import record
 
 _NAME: Final = re.compile(rb"\w+")
 _BAD_NAME: Final = (

@@ -2,8 +2,8 @@
 
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store.failures import CommandFailed
+from tfraft.support.record import record
 
 _KNOWN_FLAGS: Final = (b"no-writes", b"allow-oom", b"allow-stale", b"no-cluster", b"allow-cross-slot-keys")
 

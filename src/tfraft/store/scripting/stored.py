@@ -7,12 +7,12 @@ from functools import lru_cache
 from hashlib import sha1
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store.arguments import to_integer
 from tfraft.store.failures import CommandFailed
 from tfraft.store.scripting.shebang import Flags
 from tfraft.store.state.database import Shared
 from tfraft.store.state.libraries import Script
+from tfraft.support.record import record
 
 MAX_UNLOADED: Final = 500
 """Maximum number of scripts that were not stored by SCRIPT LOAD, as in Redis since 7.4."""

@@ -10,8 +10,8 @@ from collections import Counter, OrderedDict
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from tfraft.record import record
 from tfraft.store.state.waiters import Place
+from tfraft.support.record import record
 
 
 class Items(NamedTuple):

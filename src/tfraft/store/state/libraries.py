@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from tfraft.record import record
 from tfraft.store.failures import CommandFailed
 from tfraft.store.types.overlay import Overlay
+from tfraft.support.record import record
 
 APPEND: Final = b"APPEND"
 REPLACE: Final = b"REPLACE"

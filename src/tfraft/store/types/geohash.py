@@ -10,8 +10,8 @@ from collections.abc import Callable
 from math import isfinite, pi, sqrt
 from typing import Final, NamedTuple
 
-from tfraft.record import record
 from tfraft.store.types.trigonometry import asin, cos, sin
+from tfraft.support.record import record
 
 MAX_LONGITUDE: Final = 180.0
 MAX_LATITUDE: Final = 85.05112878

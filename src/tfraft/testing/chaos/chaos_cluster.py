@@ -20,7 +20,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.server.server_directory import ServerDirectory
-from tfraft.system.sockets import hold_port
+from tfraft.support.system.sockets import hold_port
 from tfraft.testing.chaos.disks import Disk, FileSystem
 from tfraft.testing.chaos.relay import Relay, RelayLinks
 from tfraft.testing.chaos.server_process import PLAIN, LaunchOptions, ServerProcess

@@ -13,12 +13,12 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.chaos.operations import SIZES, ChaosOperation, random_operation
 from tfraft.testing.chaos.reply_outcome import NO_REPLY, Execution, ReplyOutcome, outcome_of
 from tfraft.testing.chaos.run_recorder import RunRecorder
-from tfraft.testing.load.redis_connection import RedisConnection, connect
-from tfraft.testing.load.workload import pack_request
+from tfraft.tools.bench.redis_connection import RedisConnection, connect
+from tfraft.tools.bench.workload import pack_request
 
 RETRY_PAUSE_S: Final = 0.05
 """The pause after a request that failed."""

@@ -9,7 +9,7 @@ from random import Random
 from typing import Final
 
 from tfraft.core.configuration import ServerId
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 
 Inject = Callable[[ChaosCluster, Random], Awaitable[str]]

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from tfraft.errors import SettingError
+from tfraft.support.user_text import items_in
 from tfraft.testing.chaos import (
     damage_faults,
     disk_faults,
@@ -13,7 +14,6 @@ from tfraft.testing.chaos import (
     process_faults,
 )
 from tfraft.testing.chaos.fault_definition import ChaosFault
-from tfraft.user_text import items_in
 
 FAULTS: Final[dict[str, ChaosFault]] = {
     fault.name: fault

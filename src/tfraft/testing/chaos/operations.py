@@ -4,7 +4,7 @@ import re
 from random import Random
 from typing import Any, Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.history import Reply, Words
 
 EPOCH_S: Final = 20.0

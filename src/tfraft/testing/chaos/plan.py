@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from random import Random
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.chaos.disks import FileSystem
 from tfraft.testing.chaos.fault_definition import ChaosFault
 from tfraft.testing.chaos.run_recorder import RecordedFault, WriteGap

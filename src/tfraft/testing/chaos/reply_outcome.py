@@ -5,7 +5,7 @@ from typing import Any, Final
 
 import hiredis
 
-from tfraft.record import record
+from tfraft.support.record import record
 
 
 class Execution(Enum):

@@ -5,11 +5,11 @@ from collections.abc import Mapping
 from html import escape
 from typing import Any, Final
 
+from tfraft.support.html.charts import ChartLine, line_chart, span_chart
+from tfraft.support.html.html_document import html, table
 from tfraft.testing.chaos.operations import READS
 from tfraft.testing.chaos.plan import ChaosResult
 from tfraft.testing.chaos.run_recorder import RecordedFault
-from tfraft.testing.report.charts import ChartLine, line_chart, span_chart
-from tfraft.testing.report.html_document import html, table
 from tfraft.version import __version__
 
 

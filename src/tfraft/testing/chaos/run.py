@@ -9,7 +9,7 @@ from random import Random
 from typing import Any, Final
 
 from tfraft.errors import Unavailable
-from tfraft.terminal.progress import ProgressDisplay
+from tfraft.support.terminal.progress import ProgressDisplay
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
 from tfraft.testing.chaos.checks import differences
 from tfraft.testing.chaos.clients import client_of
@@ -18,8 +18,8 @@ from tfraft.testing.chaos.operations import ChaosOperation, reads_of_epoch
 from tfraft.testing.chaos.plan import RECOVERY_S, ChaosPlan, ChaosResult
 from tfraft.testing.chaos.reply_outcome import Execution, outcome_of
 from tfraft.testing.chaos.run_recorder import RunRecorder
-from tfraft.testing.load.redis_connection import RedisConnection, connect
-from tfraft.testing.load.workload import pack_request
+from tfraft.tools.bench.redis_connection import RedisConnection, connect
+from tfraft.tools.bench.workload import pack_request
 
 PROGRESS_INTERVAL_S: Final = 0.5
 

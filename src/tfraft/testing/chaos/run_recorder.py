@@ -5,7 +5,7 @@ from collections.abc import Callable
 from time import monotonic
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.chaos.operations import EPOCH_S, ChaosOperation, recorded_reply
 from tfraft.testing.chaos.reply_outcome import Execution, ReplyOutcome
 from tfraft.testing.judge.history import History

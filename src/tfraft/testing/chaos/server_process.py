@@ -14,7 +14,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
-from tfraft.record import record
+from tfraft.support.record import record
 
 STOP_TIMEOUT_S: Final = 20.0
 """A server that takes longer than this to stop is taken to hang, and is killed."""

@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 
 from tfraft.errors import SettingError
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.history import NOT_RECORDED, Operation, Reply, Words
 from tfraft.testing.judge.models import COMMANDS, CommandModel
 

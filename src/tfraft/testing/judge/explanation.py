@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.command_steps import CommandStep, CommandSteps, Register
 from tfraft.testing.judge.counterexample import STEPS, find_counterexample
 from tfraft.testing.judge.groups import OperationSteps, groups_of

@@ -8,7 +8,7 @@ locality).
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.command_steps import CommandStep, CommandSteps, Register
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.seen_values import SeenValues

@@ -10,7 +10,7 @@ from enum import Enum
 from math import inf
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 
 Words = tuple[bytes, ...]
 """A command and its arguments."""

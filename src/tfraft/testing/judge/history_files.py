@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.errors import SettingError
+from tfraft.support.user_text import text_of
 from tfraft.testing.judge import jepsen, json_lines
 from tfraft.testing.judge.command_steps import is_read
 from tfraft.testing.judge.history import Operation, Recording
-from tfraft.user_text import text_of
 
 _JSON: Final = re.compile(r'\s*\{\s*"')
 _ARRAY: Final = re.compile(r'\s*\[\s*\{\s*"')

@@ -10,7 +10,7 @@ from math import inf, nextafter
 from typing import Any, Final
 
 from tfraft.errors import SettingError
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.edn import text_of, values_in
 
 Event = dict[Any, Any]

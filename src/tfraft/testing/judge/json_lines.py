@@ -6,7 +6,7 @@ from typing import Final, Literal
 import msgspec
 
 from tfraft.errors import SettingError
-from tfraft.record import prepare_decoding
+from tfraft.support.record import prepare_decoding
 from tfraft.testing.judge.history import NOT_RECORDED, Operation, Reply
 
 VERSION: Final = 1

@@ -9,7 +9,7 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.groups import OperationGroup, groups_of
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.search import OrderSearch, OutOfSteps

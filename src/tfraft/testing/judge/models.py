@@ -8,7 +8,7 @@ to the new value and the reply.
 from collections.abc import Callable
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.history import NOT_RECORDED, Reply, Words
 
 Value = bytes | None

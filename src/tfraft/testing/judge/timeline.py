@@ -10,14 +10,14 @@ from html import escape
 from math import inf
 from typing import Final
 
-from tfraft.record import record
-from tfraft.terminal.escapes import escaped
+from tfraft.support.html.html_document import html
+from tfraft.support.record import record
+from tfraft.support.terminal.escapes import escaped
 from tfraft.testing.judge.explanation import Explanation, linearize
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.linearization import Linearization
 from tfraft.testing.judge.models import COMMANDS
 from tfraft.testing.judge.operation_text import command_text, reply_text
-from tfraft.testing.report.html_document import html
 
 # Sizes in pixels.
 _ROW_HEIGHT: Final = 36

@@ -11,8 +11,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Final
 
-from tfraft.system.capacity import usable_workers
-from tfraft.system.workers import worker_pool
+from tfraft.support.system.capacity import usable_workers
+from tfraft.support.system.workers import worker_pool
 from tfraft.testing.simulator.coverage import Coverage, RareState, add, empty_coverage
 from tfraft.testing.simulator.seeds import SeedResult, run_seed
 

@@ -6,9 +6,9 @@ from typing import Final, Literal
 import msgspec
 
 from tfraft.errors import SettingError
-from tfraft.record import prepare_decoding, record
+from tfraft.support.record import prepare_decoding, record
+from tfraft.support.user_text import text_of
 from tfraft.testing.simulator.plan import Plan
-from tfraft.user_text import text_of
 
 FORMAT: Final = 1
 

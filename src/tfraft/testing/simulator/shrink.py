@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.delta_debugging import minimize
 from tfraft.testing.simulator.plan import Plan, PlannedFault, Workload
 from tfraft.testing.simulator.seeds import SeedResult, run_plan

@@ -6,7 +6,7 @@ import pytest
 
 from tfraft import LeaseLost
 from tfraft.client.locking.contender import Contender
-from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.testing.simulator.checks.lease_checker import ONE_HOLDER
 from tfraft.testing.simulator.clients.lock_clients import FENCING, LockClient
 from tfraft.testing.simulator.plan import draw_plan, with_locks

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store.state.deliveries import Deliveries
-from tfraft.testing.museum.exhibit import Patch, apply_patches
 from tfraft.testing.simulator.clients.queue_clients import AT_MOST_ONCE, DELETED, Confirmation, Job, Jobs
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan, with_shortages
 from tfraft.testing.simulator.seeds import run_plan

@@ -5,12 +5,12 @@ from dataclasses import replace
 
 import pytest
 
+from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.resp.gateway import write_batcher
 from tfraft.resp.gateway.applied_waits import AppliedWaits
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store import transactions
 from tfraft.store.commands import transactions as transaction_commands
-from tfraft.testing.museum.exhibit import Patch, apply_patches
 from tfraft.testing.simulator.clients.redis_clients import COUNTER, check_order
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
 from tfraft.testing.simulator.seeds import run_plan

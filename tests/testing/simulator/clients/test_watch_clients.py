@@ -2,7 +2,7 @@
 
 import pytest
 
-from tfraft.testing.museum.registry import EXHIBITS
+from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.testing.simulator.clients.watch_clients import CounterWatch
 from tfraft.testing.simulator.plan import draw_plan, with_watch
 from tfraft.testing.simulator.seeds import run_plan

@@ -5,12 +5,12 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 from tfraft.adapters.network.wire.identity import Claim
+from tfraft.adapters.security.login import Login
+from tfraft.adapters.security.server_names import servers_named_by
+from tfraft.adapters.security.tls import Tls
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
-from tfraft.record import record
-from tfraft.security.login import Login
-from tfraft.security.server_names import servers_named_by
-from tfraft.security.tls import Tls
+from tfraft.support.record import record
 
 LOGIN_KEY: Final = "authorization"
 """The gRPC metadata key of the login."""

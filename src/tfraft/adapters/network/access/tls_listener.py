@@ -15,8 +15,8 @@ from tfraft.adapters.network.access.handshake_limit import HandshakeLimit, withi
 from tfraft.adapters.network.access.log_limit import LogLimit
 from tfraft.adapters.network.access.tls_transport import SHUTDOWN_TIMEOUT_S, TlsTransport
 from tfraft.adapters.network.access.trust_watch import TrustWatch
-from tfraft.security.tls import handshake_problem
-from tfraft.system.connections import ListeningSocket
+from tfraft.adapters.security.tls import handshake_problem
+from tfraft.support.system.connections import ListeningSocket
 
 logger = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ import warnings
 from typing import Final
 from weakref import WeakSet
 
-from tfraft.system.grpc_import import configure_grpc_for_forks
+from tfraft.support.system.grpc_import import configure_grpc_for_forks
 
 open_endpoints: Final[WeakSet[object]] = WeakSet()
 """Our gRPC channels and servers that have not been closed."""

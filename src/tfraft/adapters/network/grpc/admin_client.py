@@ -23,7 +23,7 @@ from tfraft.core.base import Snapshot
 from tfraft.core.causes import read_refusal
 from tfraft.errors import Cause, NotLetIn, RoleMissing, Unavailable
 from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
-from tfraft.record import prepare_decoding, record
+from tfraft.support.record import prepare_decoding, record
 from tfraft.trace.step import Network, Step
 
 if TYPE_CHECKING:

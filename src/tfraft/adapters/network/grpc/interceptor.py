@@ -14,9 +14,9 @@ from tfraft.adapters.network.access.credentials import LOGIN_KEY
 from tfraft.adapters.network.access.guard import NO_GUARD, AccessGrant, Denied, Guard, Remote
 from tfraft.adapters.network.grpc.channel import Context
 from tfraft.adapters.network.wire.identity import Claim, Identity
+from tfraft.adapters.security.login import Login
+from tfraft.adapters.security.permissions import MINIMUM_RANKS, why_forbidden
 from tfraft.errors import Refused
-from tfraft.security.login import Login
-from tfraft.security.permissions import MINIMUM_RANKS, why_forbidden
 
 
 class CallerLookup(Protocol):

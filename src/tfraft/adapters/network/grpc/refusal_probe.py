@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Final
 
 from tfraft.adapters.network.sockets import connect_socket
-from tfraft.system.connections import REFUSES_SLOWLY
+from tfraft.support.system.connections import REFUSES_SLOWLY
 
 _HEAD_START_S: Final = 0.02
 """The time for gRPC to reconnect before a probe. An ending process also closes its port in this time."""

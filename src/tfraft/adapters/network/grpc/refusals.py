@@ -17,7 +17,7 @@ from grpc import StatusCode
 from tfraft.adapters.network import keep_after_fork, use_grpc
 from tfraft.adapters.network.absence import NOT_YOUR_PORT
 from tfraft.adapters.network.access.credentials import Credentials
-from tfraft.security.tls import Pem
+from tfraft.adapters.security.tls import Pem
 
 _TRIAL_TIMEOUT_S: Final = 2.0
 _REFUSALS: Final = (StatusCode.PERMISSION_DENIED, StatusCode.RESOURCE_EXHAUSTED)

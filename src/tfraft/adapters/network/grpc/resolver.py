@@ -9,7 +9,7 @@ from ipaddress import ip_address
 from typing import Any, Final
 
 from tfraft.adapters.network.lookups import host_in, look_up
-from tfraft.system.own_process import environment_for_others
+from tfraft.support.system.own_process import environment_for_others
 
 LOOKUP_INTERVAL_S: Final = 1.0
 """While a server cannot be reached, its name is looked up this often: it may have a new address after a restart."""

@@ -8,7 +8,7 @@ from typing import Final
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, UnfitRequest
 from tfraft.store import codec, replies
-from tfraft.terminal.escapes import escape_bytes
+from tfraft.support.terminal.escapes import escape_bytes
 
 # Both conversions run in the node's event loop. Without limits, one call could delay heartbeats for seconds.
 MAX_WORDS: Final = 10_000

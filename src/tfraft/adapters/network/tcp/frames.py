@@ -26,7 +26,7 @@ import msgspec
 
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim
-from tfraft.security.login import Login
+from tfraft.adapters.security.login import Login
 
 GREETING: Final = b"tf-raft1"
 

@@ -31,11 +31,11 @@ from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.adapters.network.wrong_port import OtherProtocol
+from tfraft.adapters.security.login import Login
 from tfraft.core.config import BUSY_LIMIT_S
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
-from tfraft.security.login import Login
-from tfraft.system.sockets import unacknowledged_bytes
+from tfraft.support.system.sockets import unacknowledged_bytes
 
 UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)
 """The answer to a request that may or may not have been executed."""

@@ -35,9 +35,9 @@ from tfraft.adapters.network.tcp.peer import TcpPeerConnection
 from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
 from tfraft.core.configuration import ServerId
 from tfraft.ports import Handler, PeerConnection
-from tfraft.system.closing import uninterruptible
+from tfraft.support.system.closing import uninterruptible
 
-# The limits of the outbox are exported for the contract tests of each network (tests/contracts/networks.py).
+# The limits of the outbox are exported for the contract tests of each network (tests/testing/contracts/networks.py).
 __all__ = [
     "MAX_WAITING_BYTES",
     "MAX_WAITING_MESSAGES",

@@ -20,7 +20,7 @@ from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.adapters.network.wire.names import ADDRESS_PATTERN
 from tfraft.core.configuration import EMPTY, Configuration, ServerId
 from tfraft.errors import OTHER_CLUSTER
-from tfraft.record import prepare_decoding, record
+from tfraft.support.record import prepare_decoding, record
 from tfraft.version import LAST_UNLOGGED_VERSION
 
 WITH_CLUSTER_VERSION: Final = f"{VERSION}.1"

@@ -4,7 +4,7 @@ import re
 from typing import Final
 
 from tfraft.core.configuration import MAX_NAME_BYTES, invalid_name_reason
-from tfraft.user_text import quote
+from tfraft.support.user_text import quote
 
 __all__ = ["ADDRESS_PATTERN", "MAX_NAME_BYTES", "address_fault", "invalid_name_reason"]
 

@@ -20,7 +20,7 @@ from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.adapters.state.log_files import LogFiles
 from tfraft.adapters.state.wal.metadata import LogPosition
 from tfraft.adapters.state.wal.segments_on_disk import END_NAME
-from tfraft.record import prepare_decoding
+from tfraft.support.record import prepare_decoding
 
 _FORMAT: Final = 1
 

@@ -32,7 +32,7 @@ from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.core.base import NO_BASE, Base
 from tfraft.core.configuration import ServerId
 from tfraft.errors import ForeignData
-from tfraft.record import prepare_decoding, record
+from tfraft.support.record import prepare_decoding, record
 
 FORMAT: Final = 2
 """The newest format of metadata and segments; newer ones are refused."""

@@ -32,7 +32,7 @@ from tfraft.adapters.state.wal.segments_on_disk import WrongSegment, read_segmen
 from tfraft.core.base import Base
 from tfraft.core.effects import Save
 from tfraft.errors import CorruptState, DataError
-from tfraft.record import record
+from tfraft.support.record import record
 
 _DAMAGE_ERRORS: Final = (errno.ENOENT, errno.EIO)
 """Errors of the system that mean damage: the segment is gone, or the disk cannot read it."""

@@ -29,7 +29,7 @@ from tfraft.adapters.state.wal.segments_on_disk import (
 )
 from tfraft.adapters.state.wal.writer import LogWriter, segment_size
 from tfraft.core.effects import Saved
-from tfraft.record import record
+from tfraft.support.record import record
 
 _TORN_EXPLANATION: Final = (
     "The last record was incomplete, which is normal after a crash. If the disk has lost a part of it instead, it may "

@@ -1,7 +1,7 @@
 """The action `check` of `learn`, and its options.
 
-A step of the course is checked with its scenes (see `course/__init__.py`), and with random clusters. `what` is the
-action on the command line, such as "check" or "debug".
+A step of the course is checked with its scenes (see `learn/course/__init__.py`), and with random clusters. `what` is
+the action on the command line, such as "check" or "debug".
 """
 
 from collections.abc import Sequence
@@ -15,15 +15,16 @@ from tfraft.cli.commands.learn_actions.student_code import StudentCode, code_of
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import exit_once, handling_signals
-from tfraft.course.check import Report
-from tfraft.course.check_process import check_apart
-from tfraft.course.debugger.requests import CheckScene, SceneResult
-from tfraft.course.debugger.targets import DebugTarget
-from tfraft.course.final.command import CommandProgram
-from tfraft.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
-from tfraft.course.final.verdict import check_node
-from tfraft.course.guidance import Guidance, guidance_for, without_later_faults
-from tfraft.course.syllabus import (
+from tfraft.errors import SettingError
+from tfraft.learn.course.check_process import check_apart
+from tfraft.learn.course.debugger.requests import CheckScene, SceneResult
+from tfraft.learn.course.debugger.targets import DebugTarget
+from tfraft.learn.course.final.command import CommandProgram
+from tfraft.learn.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
+from tfraft.learn.course.final.verdict import check_node
+from tfraft.learn.course.guidance import Guidance, guidance_for, without_later_faults
+from tfraft.learn.course.steps.check import Report
+from tfraft.learn.course.syllabus import (
     NODE,
     NODE_WITH_SNAPSHOTS,
     SYLLABUS,
@@ -31,11 +32,10 @@ from tfraft.course.syllabus import (
     FinalStep,
     first_seed_of,
 )
-from tfraft.course.tried import meaning_of_a_pass
-from tfraft.errors import SettingError
-from tfraft.record import record
-from tfraft.system.shell import quoted
-from tfraft.terminal.progress import ProgressDisplay
+from tfraft.learn.course.tried import meaning_of_a_pass
+from tfraft.support.record import record
+from tfraft.support.system.shell import quoted
+from tfraft.support.terminal.progress import ProgressDisplay
 
 
 @record

@@ -10,24 +10,24 @@ from zipfile import BadZipFile
 
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
-from tfraft.course.classroom.exports import StudentUpload, entries_of
-from tfraft.course.classroom.feedback import as_archive
-from tfraft.course.classroom.grading import Graded, grade_all
-from tfraft.course.classroom.overview import as_csv, as_html, row_of, summary
-from tfraft.course.classroom.probes import USUAL_TOOLS
-from tfraft.course.classroom.programs import language_in
-from tfraft.course.classroom.sandbox import Confinement, best_confinement
-from tfraft.course.classroom.self_test import SelfTest, doubt_about, note_on_slow, solution_at
-from tfraft.course.classroom.starter import write_wheel
-from tfraft.course.classroom.toolchains import Toolchain, toolchain_of
-from tfraft.course.classroom.worker import GradingSettings
-from tfraft.course.final.command import require_program
-from tfraft.course.final.languages import Language
-from tfraft.course.syllabus import NODE
 from tfraft.errors import SettingError
-from tfraft.system.capacity import usable_cores
-from tfraft.terminal.escapes import escaped
-from tfraft.terminal.streams import print_to_stderr
+from tfraft.learn.course.classroom.exports import StudentUpload, entries_of
+from tfraft.learn.course.classroom.feedback import as_archive
+from tfraft.learn.course.classroom.grading import Graded, grade_all
+from tfraft.learn.course.classroom.overview import as_csv, as_html, row_of, summary
+from tfraft.learn.course.classroom.probes import USUAL_TOOLS
+from tfraft.learn.course.classroom.programs import language_in
+from tfraft.learn.course.classroom.sandbox import Confinement, best_confinement
+from tfraft.learn.course.classroom.self_test import SelfTest, doubt_about, note_on_slow, solution_at
+from tfraft.learn.course.classroom.starter import write_wheel
+from tfraft.learn.course.classroom.toolchains import Toolchain, toolchain_of
+from tfraft.learn.course.classroom.worker import GradingSettings
+from tfraft.learn.course.final.command import require_program
+from tfraft.learn.course.final.languages import Language
+from tfraft.learn.course.syllabus import NODE
+from tfraft.support.system.capacity import usable_cores
+from tfraft.support.terminal.escapes import escaped
+from tfraft.support.terminal.streams import print_to_stderr
 
 
 def package(folder: Path, *, as_json: bool) -> int:

@@ -1,6 +1,6 @@
 """The actions of `learn` that examine one run of a student's node: `debug`, and `check` with `--scene` or `--verbose`.
 
-`course/__init__.py` defines scene. The file of `--moves` has what a student has done in the debugger.
+`learn/course/__init__.py` defines scene. The file of `--moves` has what a student has done in the debugger.
 """
 
 import asyncio
@@ -15,16 +15,16 @@ from tfraft.cli.commands.learn_actions.student_code import StudentCode
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.cli.signals import Signals, exit_once, handling_signals, run_until_signal
-from tfraft.course.check import FailedRun
-from tfraft.course.debugger.process import DebuggerProcess
-from tfraft.course.debugger.requests import CheckScene, SceneResult
-from tfraft.course.debugger.saved_moves import read_moves
-from tfraft.course.debugger.targets import DebugTarget, name_of
-from tfraft.course.final.verdict import OF_NO_SCENE
-from tfraft.course.syllabus import NODE, AnyStep, milestones_of
 from tfraft.errors import SettingError
-from tfraft.system import loops
-from tfraft.system.shell import command_line, quoted, with_input_from
+from tfraft.learn.course.debugger.process import DebuggerProcess
+from tfraft.learn.course.debugger.requests import CheckScene, SceneResult
+from tfraft.learn.course.debugger.saved_moves import read_moves
+from tfraft.learn.course.debugger.targets import DebugTarget, name_of
+from tfraft.learn.course.final.verdict import OF_NO_SCENE
+from tfraft.learn.course.steps.check import FailedRun
+from tfraft.learn.course.syllabus import NODE, AnyStep, milestones_of
+from tfraft.support.system import loops
+from tfraft.support.system.shell import command_line, quoted, with_input_from
 
 _INPUT_BEGINS = (b'{"type":"start"', b'"""Repeats a run')
 """How the files of `--save-input` begin. Other files are never overwritten."""
@@ -124,7 +124,7 @@ def debug(find_target: Callable[[], DebugTarget], scene: str, hosts: Sequence[st
 
 
 def _serve(find_target: Callable[[], DebugTarget], request: CheckScene, hosts: Sequence[str], *, insecure: bool) -> int:
-    from tfraft.dashboard.page_server import DebuggerPageServer  # It takes long to load.
+    from tfraft.tools.dashboard.page_server import DebuggerPageServer  # It takes long to load.
 
     async def work(signals: Signals) -> ExitCode:
         with closing(DebuggerProcess(find_target)) as debugger:

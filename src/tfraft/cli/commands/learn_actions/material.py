@@ -9,16 +9,16 @@ from tfraft.cli.commands.learn_actions.progress import change_since_pass, is_fin
 from tfraft.cli.commands.learn_actions.student_code import StudentCode, code_of
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.output.results import print_result
-from tfraft.course.carry import continued_by
-from tfraft.course.check import wrap_text
-from tfraft.course.final.symptoms import Milestone
-from tfraft.course.guidance import hints_for, title_of
-from tfraft.course.syllabus import (
+from tfraft.errors import SettingError
+from tfraft.learn.course.carry import continued_by
+from tfraft.learn.course.final.symptoms import Milestone
+from tfraft.learn.course.guidance import hints_for, title_of
+from tfraft.learn.course.steps.check import wrap_text
+from tfraft.learn.course.syllabus import (
     NODE,
     SYLLABUS,
     AnyStep,
 )
-from tfraft.errors import SettingError
 
 
 def _remark_on_pass(name: str, known: dict[str, Any]) -> str:

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from tfraft.cli.state_files import state_dir
-from tfraft.course.final.languages import language_of_file
-from tfraft.course.syllabus import (
+from tfraft.learn.course.final.languages import language_of_file
+from tfraft.learn.course.syllabus import (
     SYLLABUS,
     AnyStep,
 )

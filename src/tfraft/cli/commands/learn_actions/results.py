@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from tfraft.course.check import FailedRun, Report, explanation, wrap_text
-from tfraft.course.syllabus import AnyStep, milestones_of
+from tfraft.learn.course.steps.check import FailedRun, Report, explanation, wrap_text
+from tfraft.learn.course.syllabus import AnyStep, milestones_of
 
 _MAX_PRINTED_LINES = 20
 

@@ -11,17 +11,17 @@ from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session_runner import SessionSettings, run_session
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
-from tfraft.course.own_modules import allow_imports_beside
-from tfraft.course.syllabus import (
+from tfraft.errors import SettingError
+from tfraft.learn.course.own_modules import allow_imports_beside
+from tfraft.learn.course.syllabus import (
     NODE,
     SYLLABUS,
     AnyStep,
     files_to_run,
     program_of,
 )
-from tfraft.errors import SettingError
-from tfraft.system import loops
-from tfraft.system.shell import command_line
+from tfraft.support.system import loops
+from tfraft.support.system.shell import command_line
 
 
 class StudentMessages:
@@ -63,9 +63,9 @@ def run(step: AnyStep | None, node: StudentCode, hosts: Sequence[str], *, insecu
 
     async def work(signals: Signals) -> ExitCode:
         # Imported only here: these take long to load, and the other actions do not need them.
-        from tfraft.course.cluster import StudentCluster
-        from tfraft.course.final.live import WholeNodeCluster
-        from tfraft.dashboard.page_server import Dashboard
+        from tfraft.learn.course.final.live import WholeNodeCluster
+        from tfraft.learn.course.live.cluster import StudentCluster
+        from tfraft.tools.dashboard.page_server import Dashboard
 
         with program_of(student_files.get(NODE.name, node.path), node.command, node.build) as program:
             cluster = WholeNodeCluster(program) if is_whole else StudentCluster(files)

@@ -10,16 +10,16 @@ from pathlib import Path
 
 from tfraft.cli.commands.learn_actions.progress import own_files
 from tfraft.cli.state_files import state_dir
-from tfraft.course.carry import continued_by
-from tfraft.course.final.builds import OUTPUT_FOLDER, commands_for, in_utf8
-from tfraft.course.final.command import require_program, words_of
-from tfraft.course.final.languages import GO, JAVASCRIPT, LANGUAGES, Language, language_of_file
-from tfraft.course.own_modules import files_imported_by
-from tfraft.course.source import source_of
-from tfraft.course.syllabus import NODE, AnyStep
 from tfraft.errors import SettingError
-from tfraft.record import record
-from tfraft.system.shell import command_line, nested_command
+from tfraft.learn.course.carry import continued_by
+from tfraft.learn.course.final.builds import OUTPUT_FOLDER, commands_for, in_utf8
+from tfraft.learn.course.final.command import require_program, words_of
+from tfraft.learn.course.final.languages import GO, JAVASCRIPT, LANGUAGES, Language, language_of_file
+from tfraft.learn.course.own_modules import files_imported_by
+from tfraft.learn.course.source import source_of
+from tfraft.learn.course.syllabus import NODE, AnyStep
+from tfraft.support.record import record
+from tfraft.support.system.shell import command_line, nested_command
 
 _PYTHON = (".py", ".pyw", ".py3", ".txt")
 _RUNS_CODE = ("check", "debug", "run")
@@ -161,8 +161,8 @@ def _compiled(language: Language, path: Path) -> StudentCode:
         is_plain = _go_module_of(folder) == _go_module_of(Path.cwd())
     else:
         is_plain = all(in_utf8(data) == data for name, data in sources.items() if folder / name in found.sources)
-    # Go modules in another folder, and Java files that are not plain UTF-8, need `course/final/run_compiler.py`.
-    wrapper = () if is_plain else (sys.executable, "-P", "-m", "tfraft.course.final.run_compiler", str(folder))
+    # Go modules in another folder, and Java files that are not plain UTF-8, need `learn/course/final/run_compiler.py`.
+    wrapper = () if is_plain else (sys.executable, "-P", "-m", "tfraft.learn.course.final.run_compiler", str(folder))
     return StudentCode(path, found.command, (*wrapper, *found.build), (str(path),))
 
 

@@ -13,7 +13,7 @@ from tfraft.objects.definition import MethodSignature, ObjectType, type_of
 from tfraft.objects.raised import Raised
 from tfraft.objects.values.codec import ValueCodec
 from tfraft.store import replies
-from tfraft.terminal.escapes import escaped
+from tfraft.support.terminal.escapes import escaped
 
 
 async def call(context: Context, args: list[str]) -> None:

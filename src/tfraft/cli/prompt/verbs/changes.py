@@ -9,7 +9,7 @@ from tfraft.client.changes import ChangeKind, KeyChange
 from tfraft.client.watch_position import WatchPosition, pattern_for
 from tfraft.clusters.typed_commands import StoreCommands
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import as_word, escaped
+from tfraft.support.terminal.escapes import as_word, escaped
 
 _MAX_ROWS: Final = 20
 _MAX_BYTES: Final = 200

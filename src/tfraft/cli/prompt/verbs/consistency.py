@@ -5,7 +5,7 @@ import re
 from tfraft.cli.prompt.verb import Context
 from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import escaped
+from tfraft.support.terminal.escapes import escaped
 
 _DESCRIPTIONS = {
     Consistency.LINEARIZABLE: "reads see every write acknowledged or read before; the leader asks a majority (§6.4)",

@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING
 from tfraft.cli.prompt.verb import Context
 
 if TYPE_CHECKING:
-    from tfraft.doctor.diagnosis import Diagnosis
-    from tfraft.doctor.facts import Facts
+    from tfraft.tools.doctor.diagnosis import Diagnosis
+    from tfraft.tools.doctor.facts import Facts
 
 
 async def doctor(context: Context, args: list[str]) -> None:
     """Query all nodes, wait for an election that may be in progress, and report problems."""
     # Imported only here: most sessions never need it.
-    from tfraft.doctor.facts_from_cluster import collect_settled, facts_of
-    from tfraft.doctor.rules import examine
+    from tfraft.tools.doctor.facts_from_cluster import collect_settled, facts_of
+    from tfraft.tools.doctor.rules import examine
 
     facts = await collect_settled(lambda: facts_of(context.cluster))
     for line in describe(facts, examine(facts)):
@@ -23,7 +23,7 @@ async def doctor(context: Context, args: list[str]) -> None:
 
 def describe(facts: "Facts", diagnoses: "Iterable[Diagnosis]") -> Iterator[str]:
     """The diagnoses, in three lines each, or what was checked if nothing is wrong; then the versions."""
-    from tfraft.doctor.versions import describe_versions
+    from tfraft.tools.doctor.versions import describe_versions
 
     diagnoses = list(diagnoses)
     for diagnosis in diagnoses:

@@ -12,7 +12,7 @@ from tfraft.cli.prompt.verbs import faults, why
 from tfraft.cli.prompt.verbs.election_progress import WIDTH
 from tfraft.errors import CommandError
 from tfraft.store import COMMANDS, MAX_KEY_BYTES, MAX_VALUE_BYTES, Command
-from tfraft.terminal.escapes import escaped
+from tfraft.support.terminal.escapes import escaped
 from tfraft.trace.sections import sections_of
 
 _WIDEST_USAGE: Final = 40

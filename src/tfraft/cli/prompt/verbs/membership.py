@@ -8,7 +8,7 @@ from tfraft.clusters.directing import quorum_of
 from tfraft.clusters.health import Quorum
 from tfraft.core.requests import TransferLeadership, UpdateServer
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import escaped
+from tfraft.support.terminal.escapes import escaped
 
 
 async def add(context: Context, args: list[str]) -> None:

@@ -7,7 +7,7 @@ from tfraft.cli.prompt.suggestions import most_similar
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.election_progress import WIDTH
 from tfraft.errors import CommandError
-from tfraft.terminal.escapes import escaped
+from tfraft.support.terminal.escapes import escaped
 from tfraft.trace.sections import SECTIONS, TERMS, Section, sections_in, sections_of
 
 

@@ -15,7 +15,6 @@ from operator import itemgetter
 from typing import Final, NamedTuple
 
 from tfraft.errors import CommandError
-from tfraft.record import record
 from tfraft.store import codec, registry
 from tfraft.store.command import Command
 from tfraft.store.long_string import StringValue
@@ -27,6 +26,7 @@ from tfraft.store.selection import IN
 from tfraft.store.store import Store
 from tfraft.store.transactions import EXEC, commands_in, split_commands
 from tfraft.store.types.values import Value
+from tfraft.support.record import record
 
 GUESS_S: Final = 10e-6
 """The time for one member, in a kind of call that was never measured. A quick command takes about as long."""

@@ -6,10 +6,10 @@ from typing import Final, Literal
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.errors import Cause
 from tfraft.ports import OnAnswer
-from tfraft.record import record
 from tfraft.store import codec
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
 from tfraft.store.transactions import is_tagged_command, join_commands, split_commands
+from tfraft.support.record import record
 
 
 @record

@@ -5,7 +5,6 @@ from itertools import islice
 from math import isnan
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_double, to_integer, to_limit
 from tfraft.store.command import AS_TWIN, COUNTED_KEYS, Declarations, counted_keys
@@ -14,6 +13,7 @@ from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
 from tfraft.store.state.database import Database
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import SetValue
+from tfraft.support.record import record
 
 command = Declarations("sorted set")
 

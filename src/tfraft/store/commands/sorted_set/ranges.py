@@ -9,7 +9,6 @@ from itertools import islice
 from math import inf, nextafter
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import AS_TWIN, TWO_KEYS, Declarations
@@ -24,6 +23,7 @@ from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.numbers import parse_limit
 from tfraft.store.state.database import Database
 from tfraft.store.types.sorted_set_value import ScoredMember, SortedSetValue
+from tfraft.support.record import record
 
 command = Declarations("sorted set")
 

@@ -4,7 +4,6 @@ from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import option_pairs, to_integer
 from tfraft.store.command import AS_NULL_ARRAY, Declarations
@@ -25,6 +24,7 @@ from tfraft.store.types.stream_ids import (
     to_id,
 )
 from tfraft.store.types.stream_value import Entry, StreamValue
+from tfraft.support.record import record
 
 command = Declarations("stream")
 

@@ -6,7 +6,6 @@ XREADGROUP is in `reads.py`.
 from itertools import islice
 from typing import Final
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer, wrong_subcommand
 from tfraft.store.command import AFTER_SUBCOMMAND, AS_TWIN, Declarations, is_twin
@@ -18,6 +17,7 @@ from tfraft.store.state.database import Database
 from tfraft.store.types.consumer_group import UNKNOWN, ConsumerGroup, Pending
 from tfraft.store.types.stream_ids import c_string, id_reply, parse_end, parse_id, parse_start, to_id, to_id_or_limit
 from tfraft.store.types.stream_value import StreamValue
+from tfraft.support.record import record
 
 command = Declarations("stream")
 

@@ -9,7 +9,6 @@ from itertools import islice
 from operator import length_hint
 from typing import Any, Final, cast
 
-from tfraft.record import record
 from tfraft.store import replies
 from tfraft.store.arguments import to_integer
 from tfraft.store.command import AS_TWIN, Declarations, KeyPositions, Wait, is_twin
@@ -27,6 +26,7 @@ from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.state.database import Database
 from tfraft.store.types.stream_ids import MAX_ID, c_string, format_id, id_reply, to_id
 from tfraft.store.types.stream_value import Entry, StreamValue, awaited_in
+from tfraft.support.record import record
 from tfraft.version import SERVED_WAITERS_SINCE
 
 command = Declarations("stream")

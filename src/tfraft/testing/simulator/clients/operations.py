@@ -6,9 +6,9 @@ Other workloads are defined in `workloads.py`.
 from typing import Final
 
 from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
-from tfraft.record import record
 from tfraft.store import codec, replies
 from tfraft.store.transactions import join_commands, replies_in, transaction
+from tfraft.support.record import record
 from tfraft.testing.judge.history import Reply, Words
 from tfraft.testing.simulator.ledger import result_of_method
 from tfraft.testing.simulator.random_streams import Draw, pick

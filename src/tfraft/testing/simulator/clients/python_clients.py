@@ -32,7 +32,7 @@ from tfraft.errors import (
     Unavailable,
 )
 from tfraft.ports import PeerConnection, PeerFactory
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.judge.history import History
 from tfraft.testing.simulator.checks.excuses import Excuses, Setback
 from tfraft.testing.simulator.checks.lease_checker import LeaseChecker

@@ -15,8 +15,8 @@ from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.once import PREFIX
 from tfraft.client.transaction import AsyncTransaction
 from tfraft.errors import CommandError, OutcomeUnknown, ResultUnknown, TfRaftError, WatchedKeyChanged
-from tfraft.record import record
 from tfraft.store.scripting.runtime import has_lua
+from tfraft.support.record import record
 from tfraft.testing.judge.history import Words
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
 from tfraft.testing.simulator.clients.redis_clients import COUNTER, KEYS, check_order

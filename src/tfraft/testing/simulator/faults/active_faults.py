@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from itertools import combinations
 
 from tfraft.core.configuration import ServerId
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.simulator.machine.network import Link
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.trace.step import Network, Step

@@ -12,7 +12,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.ports import OnAnswer
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
 
 

@@ -17,7 +17,7 @@ from tfraft.adapters.state.log_files import PLENTY_BYTES, LogFiles
 from tfraft.adapters.state.own_directory import OwnDirectory
 from tfraft.adapters.state.wal.segment import SECTOR
 from tfraft.errors import DataLocked
-from tfraft.record import record
+from tfraft.support.record import record
 from tfraft.testing.simulator.random_streams import Draw, pick
 
 

@@ -1,0 +1,6 @@
+"""All that teaches Raft.
+
+lessons/  the introduction and the lessons, in which you watch our Raft in a browser
+museum/   known bugs of Raft, each put into our code and found by the simulator
+course/   the course in which you write your own Raft
+"""

@@ -1,0 +1,167 @@
+"""Searches for a bug with the simulator, and shows the shortest run with it.
+
+`make museum` writes the results of a search for all bugs to `found.json`: for each, the number of seeds that were
+needed, and the broken rule. The website shows them.
+"""
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from tfraft.learn.museum.exhibit import Exhibit
+from tfraft.learn.museum.registry import EXHIBITS
+from tfraft.learn.museum.scripted_cluster import StoryLine
+from tfraft.node.reporting.status import Event
+from tfraft.support.record import prepare_decoding, record
+from tfraft.testing.simulator.plan import Plan, PlannedFault, draw_plan
+from tfraft.testing.simulator.seeds import SeedResult, run_plan
+from tfraft.testing.simulator.shrink import shrink
+from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.trace import Trace
+from tfraft.testing.simulator.violation import Violation
+
+MAX_SEEDS: Final = 100
+"""A bug that is not found by this many seeds is only reproduced by its script."""
+_FILE: Final = Path(__file__).with_name("found.json")
+
+
+@record
+class SearchResult:
+    """The result of a search: the number of runs and events, and the violation, plan and report of the last run."""
+
+    runs: int
+    events: int
+    violation: Violation
+    plan: Plan
+    report: SeedResult
+
+
+def search_by_seeds(exhibit: Exhibit, seeds: Iterable[int]) -> SearchResult | None:
+    """Search for the bug with random seeds. Returns None if none of them finds it."""
+    events = 0
+    with exhibit.activated():
+        for runs, seed in enumerate(seeds, 1):
+            plan = draw_plan(seed)
+            report = run_plan(plan, Trace())
+            events += report.events
+            if report.violation is not None:
+                return SearchResult(runs, events, report.violation, plan, report)
+    return None
+
+
+def search_by_script(exhibit: Exhibit) -> Violation | None:
+    """Run the script of the bug, and return the violation."""
+    with exhibit.activated():
+        return exhibit.script.play()
+
+
+@prepare_decoding
+@record
+class Known:
+    """The stored result of the search for a bug.
+
+    `seeds` is the number of seeds that were needed, or 0 if none found the bug. `events` is the total number of their
+    events, and `rule` the rule that the bug broke."""
+
+    seeds: int
+    events: int
+    rule: str
+
+
+@cache
+def load_known() -> dict[str, Known]:
+    """The stored results by name of the exhibit."""
+    return msgspec.json.decode(_FILE.read_bytes(), type=dict[str, Known])
+
+
+def look_for(name: str, most_seeds: int = MAX_SEEDS) -> Known:
+    """Search for a bug again, with the seeds 0, 1, 2 …, and then with its script."""
+    exhibit = EXHIBITS[name]
+    finding = search_by_seeds(exhibit, range(most_seeds))
+    if finding is not None:
+        return Known(finding.runs, finding.events, finding.violation.rule)
+    violation = search_by_script(exhibit)
+    return Known(0, 0, "" if violation is None else violation.rule)
+
+
+def write(found: dict[str, Known]) -> None:
+    """Store the results."""
+    in_order = {name: found[name] for name in EXHIBITS if name in found}
+    _FILE.write_bytes(msgspec.json.format(msgspec.json.encode(in_order), indent=1) + b"\n")
+    load_known.cache_clear()
+
+
+@record
+class ExhibitResult:
+    """A run that shows a bug. `runs` is the number of seeds tried, 0 for a script; `plan` is the reduced failing plan.
+
+    `truth` is the violation of the same run without the bug. It should be None; otherwise, the real code or the checks
+    are wrong."""
+
+    violation: Violation
+    lines: list[StoryLine]
+    truth: Violation | None
+    runs: int = 0
+    plan: Plan | None = None
+
+
+def story_by_seeds(exhibit: Exhibit, seeds: Iterable[int], shrink_runs: int, trace: Trace) -> ExhibitResult | None:
+    """Find the bug with random seeds, and reduce the failing run. Returns None if no seed finds it."""
+    finding = search_by_seeds(exhibit, seeds)
+    if finding is None:
+        return None
+    with exhibit.activated():
+        shrunk = shrink(finding.plan, finding.report, shrink_runs)
+        with recorded_events() as lines:
+            violation = run_plan(shrunk.plan, trace).violation
+    assert violation is not None, "the same plan gives the same run"
+    lines += [StoryLine(at_s, sentence_of(fault)) for at_s, fault in shrunk.report.injected]
+    with_correct_code = run_plan(shrunk.plan, Trace())
+    return ExhibitResult(
+        violation, in_order(lines), truth=with_correct_code.violation, runs=finding.runs, plan=shrunk.plan
+    )
+
+
+def story_by_script(exhibit: Exhibit, trace: Trace) -> ExhibitResult | None:
+    """Run the script of the bug. Returns None if there is no violation."""
+    with exhibit.activated(), recorded_events() as lines:
+        violation = exhibit.script.play(lines, trace)
+    if violation is None:
+        return None
+    return ExhibitResult(violation, in_order(lines), truth=exhibit.script.play())
+
+
+def in_order(lines: list[StoryLine]) -> list[StoryLine]:
+    """The sentences in order of time, without repetitions."""
+    kept: list[StoryLine] = []
+    for line in sorted(lines, key=lambda line: line.at_s):
+        if not kept or line.text != kept[-1].text:
+            kept.append(line)
+    return kept
+
+
+@contextmanager
+def recorded_events() -> Iterator[list[StoryLine]]:
+    """Collects all events that nodes report within the block."""
+    lines: list[StoryLine] = []
+    original_on_event = SimulatedHost._on_event
+
+    def record_and_handle(self: SimulatedHost, event: Event) -> None:
+        if self._loop.now:  # Leave out the start of the cluster, which is always the same.
+            lines.append(StoryLine(self._loop.now, event.text, event.section))
+        original_on_event(self, event)
+
+    SimulatedHost._on_event = record_and_handle  # type: ignore[method-assign]
+    try:
+        yield lines
+    finally:
+        SimulatedHost._on_event = original_on_event  # type: ignore[method-assign]
+
+
+def sentence_of(fault: PlannedFault) -> str:
+    """A fault as a sentence."""
+    return f"fault: {fault.kind}, {' '.join(fault.targets)}, for {fault.duration_s:.2f} s"

@@ -1,0 +1,276 @@
+"""Bugs in log replication and in the commit rule (§3.5, §3.6.2)."""
+
+from typing import Any
+
+from tfraft.core import replication, roles
+from tfraft.core.log import Log
+from tfraft.core.messages import AppendEntries, AppendEntriesReply
+from tfraft.core.progress import Progress
+from tfraft.core.raft import Raft
+from tfraft.core.state import RaftState, Role
+from tfraft.learn.museum.exhibit import CLASSIC, Chapter
+from tfraft.learn.museum.script import script
+from tfraft.learn.museum.scripted_cluster import ScriptedCluster
+
+chapter = Chapter("Log and commitment")
+exhibit = chapter.exhibit
+
+correct_success_reply = replication.success_reply
+correct_truncate_log = RaftState.truncate_log
+correct_accepted = Progress.record_success
+
+
+@script(servers=5, max_batch_entries=1, max_inflight=1, pre_vote=False)
+def figure_3_7(cluster: ScriptedCluster) -> None:
+    """An entry of term 1 reaches a majority in term 3, while s5 has an entry of term 2 at the same index."""
+    cluster.elect("s1")
+    cluster.settle()
+    cluster.partition("s1 s2", "s3 s4 s5")
+    cluster.write("s1", "of term 1")
+    cluster.settle()
+    cluster.crash("s1")
+    cluster.elect("s5")
+    cluster.crash("s5")
+    cluster.heal()
+    cluster.start("s1")
+    cluster.elect("s1")
+    cluster.settle()
+
+
+# --- Scenarios ---
+
+
+@script()
+def the_disk_of_a_leader_hangs(cluster: ScriptedCluster) -> None:
+    """s2 stores a write, the leader s1 has not written it yet, and s3 receives nothing."""
+    cluster.elect("s1")
+    cluster.settle()
+    cluster.stall_disk("s1", 0.5)
+    with cluster.drop_messages("s1", "s3"):
+        cluster.write("s1", "x")
+        cluster.settle()
+
+
+@script(servers=5)
+def an_old_suffix_meets_a_heartbeat(cluster: ScriptedCluster) -> None:
+    """s5 has entries of an old leader where s2, the new one, has its first. A heartbeat arrives before that entry."""
+    cluster.elect("s1")
+    cluster.write_many("s1", 2)
+    cluster.partition("s1 s5", "s2 s3 s4")
+    cluster.write_many("s1", 2)
+    cluster.crash("s1")
+    cluster.heal()
+    with cluster.delay_messages("s2", "s5", 0.1):
+        cluster.elect("s2")
+    cluster.settle(0.02)
+    cluster.read("s2")
+    cluster.settle()
+
+
+@script()
+def an_old_request_arrives(cluster: ScriptedCluster) -> None:
+    """s2 receives the first of two entries again after it has acknowledged both. s3 receives nothing."""
+    cluster.elect("s1")
+    cluster.settle()
+    with cluster.drop_messages("s1", "s3"):
+        with cluster.delay_messages("s1", "s2", 0.05):
+            cluster.write("s1", "1")
+            cluster.settle(0.005)
+        cluster.write("s1", "2")
+        cluster.settle(0.1)
+
+
+@script(servers=5)
+def logs_that_differ_in_the_middle(cluster: ScriptedCluster) -> None:
+    """s5 has two entries of an old leader. s3 has two others at the same indexes, and becomes the leader."""
+    cluster.elect("s1")
+    cluster.settle()
+    cluster.partition("s1 s5", "s2 s3 s4")
+    cluster.write_many("s1", 3)
+    cluster.crash("s1")
+    cluster.elect("s2")
+    cluster.write_many("s2", 2)
+    cluster.crash("s2")
+    cluster.heal()
+    cluster.start("s1")
+    cluster.elect("s3")
+    cluster.settle()
+
+
+@script(servers=5)
+def an_old_acknowledgement_arrives(cluster: ScriptedCluster) -> None:
+    """s3 stores an entry of s1, and replaces it for s2. Then s1 leads again, and receives the acknowledgement."""
+    cluster.elect("s1")
+    cluster.settle()
+    cluster.partition("s1 s3", "s2 s4 s5")
+    with cluster.delay_messages("s3", "s1", 4.0):
+        cluster.write("s1", "x")
+        cluster.settle()
+        cluster.elect("s2")
+        cluster.heal()
+        cluster.settle(0.5)
+        cluster.crash("s2")
+        with cluster.drop_messages("s1", "s3"):
+            cluster.elect("s1")
+            cluster.settle(2.0)
+
+
+@script()
+def an_answer_comes_twice(cluster: ScriptedCluster) -> None:
+    """s3 answers the first entry twice, while the second one is still on its way."""
+    cluster.elect("s1")
+    cluster.settle()
+    with cluster.duplicate_messages():
+        cluster.write("s1", "1")
+        cluster.settle(0.001)
+        with cluster.delay_messages("s1", "s3", 0.05):
+            cluster.write("s1", "2")
+            cluster.settle(0.0005)
+        cluster.settle()
+
+
+@script(servers=5)
+def a_write_is_overtaken(cluster: ScriptedCluster) -> None:
+    """s3 is still writing two entries of s1 when s2 replaces them."""
+    cluster.elect("s1")
+    cluster.settle()
+    cluster.partition("s1 s3", "s2 s4 s5")
+    cluster.stall_disk("s3", 2.0)
+    cluster.write_many("s1", 3)
+    cluster.elect("s2")
+    cluster.crash("s1")
+    cluster.heal()
+    cluster.settle(1.5)
+
+
+@script()
+def a_write_is_replaced(cluster: ScriptedCluster) -> None:
+    """A client waits for a write on s1 that no other server has, while s2 leads the others."""
+    cluster.elect("s1")
+    cluster.settle()
+    cluster.partition("s1", "s2 s3")
+    cluster.write("s1", "lost")
+    cluster.elect("s2")
+    cluster.settle()
+    cluster.heal()
+    cluster.settle(0.5)
+
+
+# --- Bugs ---
+
+
+@exhibit(replication, "advance_commit_index", "§3.6.2", "LogCabin 44; Figure 3.7 of the dissertation", figure_3_7)
+def entries_of_older_terms_are_committed_by_counting(raft: RaftState) -> None:
+    """An entry of an older term is not safe even if a majority has stored it: a server whose last entry has a term in
+    between can still win an election and overwrite it. A leader may only count copies of entries from its own term,
+    which also commit all earlier ones. This takes three elections in a certain order, so random seeds hardly ever find
+    it."""
+    stored = {server: progress.match_index for server, progress in raft.progress.items()}
+    stored[raft.server_id] = raft.durable_index
+    raft.commit_through(max(raft.commit_index, raft.configuration.quorum_value(stored)))
+
+
+@exhibit(replication, "advance_commit_index", "§10.2.1", "etcd 14370", script=the_disk_of_a_leader_hangs)
+def a_leader_counts_what_is_only_in_its_memory(raft: RaftState) -> None:
+    """A leader may send entries while it is still writing them to its own disk, which saves the time of one disk write.
+    But its own copy only counts when it is on disk. Otherwise a cluster of one server acknowledges writes that a power
+    failure destroys."""
+    stored = {server: progress.match_index for server, progress in raft.progress.items()}
+    stored[raft.server_id] = raft.log.last_index
+    agreed = raft.configuration.quorum_value(stored)
+    if agreed > raft.commit_index and raft.log.term_at(agreed) == raft.current_term:
+        raft.commit_through(agreed)
+
+
+@exhibit(
+    replication, "store_entries", "§3.5", "copycat 265, and the first tf-raft", script=an_old_suffix_meets_a_heartbeat
+)
+def a_follower_commits_what_was_not_verified(raft: RaftState, request: AppendEntries) -> None:
+    """A follower commits up to the leader's commit index, or to the end of its own log. But the end of its log may come
+    from an old leader and be about to be replaced. Only entries that the current request has verified are known to
+    match the leader's."""
+    known = raft.log.count_matching(request.prev_log_index, request.entries)
+    fresh = request.entries.skip(known)
+    if fresh:
+        first = request.prev_log_index + known + 1
+        if first <= raft.log.last_index:
+            raft.truncate_log(first)
+        raft.extend_log(fresh)
+    raft.commit_index = max(raft.commit_index, min(request.leader_commit, raft.log.last_index))
+
+
+@exhibit(replication, "store_entries", "§3.5", "redpanda 25018, PySyncObj", script=an_old_request_arrives)
+def entries_are_dropped_without_a_conflict(raft: RaftState, request: AppendEntries) -> None:
+    """A follower truncates its log after the last entry of each request. If an old request arrives late, this deletes
+    entries that were acknowledged since then, and that the leader has counted. Only a conflict may truncate the log."""
+    first = request.prev_log_index + 1
+    if raft.commit_index < first <= raft.log.last_index:
+        raft.truncate_log(first)
+    known = raft.log.count_matching(request.prev_log_index, request.entries)
+    raft.extend_log(request.entries.skip(known))
+    verified = request.prev_log_index + len(request.entries)
+    raft.commit_index = max(raft.commit_index, min(request.leader_commit, verified))
+
+
+@exhibit(replication, "success_reply", "§3.5", "CCF 6016", script=an_old_suffix_meets_a_heartbeat)
+def a_follower_acknowledges_all_that_it_has(raft: RaftState, request: AppendEntries) -> AppendEntriesReply:
+    """The reply contains the last index of the follower's log instead of the last one of the request. Later entries
+    were never compared, so entries of an old leader count as copies of the new leader's."""
+    reply = correct_success_reply(raft, request)
+    reply.match_index = raft.log.last_index  # type: ignore[misc]
+    return reply
+
+
+@exhibit(Log, "has_entry", "§3.5", CLASSIC, script=logs_that_differ_in_the_middle)
+def the_entry_before_is_not_checked(self: Log, index: int, term: int) -> bool:
+    """A follower checks whether it has an entry before the new ones, but not its term. Two logs can then agree at the
+    end and differ in the middle. This breaks log matching, on which all of Raft relies."""
+    return index <= self.last_index
+
+
+@exhibit(replication, "on_append_entries_reply", "§3.5", CLASSIC, script=an_old_acknowledgement_arrives)
+def acknowledgements_of_an_older_term_are_counted(raft: RaftState, reply: AppendEntriesReply) -> None:
+    """A server becomes the leader again and receives late replies to messages from its first term. The follower may
+    have replaced those entries under another leader since then: what it stored in term 3 proves nothing in term 5."""
+    progress = raft.progress.get(reply.server_id)
+    if reply.term > raft.current_term:
+        roles.become_follower(raft, reply.term)
+    elif raft.role is Role.LEADER and progress is not None:
+        progress.heard_at = raft.now
+        progress.acked_round = max(progress.acked_round, reply.read_round)
+        if reply.success:
+            progress.record_success(min(reply.match_index, raft.log.last_index))
+        else:
+            progress.record_rejection(reply.prev_log_index, replication.next_index_after_rejection(raft, reply))
+
+
+@exhibit(Progress, "record_success", "§3.5", "etcd 149, and the first tf-raft", script=an_answer_comes_twice)
+def an_answer_that_comes_twice_moves_twice(self: Progress, match_index: int) -> None:
+    """For each reply, the leader adds the number of entries in its last request to the follower's match index. If a
+    reply is duplicated, the leader counts entries that it has never sent."""
+    advanced = match_index - self.match_index
+    correct_accepted(self, match_index)
+    if advanced == 0 and self.inflight:
+        correct_accepted(self, self.inflight[0][0])
+
+
+@exhibit(RaftState, "truncate_log", "§10.2.1", "etcd-io/raft, append_aba_race", script=a_write_is_overtaken)
+def a_late_save_counts_what_was_overwritten(self: RaftState, index: int) -> None:
+    """While entries are being written to disk, another leader replaces them. Then the disk reports completion of the
+    old ones. If the report only contains an index, the new entries count as durable before they are written."""
+    saving_through = self.saving_through
+    correct_truncate_log(self, index)
+    self.saving_through = saving_through
+
+
+@exhibit(Raft, "_settle_orphans", "§3.6.3", CLASSIC, script=a_write_is_replaced)
+def an_overwritten_write_is_acknowledged(self: Raft, committed: Any) -> None:
+    """A client waits for the entry at index 7. Another leader overwrites it, and the new entry is committed: the client
+    gets OK for a write that was lost. A waiting request must be identified by index and term."""
+    raft = self.state
+    handles = committed.handles
+    if not handles:
+        handles.extend([None] * len(committed.entries))
+    for index, term in list(raft.orphans):
+        if index <= raft.commit_index:
+            handles[index - committed.first_index] = raft.orphans.pop((index, term))

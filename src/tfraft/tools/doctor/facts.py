@@ -1,0 +1,132 @@
+"""Facts: all that is known about a cluster at one moment. The only input of the rules."""
+
+from collections.abc import Collection
+from dataclasses import field
+from typing import Final
+
+from tfraft.core.configuration import Configuration, ServerId, quorum_size
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.server.health.cluster_status import ClusterStatus, entries_to_replay
+from tfraft.support.record import record
+
+SILENT_TIMEOUTS: Final = 3
+"""Servers that have not been in contact for longer than this many election timeouts are considered unreachable. Even
+without a leader, each voter asks all others for their votes at least every two election timeouts (§9.6)."""
+RECENT_S: Final = 300.0
+"""An event, such as a slow command, is reported for this long."""
+
+
+@record
+class ClockReading:
+    """The difference between a server's clock and ours, with its uncertainty."""
+
+    ahead_s: float
+    uncertainty_s: float
+
+
+@record
+class ForeignServer:
+    """A server of another cluster that answered at an address of ours."""
+
+    address: str
+    server_id: ServerId
+    cluster_id: str
+
+
+@record
+class StoredServer:
+    """The contents of a data directory for one server. The log cannot be checked while the server runs (`in_use`).
+
+    `problems` prevent the server from starting with all its data, `remarks` do not."""
+
+    directory: str
+    server_id: ServerId
+    cluster_id: str
+    free_bytes: int
+    in_use: bool = False
+    problems: tuple[str, ...] = ()
+    remarks: tuple[str, ...] = ()
+    removed: bool = False
+
+
+@record
+class Facts:
+    """The input of the rules.
+
+    cluster             The servers that answer.
+    silent              The members that do not answer, with the reason if it is known.
+    unanswered          The addresses at which no server answers, with the reason if it is known.
+    starting, refused   The silent members and unanswered addresses whose servers are known to run. The reason for a
+                        refusal may end with its remedy in parentheses.
+    waiting             The unanswered addresses at which a server without data waits to join a cluster.
+    redis_ports         Whether the address of a server for Redis clients accepts a connection, if that was tried.
+    is_local            Whether it is a local cluster, as of `tf-raft start`.
+    needs_timeout       Whether its elections are manual, and no leader reaches a majority.
+    hold                A sentence if the user holds back the entries of the leader."""
+
+    cluster: ClusterStatus
+    silent: dict[ServerId, str] = field(default_factory=dict)
+    unanswered: dict[str, str] = field(default_factory=dict)
+    clocks: dict[ServerId, ClockReading] = field(default_factory=dict)
+    foreign_servers: tuple[ForeignServer, ...] = ()
+    stored: tuple[StoredServer, ...] = ()
+    starting: tuple[str, ...] = ()
+    refused: tuple[str, ...] = ()
+    redis_ports: dict[ServerId, bool] = field(default_factory=dict)
+    is_local: bool = False
+    waiting: tuple[str, ...] = ()
+    needs_timeout: bool = False
+    hold: str = ""
+
+    @property
+    def available_voters(self) -> tuple[ServerId, ...]:
+        """The voters that answer, are not under repair or replaying their logs, and whose disks do not hang."""
+        latest = self.cluster.latest
+        voters = {} if latest is None else {**latest.old_voters, **latest.voters}
+        statuses = self.cluster.statuses
+        working = {server for server, status in statuses.items() if not status.repairing}
+        working = working.difference(self.hanging, self.replaying)
+        return tuple(server for server in voters if server in working)
+
+    @property
+    def out_of_reach(self) -> set[ServerId]:
+        """See `ClusterStatus`. Empty for a local cluster, where the state of each node is known."""
+        return set() if self.is_local else self.cluster.out_of_reach
+
+    @property
+    def replaying(self) -> tuple[ServerId, ...]:
+        """The servers that are still applying their logs after a start."""
+        return tuple(server for server, status in self.cluster.statuses.items() if entries_to_replay(status))
+
+    @property
+    def hanging(self) -> tuple[ServerId, ...]:
+        """The servers that have been waiting for their disks for longer than an election timeout."""
+        statuses = self.cluster.statuses
+        return tuple(server for server, status in statuses.items() if status.saving_s > status.election_timeout_s)
+
+    def reaches(self, source: ServerId, target: ServerId) -> bool:
+        """Whether messages from `source` reach `target`, if both answer. True if that is unknown."""
+        status = self.cluster.statuses[target]
+        limit_s = SILENT_TIMEOUTS * status.election_timeout_s
+        return source == target or not limit_s or status.heard_s.get(source, limit_s) < limit_s
+
+    def connected(self, one: ServerId, other: ServerId) -> bool:
+        """Whether messages between two servers arrive in both directions."""
+        return self.reaches(one, other) and self.reaches(other, one)
+
+
+def values_of(status: NodeStatus, metric: str) -> list[float]:
+    """The values of a metric, with any labels; empty if the server's release does not have it."""
+    return [value for name, _, value in status.metrics if name == metric]
+
+
+def tolerated_failures(status: NodeStatus, servers: Collection[ServerId]) -> int:
+    """How many of `servers` can fail before the rest is no longer a majority; negative if they are not a majority.
+
+    While voters are being replaced, this requires a majority of both the old and the new ones (§4.3)."""
+    margins = []
+    for voters in (status.voters, status.old_voters):
+        if voters:
+            present = [voter for voter in voters if voter in servers]
+            margins.append(len(present) - quorum_size(Configuration.of(voters).can_serve, present))
+    return min(margins, default=-1)

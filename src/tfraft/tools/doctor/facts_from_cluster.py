@@ -1,0 +1,138 @@
+"""Collects facts from the nodes of a cluster by requesting their status."""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import field
+from typing import Final
+
+from tfraft.adapters.network.absence import NotJoined, StillStarting
+from tfraft.adapters.network.lookups import CANNOT_LOOK_UP
+from tfraft.clusters.cluster import Cluster, Member, NodeState
+from tfraft.clusters.directing import describe_hold, working_leader
+from tfraft.errors import NotLetIn, Unavailable
+from tfraft.node.reporting.status import NodeStatus
+from tfraft.server.health.cluster_status import ClusterStatus, awaits_first_contact
+from tfraft.support.record import record
+from tfraft.tools.doctor.facts import ClockReading, Facts, tolerated_failures
+from tfraft.tools.doctor.quorum import working_voters
+
+WAIT_TIMEOUTS: Final = 6
+"""Without a leader, wait for this many election timeouts, as one may be elected at any moment."""
+RETRY_INTERVAL_S: Final = 0.1
+LATE_HEARTBEATS: Final = 3
+"""A follower that has not replied for this many heartbeat intervals may just have failed."""
+
+
+_REASONS: Final = {
+    NodeState.RUNNING: "its process does not answer",
+    NodeState.STOPPED: "it was stopped",
+    NodeState.KILLED: "it was killed",
+    NodeState.FAILED: "it has failed",
+    NodeState.PAUSED: "it is paused",
+}
+
+
+@record
+class StatusReply:
+    """The status of a server and its clock, or the reason why there is no answer."""
+
+    status: NodeStatus | None = None
+    failure: str = ""
+    clock: ClockReading = field(default_factory=lambda: ClockReading(0.0, 0.0))
+    is_starting: bool = False
+    is_refused: bool = False
+    is_waiting: bool = False
+
+
+async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
+    """Request a status, and estimate how far the server's clock is ahead of ours.
+
+    The server read its clock at some moment between the request and the answer. We assume the middle, so the estimate
+    is uncertain by half the round trip."""
+    requested_at_s = time.time()
+    try:
+        status = await request
+    except NotLetIn as error:
+        return StatusReply(failure=str(error), is_refused=True)
+    except StillStarting as error:
+        return StatusReply(failure=str(error), is_starting=True)
+    except NotJoined as error:
+        return StatusReply(failure=str(error).partition(": ")[2], is_waiting=True)
+    except Unavailable as error:
+        if CANNOT_LOOK_UP in str(error):
+            return StatusReply(failure=f"this machine {str(error).partition(': ')[2]}")
+        # The text before the last colon describes the attempts of the network library.
+        return StatusReply(failure=f"there is no answer ({str(error).rpartition(': ')[2]})")
+    uncertainty_s = (time.time() - requested_at_s) / 2
+    clock_s = status.clock_s if status else 0.0
+    ahead_s = clock_s - requested_at_s - uncertainty_s
+    return StatusReply(status, clock=ClockReading(ahead_s, uncertainty_s))
+
+
+async def collect_settled(collect: Callable[[], Awaitable[Facts]]) -> Facts:
+    """Collect facts twice, an election timeout apart, since a change takes a moment to show.
+
+    Then collect them again for as long as they `may_change`, but for at most `WAIT_TIMEOUTS` election timeouts."""
+    facts = await collect()
+    if facts.needs_timeout:
+        return facts
+    timeout_s = max((status.election_timeout_s for status in facts.cluster.statuses.values()), default=0.0)
+    now = asyncio.get_running_loop().time
+    give_up_at_s = now() + WAIT_TIMEOUTS * timeout_s
+    await asyncio.sleep(timeout_s)
+    facts = await collect()
+    while may_change(facts) and now() < give_up_at_s:
+        await asyncio.sleep(RETRY_INTERVAL_S)
+        facts = await collect()
+    return facts
+
+
+def may_change(facts: Facts) -> bool:
+    """Whether the facts may be different in a moment. That is so if there are enough voters, and:
+
+    * there is no leader yet,
+    * the leader has not yet connected to a restarted follower, or
+    * a follower's replies are late, but not yet for long enough to call it unreachable.
+
+    With too few voters, it is so until they have heard from each other, which takes up to two election timeouts."""
+    latest = facts.cluster.latest
+    leader = facts.cluster.leader
+    if latest is None:
+        return False
+    if tolerated_failures(latest, facts.available_voters) < 0:
+        return len(working_voters(facts)) < len(facts.available_voters)
+    if leader is None or any(awaits_first_contact(status, leader) for status in facts.cluster.statuses.values()):
+        return True
+    followers = [server for server in facts.available_voters if server != leader.server_id]
+    late_s = LATE_HEARTBEATS * leader.heartbeat_interval_s
+    return any(
+        leader.heard_s.get(server, 0.0) > late_s and facts.reaches(server, leader.server_id) for server in followers
+    )
+
+
+async def facts_of(cluster: Cluster) -> Facts:
+    """The current facts from the nodes of `cluster`, and why the others do not answer."""
+    members = list(cluster.members)
+    replies = await asyncio.gather(*(request_status(cluster.status(member.server_id)) for member in members))
+    by_id = {member.server_id: reply for member, reply in zip(members, replies, strict=True)}
+    statuses = {server: reply.status for server, reply in by_id.items() if reply.status is not None}
+    absent = [member for member in members if member.server_id not in statuses]
+    addresses = {member.server_id: member.address for member in members}
+    return Facts(
+        ClusterStatus(addresses, statuses),
+        silent={member.server_id: _why_silent(member) for member in absent},
+        clocks={server: by_id[server].clock for server, status in statuses.items() if status.clock_s},
+        starting=tuple(member.server_id for member in absent if member.state is NodeState.STARTING),
+        refused=tuple(member.server_id for member in absent if member.state is NodeState.REFUSED),
+        is_local=cluster.info.is_ours,
+        needs_timeout=cluster.info.is_manual and working_leader(statuses, cluster.network) is None,
+        hold=describe_hold(cluster),
+    )
+
+
+def _why_silent(member: Member) -> str:
+    if member.state in (NodeState.STARTING, NodeState.REFUSED):
+        return f"{member.address}: {member.detail}"
+    reason = _REASONS[member.state]
+    return f"{reason} ({member.detail})" if member.detail else reason

@@ -1,3 +1,0 @@
-"""The tutorial is played in the environment of the end-to-end tests."""
-
-from tests.e2e.conftest import environ as environ

@@ -1,0 +1,96 @@
+"""The museum of bugs proves the quality of the simulator: it finds each bug, and the correct code passes."""
+
+import json
+import re
+from inspect import getattr_static
+
+import pytest
+
+from tfraft.learn.lessons.runs import trace_of_bug
+from tfraft.learn.museum.bug_search import load_known, search_by_script, search_by_seeds
+from tfraft.learn.museum.registry import EXHIBITS
+from tfraft.learn.museum.script import BugScript
+from tfraft.testing.simulator.checks.read_checker import ReadChecker
+
+SCRIPTS = list({id(exhibit.script): exhibit.script for exhibit in EXHIBITS.values()}.values())
+QUICK = 3
+"""The number of these bugs that `make test` searches for, too."""
+FAST = 25
+"""The number of bugs that `make check` searches for with random seeds: those that take the fewest events."""
+SEEDS = 60
+"""Which seeds show a bug changes with the code; this number of seeds must be sufficient."""
+PYTHON_VALUE = re.compile(r"\w\(|\w=|\(\d+, |\[|\bb'|\.\d{7}")
+"""Signs of the `repr` of a record, a tuple, a list, bytes or a float."""
+
+
+def fastest(count: int) -> list[str]:
+    """The bugs that took the fewest events in the last search."""
+    by_events = {name: one.events for name, one in load_known().items() if one.seeds}
+    return sorted(sorted(by_events, key=lambda name: by_events[name])[:count])
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("name", EXHIBITS)
+def test_script_of_each_bug_shows_it(name: str) -> None:
+    violation = search_by_script(EXHIBITS[name])
+    assert violation is not None, f"the script does not show {name}: the simulator misses this bug"
+    assert not PYTHON_VALUE.search(violation.facts), "the facts are the last caption of the bug, so they need words"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", EXHIBITS)
+def test_no_caption_of_a_bug_shows_a_record(name: str) -> None:
+    captions = [json.loads(line).get("text", "") for line in trace_of_bug(name).splitlines()]
+    assert [caption for caption in captions if re.search(r"\w\(\)|\w=|<\w+\.", caption)] == []
+
+
+def test_snapshot_that_is_not_loaded_leaves_wrong_data_instead_of_a_stuck_server() -> None:
+    assert search_by_script(EXHIBITS["the-state-machine-is-not-replaced"]).rule == "state machine safety"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("script", SCRIPTS, ids=[script.actions.__name__ for script in SCRIPTS])
+def test_correct_code_passes_each_script(script: BugScript) -> None:
+    assert script.play() is None
+
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=() if name in fastest(QUICK) else pytest.mark.slow) for name in fastest(FAST)]
+)
+def test_random_seeds_find_the_bugs_that_take_few_events(name: str) -> None:
+    assert search_by_seeds(EXHIBITS[name], range(SEEDS)) is not None, f"{SEEDS} seeds did not find {name}"
+
+
+def test_museum_is_large_and_random_seeds_find_most_bugs() -> None:
+    assert len(EXHIBITS) >= 110
+    seeds = sorted(load_known()[name].seeds or 10_000 for name in EXHIBITS)
+    assert seeds[len(seeds) // 2] <= 5
+
+
+@pytest.mark.slow
+def test_history_of_clients_is_sufficient_to_find_a_stale_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without the check inside the node, the judge finds it in the replies to clients."""
+    monkeypatch.setattr(ReadChecker, "check_answer", lambda self, host, query, asked_at, committed_before: None)
+    finding = search_by_seeds(EXHIBITS["followers-answer-reads"], range(SEEDS))
+    assert finding is not None
+    assert finding.violation.rule == "linearizability"
+
+
+def test_bug_is_active_only_while_it_is_on_show() -> None:
+    places = [(patch.owner, patch.name) for exhibit in EXHIBITS.values() for patch in exhibit.patches]
+    truth = [getattr_static(*place) for place in places]
+    for exhibit in EXHIBITS.values():
+        with exhibit.activated():
+            assert all(getattr_static(patch.owner, patch.name) not in truth for patch in exhibit.patches)
+    assert truth == [getattr_static(*place) for place in places]
+
+
+def test_each_bug_has_a_lesson_a_section_and_a_source() -> None:
+    for exhibit in EXHIBITS.values():
+        assert len(exhibit.lesson.split()) >= 12, exhibit.name
+        assert exhibit.section.startswith("§")
+        assert exhibit.source
+
+
+def test_each_bug_has_a_stored_result() -> None:
+    assert load_known().keys() == EXHIBITS.keys()

@@ -1,0 +1,69 @@
+"""The trace of a bug: the events that lead to it, and the violation at the end."""
+
+import json
+from io import StringIO
+
+import pytest
+
+from tfraft.learn.museum.registry import CHAPTERS, EXHIBITS
+from tfraft.testing.simulator.trace import Trace
+
+ELECTIONS = next(chapter for chapter in CHAPTERS if chapter.title == "Elections")
+
+
+def steps_of(name: str) -> list[dict]:
+    file, exhibit = StringIO(), EXHIBITS[name]
+    with exhibit.activated():
+        exhibit.script.play([], Trace(file, "museum", name))
+    return [json.loads(line) for line in file.getvalue().splitlines()[1:]]
+
+
+@pytest.mark.parametrize("name", ELECTIONS.exhibits)
+def test_leader_step_lists_only_votes_that_it_received(name: str) -> None:
+    votes = set()
+    for step in steps_of(name):
+        message = step.get("message")
+        if message and step.get("node") == message["to"] and message["fields"].get("vote_granted"):
+            votes.add((message["from"], message["to"]))
+        if step["action"] == "BecomeLeader":
+            leader = step["node"]
+            named = step["text"].split("(votes ")[1].split(")")[0].split()
+            assert {(voter, leader) for voter in named if voter != leader} <= votes
+
+
+def test_partition_is_in_the_trace_before_the_sentence_about_it():
+    steps = steps_of("any-log-is-good-enough")
+    found = next(row for row, step in enumerate(steps) if step["action"] == "Tell" and "partitioned" in step["text"])
+    assert steps[found - 1]["action"] == "Fault"
+    assert steps[found - 1]["network"]["groups"] == [["s1"], ["s2", "s3"]]
+    healed = next(step for step in steps if step["action"] == "Heal")
+    assert healed["network"]["groups"] == []
+
+
+def test_link_cut_in_one_direction_is_in_the_trace():
+    steps = steps_of("a-leader-that-is-heard-is-not-protected")
+    cuts = [step["network"]["cuts"] for step in steps if "network" in step]
+    assert cuts[0] == [["s1", "s3"]]
+
+
+def test_paused_server_is_in_the_trace():
+    steps = steps_of("a-lease-is-judged-by-an-old-clock")
+    found = [(step["node"], step["action"]) for step in steps if "paused" in step.get("state", {})]
+    assert found == [("s1", "Pause"), ("s1", "Resume")]
+
+
+@pytest.mark.parametrize(
+    ("name", "server"),
+    [
+        ("any-log-is-good-enough", "s2"),
+        ("a-vote-that-comes-twice-counts-twice", "s1"),
+        ("a-transfer-is-answered-when-it-begins", "s1"),
+        ("a-directory-is-not-synced", None),
+    ],
+)
+def test_last_step_is_the_violated_rule_at_its_server(name, server):
+    last = steps_of(name)[-1]
+    assert (last["action"], last.get("node")) == ("Violation", server)
+    assert last["text"].startswith("What happened: ")
+    assert ". This breaks the rule " in last["text"]
+    assert "['" not in last["text"], "servers are listed in plain words"

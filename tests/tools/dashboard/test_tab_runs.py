@@ -1,0 +1,65 @@
+"""Simulator runs in the tab of a browser: the bugs of the museum, and random seeds."""
+
+from io import StringIO
+
+import pytest
+from playwright.async_api import expect
+
+from tests.tools.dashboard.chromium import browsing, run
+from tests.tools.dashboard.test_tab import LIMIT_S, START_MS
+from tfraft.learn.lessons.runs import trace_of
+from tfraft.learn.museum.registry import EXHIBITS
+from tfraft.testing.simulator.seeds import run_seed
+from tfraft.testing.simulator.trace import Trace
+
+BUG = "any-log-is-good-enough"
+SEED = 7
+MINUTES = 0.05
+
+
+@pytest.mark.slow
+@pytest.mark.process
+@pytest.mark.timeout(1200)
+def test_tab_computes_the_same_runs_as_a_terminal_and_plays_them_from_a_link(site):
+    of_bug, of_seed = StringIO(), StringIO()
+    with EXHIBITS[BUG].activated():
+        EXHIBITS[BUG].script.play([], Trace(of_bug, "museum", BUG))
+    run_seed(SEED, duration_s=60 * MINUTES, trace=Trace(of_seed))
+
+    async def story():
+        async with browsing(f"{site}/live/#bug={BUG}&at=1", "tab-bug", site=site) as page:
+            await expect(page.locator("#cluster")).to_contain_text(BUG, timeout=START_MS)
+            await page.get_by_label("Position in the history").fill("1")
+            await expect(page.locator("#caption[data-kind=violation]")).to_contain_text("This breaks the rule")
+
+            traces = [
+                await page.evaluate("path => fetch(path).then((response) => response.text())", path)
+                for path in (f"bugs/{BUG}.jsonl", f"seeds/{SEED}.jsonl?minutes={MINUTES}")
+            ]
+            assert traces == [of_bug.getvalue(), of_seed.getvalue()]
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_progress_of_a_seed_increases_until_its_end():
+    shares = []
+    trace, _ = trace_of(f"seeds/{SEED}.jsonl?minutes={MINUTES}", shares.append)
+    assert trace.startswith("{")
+    assert shares == sorted(shares)
+    assert 0.5 < shares[-1] <= 1
+
+
+@pytest.mark.parametrize(
+    ("address", "reason"),
+    [
+        ("bugs/any-log-is-good.jsonl", f"Did you mean {BUG}"),
+        ("seeds/seven.jsonl", "'seven'"),
+        ("seeds/7.jsonl?minutes=1.2.3", "'1.2.3'"),
+        ("seeds/7.jsonl?minutes=1000", "up to 10 simulated minutes"),
+        ("seeds/7.txt", "the number of a seed"),
+    ],
+)
+def test_invalid_run_is_refused_with_a_reason(address, reason):
+    trace, refusal = trace_of(address, lambda share: None)
+    assert trace is None
+    assert reason in refusal
